@@ -42,6 +42,8 @@ class WheelCache:
         self._folder = folder
         self._report = report
         self._versions: dict[str, str] = {}
+        self._unpinned = {"pip"}
+        """The projects whose installed version is ignored. Python brings its own pip, and the index lacks the others."""
 
     def resolve(self, requirements: Iterable[str], target: WheelTarget) -> dict[str, Path]:
         """Return the wheel of each project that is required, directly or not. Raises IndexUnreachable, WheelsUnavailable."""
@@ -52,8 +54,22 @@ class WheelCache:
             for requirement in level
             if (name := canonicalize_name(requirement.name)) not in LEFT_OUT and name not in found
         }:
-            if missing := [one for one in wanted.values() if self._cached(one, target) is None]:
-                self._download(missing, target)
+            missing = [one for one in wanted.values() if self._cached(one, target) is None]
+            try:
+                if missing:
+                    self._download(missing, target)
+            except PipFailed as error:
+                if error.is_offline:
+                    raise IndexUnreachable(platform=target.platform.label) from error
+                absent = {
+                    name
+                    for name, one in wanted.items()
+                    if "==" in str(one) and str(one) in str(error).split()
+                }
+                if absent <= self._unpinned:
+                    raise WheelsUnavailable(platform=target.platform.label, reason=error) from error
+                self._unpinned |= absent
+                continue
             level = []
             for name, requirement in wanted.items():
                 wheel = self._cached(requirement, target)
@@ -67,12 +83,14 @@ class WheelCache:
 
     def _pinned(self, name: str, requirement: Requirement) -> Requirement:
         """Every target gets the same version, which is the installed one if that is suitable."""
-        requirement.marker = None
-        with suppress(metadata.PackageNotFoundError):
-            version = self._versions.get(name) or metadata.version(name)
-            if requirement.specifier.contains(version, prereleases=True):
-                requirement.specifier = SpecifierSet(f"=={version}")
-        return requirement
+        pinned, version = Requirement(str(requirement)), self._versions.get(name)
+        pinned.marker = None
+        if version is None and name not in self._unpinned:
+            with suppress(metadata.PackageNotFoundError):
+                version = metadata.version(name)
+        if version and pinned.specifier.contains(version, prereleases=True):
+            pinned.specifier = SpecifierSet(f"=={version}")
+        return pinned
 
     def _cached(self, requirement: Requirement, target: WheelTarget) -> Path | None:
         suitable, name = [], canonicalize_name(requirement.name)
@@ -89,23 +107,19 @@ class WheelCache:
         return max(suitable)[1] if suitable else None
 
     def _download(self, requirements: Sequence[Requirement], target: WheelTarget) -> None:
+        """Raises PipFailed."""
         libraries = requirements[0].name if len(requirements) == 1 else f"{len(requirements)} libraries"
         self._report(
             f"Downloading {libraries} for {target.platform.label} and Python {target.python_version}."
         )
         # Only whole files may appear in the cache.
         with staging_folder(self._folder) as folder:
-            try:
-                run_pip(
-                    self._folder,
-                    *("download", "--dest", str(folder), "--python-version", target.python_version),
-                    *(f"--platform={platform}" for platform in target.wheel_platforms),
-                    *map(str, requirements),
-                )
-            except PipFailed as error:
-                if error.is_offline:
-                    raise IndexUnreachable(platform=target.platform.label) from error
-                raise WheelsUnavailable(platform=target.platform.label, reason=error) from error
+            run_pip(
+                self._folder,
+                *("download", "--dest", str(folder), "--python-version", target.python_version),
+                *(f"--platform={platform}" for platform in target.wheel_platforms),
+                *map(str, requirements),
+            )
             for wheel in folder.glob("*.whl"):
                 files.replace(wheel, self._folder / wheel.name)
 

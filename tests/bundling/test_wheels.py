@@ -58,6 +58,19 @@ def test_markers_and_tags_are_those_of_the_target(tmp_path, platform, python, ex
     assert sorted(path.stem for path in found.values()) == expected
 
 
+def test_an_installed_version_that_the_index_lacks_gives_way_to_another(tmp_path, monkeypatch):
+    def pip(command, **_):
+        reason = f"ERROR: No matching distribution found for {command[command.index('--quiet') - 1]}\n"
+        return subprocess.CompletedProcess(command, 1, b"", reason.encode())
+
+    monkeypatch.setattr(subprocess, "run", pip)
+    other, target = wheel(tmp_path, "trio-99-py3-none-any"), WheelTarget(LINUX, (3, 11))
+
+    assert WheelCache(tmp_path, print).resolve(["trio>=0.1"], target) == {"trio": other}
+    with pytest.raises(WheelsUnavailable, match="found for trio<99"):
+        WheelCache(tmp_path, print).resolve(["trio<99"], target)
+
+
 def test_a_library_has_the_version_that_is_installed(tmp_path):
     installed = wheel(tmp_path, f"click-{metadata.version('click')}-py3-none-any")
     wheel(tmp_path, "click-999-py3-none-any")
