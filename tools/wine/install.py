@@ -40,7 +40,12 @@ WINE_SETTINGS = {
 _REVISION = 1
 """Increase this after changing how a part is built."""
 _PROGRAMS = {"wine": "Debian's wine and wine64", "ld": "Debian's binutils", "micromamba": "micromamba"}
-_MARKERS = {"sys_platform": "win32", "platform_system": "Windows", "os_name": "nt"}
+_MARKERS = {
+    "sys_platform": "win32",
+    "platform_system": "Windows",
+    "os_name": "nt",
+    "python_version": PYTHON_VERSION,
+}
 _FOR_TESTS = ("pytest", "pytest-xdist", "hypothesis")
 _INDIRECT = ("colorama", "tzdata")
 """Libraries need these only on Windows, and pip evaluates their conditions for the machine that it runs on."""
