@@ -74,6 +74,31 @@ def test_two_nodes_behind_routers_talk_through_a_third(tmp_path: Path) -> None:
     run(test)
 
 
+def test_a_relay_reaches_a_node_although_it_has_opened_their_connection_itself(tmp_path: Path) -> None:
+    identities = make_mesh(tmp_path, "ann", "bob", "cat")
+
+    async def test() -> None:
+        async with network() as net:
+            way = Map(net)
+            ann, bob, cat = [
+                await way.start(*each) for each in zip(("ann", "bob", "cat"), identities, strict=True)
+            ]
+            way.directions["ann", cat.id] = way.directions["bob", cat.id] = Directions((cat.address,))
+            way.directions["ann", bob.id] = Directions((), (cat.id,))
+            # Given that bob keeps a connection which cat opened by a route that is gone
+            way.directions["cat", bob.id] = Directions((bob.address,))
+            cat.links.send(bob.id, control(1))
+            await bob.inbox.receive()
+            bob.links.keep([cat.id])
+            del way.directions["cat", bob.id]
+            # Then cat has it dial back, for itself and for others
+            assert await cat.links.reach(bob.id) is None
+            ann.links.send(bob.id, block())
+            assert await bob.inbox.receive() == (ann.id, block())
+
+    run(test)
+
+
 def test_a_node_that_gets_no_further_than_its_own_relay_reaches_everybody(tmp_path: Path) -> None:
     ann_identity, bob_identity, cat_identity, dan_identity = make_mesh(tmp_path, "ann", "bob", "cat", "dan")
 

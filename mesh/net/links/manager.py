@@ -103,7 +103,9 @@ class Links:
             self._me, self, join_endpoint, admin_endpoint, reachability_endpoint, self._gate
         )
         self._rendezvous = Rendezvous()
-        self._dialer = Dialer(self._me, directions, self._rendezvous, self.send, self._has_dialled_us)
+        self._dialer = Dialer(
+            self._me, directions, self._rendezvous, self.send, self._has_dialled_us, self.connected
+        )
         self.relay = Relay(
             self._dialer, self._rendezvous, self.send, self._has_dialled_us, self._acceptor.answer
         )

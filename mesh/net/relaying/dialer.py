@@ -40,15 +40,17 @@ class Dialer:
         rendezvous: Rendezvous,
         say: Callable[[NodeId, CallThrough | Called], None],
         has_dialled_us: Callable[[NodeId], bool],
+        is_connected: Callable[[NodeId], bool],
     ) -> None:
         """`directions` returns the routes to a node, if known. `has_dialled_us` returns whether a node has
-        an open connection to us, which `say` then uses. `rendezvous` receives the streams of nodes that dial
-        back."""
+        opened a connection to us, which `say` then uses, and `is_connected` whether either side has.
+        `rendezvous` receives the streams of nodes that dial back."""
         self._me = me
         self._directions = directions
         self._rendezvous = rendezvous
         self._say = say
         self._has_dialled_us = has_dialled_us
+        self._is_connected = is_connected
 
     @asynccontextmanager
     async def connected(
@@ -96,12 +98,16 @@ class Dialer:
             raise
         return stream
 
-    def _to(self, node: NodeId, hops: int) -> list[Way]:
+    def _to(self, node: NodeId, hops: int, *, is_answer: bool = False) -> list[Way]:
         """Return the routes to `node`. Raises Broken if there are none."""
         known = self._directions(node)
         if known is None:
             raise Broken("no address is known")
         ways = ways_to(node, self._me, known, hops, has_dialled_us=self._has_dialled_us(node))
+        # Our own connection may have replaced the one that the node keeps to us. An answer must not ask for
+        # another dial-back, or two nodes that cannot dial each other would ask in turn for ever.
+        if not is_answer and CallBack() not in ways and self._is_connected(node):
+            ways.append(CallBack())
         if not ways:
             raise Broken("no route to it is known")
         return ways
@@ -129,7 +135,7 @@ class Dialer:
     async def answer(self, relay: NodeId, call: bytes, hops: int = 0) -> trio.SocketStream:
         """Open a stream to `relay` for a call. The relay either forwards it or is itself the caller.
         Raises Broken."""
-        tries = [partial(self._plain, each, relay, call) for each in self._to(relay, hops)]
+        tries = [partial(self._plain, each, relay, call) for each in self._to(relay, hops, is_answer=True)]
         try:
             stream = await first_of(tries, _hang_up)
         except Refused as error:  # the relay refused, so the target may well be running
