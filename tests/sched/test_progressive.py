@@ -112,8 +112,9 @@ def test_scenario(name: str, nodes: int, seed: int) -> None:
     play(f"progressive-{name}", seed, nodes, check_every=scaled(100, 10))
 
 
-def test_only_one_keeper_adopts_the_samples_of_a_continued_still() -> None:
-    play("progressive-limits", seed=2, nodes=3, check_every=100, sites=3)
+@pytest.mark.parametrize(("nodes", "sites"), [(3, 3), (8, 1)])
+def test_only_one_keeper_adopts_the_samples_of_a_continued_still(nodes: int, sites: int) -> None:
+    play("progressive-limits", seed=2, nodes=nodes, check_every=500, sites=sites)
 
 
 def test_a_damaged_sum_fails_the_still_by_name_and_a_rerender_without_its_node_succeeds() -> None:

@@ -74,8 +74,8 @@ class Rescue:
         unclaimed.remove_all(job.work.claimed())
         unclaimed.remove_all(job.layout.loose_last_steps(unclaimed))
         job.trade.orphans.see(unclaimed, core.now)
-        # Turns are a whole patrol apart, because an edit that reopens a job starts all keepers' patrols at once.
-        wait = config.settle_seconds + config.patrol_seconds * self._rank(job, core.me)
+        # Turns are two patrols apart, because a keeper may notice the work a whole patrol later than the next one.
+        wait = config.settle_seconds + 2 * config.patrol_seconds * self._rank(job, core.me)
         ripe = job.trade.orphans.ripe(core.now, wait)
         if ripe:
             self._adoption.adopt_from(job, None, ripe)
