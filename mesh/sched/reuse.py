@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import os
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import replace
-from itertools import islice, starmap
+from itertools import islice, starmap, takewhile
+from operator import eq
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, JobId, NodeId, short
@@ -108,7 +108,8 @@ class ReuseAdvisor:
 
         def similarity(other: Job) -> tuple[bool, int, int]:
             theirs = other.manifest
-            shared = os.path.commonprefix((mine.name, theirs.name)).rstrip("0123456789")  # noqa: RUF071 - not paths
+            length = sum(takewhile(bool, map(eq, mine.name, theirs.name)))
+            shared = mine.name[:length].rstrip("0123456789")
             return theirs.traits.series == mine.traits.series, len(shared), theirs.submitted_ms
 
         others = (one for one in self._core.jobs.values() if one.manifest.traits.reuses and one is not job)
