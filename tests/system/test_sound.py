@@ -5,6 +5,7 @@ from __future__ import annotations
 import struct
 from pathlib import Path
 
+import av
 import numpy as np
 import pytest
 
@@ -258,8 +259,10 @@ def test_every_layout_keeps_its_speakers_in_a_movie_s_codecs(layout, container, 
     speakers = " ".join(layout.speakers)
     plan = plan_sound(SoundRequest((untagged(speakers),), speakers), SPAN)
     movie = movie_of(["a.aiff"], plan.mix, MovieSettings(container, audio=codec))
-    in_opus = {"4.0": "L R C - Cs Cs", "5.0": "L R C - Ls Rs", "6.1": "L R C LFE Cs Cs Ls Rs"}
-    expected = in_opus.get(layout, speakers) if codec is AudioCodec.OPUS else speakers
+    in_opus = {"4.0": "L R C - Cs Cs", "5.0": "L R C - Ls Rs"} if codec is AudioCodec.OPUS else {}
+    expected = {"6.1": "L R C LFE Cs Cs Ls Rs", **in_opus}.get(layout, speakers)
+    with av.open(str(movie)) as opened:
+        assert "channels" not in next(opened.decode(audio=0)).layout.name, "the speakers have no names"
     assert heard(decoded(movie, len(expected.split()))) == expected
 
 

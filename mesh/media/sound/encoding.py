@@ -26,6 +26,8 @@ _SUBSTITUTES = {
     AudioCodec.MP2: dict.fromkeys(_WIDE, SoundLayout.STEREO),
     AudioCodec.MP3: dict.fromkeys(_WIDE, SoundLayout.STEREO),
     AudioCodec.AC3: dict.fromkeys((SoundLayout.SIX_ONE, SoundLayout.SEVEN_ONE), SoundLayout.SURROUND),
+    # The FFmpeg of PyAV 18 writes a 6.1 whose speakers no decoder can name.
+    AudioCodec.AAC: {SoundLayout.SIX_ONE: SoundLayout.SEVEN_ONE},
     # Opus has no 4.0, and its 5.0 and 6.1 come out of FFmpeg with their channels swapped.
     AudioCodec.OPUS: {
         SoundLayout.FOUR: SoundLayout.SURROUND,
