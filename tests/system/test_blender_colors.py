@@ -47,6 +47,8 @@ def on_a_node(program, plan, folder):
 
 
 def test_a_node_renders_the_colours_of_the_artists_configuration_and_variables(program, tmp_path):
+    if not is_module(str(program)):
+        pytest.importorskip("PyOpenColorIO")  # Debian's Blender lacks it
     artist = write_studio(tmp_path / "studio")
     scene = build(program, "plain", tmp_path / "shot", artist)
 

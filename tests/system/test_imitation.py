@@ -54,7 +54,7 @@ def imitating(tmp_path_factory):
     imitation.install(folder)
 
     def python(*arguments, cwd):
-        environment = {**os.environ, "PYTHONPATH": str(folder)}
+        environment = {**os.environ, "PYTHONPATH": str(folder), "PYTHONUTF8": "0"}
         done = subprocess.run(
             (sys.executable, *arguments),
             cwd=cwd,

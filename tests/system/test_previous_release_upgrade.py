@@ -7,6 +7,7 @@ from contextlib import ExitStack
 import numpy as np
 import pytest
 
+from mesh.media.codecs import codec_version
 from tests.support.packages import ffmpeg
 from tests.support.real_nodes import wait_for
 from tests.support.soak import few
@@ -58,7 +59,8 @@ def test_everything_that_was_under_way_arrives(blender, tmp_path, first, second)
 
         def wait(wanted):
             with farm.nodes["ada"].connect() as client:
-                wait_for(client, lambda status: wanted({job.name: job for job in status.jobs}))
+                status = wait_for(client, lambda status: wanted({job.name: job for job in status.jobs}))
+            return {job.name: job for job in status.jobs}
 
         def upgrade(name):
             farm.nodes[name].end()
@@ -87,6 +89,10 @@ def test_everything_that_was_under_way_arrives(blender, tmp_path, first, second)
         upgrade(second)
         farm.run("ada", "edit", "shot", "--frames", f"1-{FRAMES}")
         farm.run("ada", "resume", "watched")
+        # and the movie is resubmitted as its status proposes, if the upgrade has brought another PyAV
+        if wait(bool)["shot.mov"].build != codec_version():
+            stuck = wait(lambda jobs: "mesh resubmit" in jobs["shot.mov"].movie.waiting)["shot.mov"]
+            farm.run("ada", *stuck.movie.waiting.rpartition(": mesh ")[2].split())
 
         # then the frames are Blender's own, the movie shows them, and the job file was submitted once
         wait(lambda jobs: jobs["shot"].frames_delivered == FRAMES and movie.exists())
