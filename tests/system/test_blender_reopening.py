@@ -122,6 +122,24 @@ def drape(*_):
 def register():
     bpy.app.handlers.load_post.append(drape)
 """
+PASSIVE = """
+import os, sys, bpy
+bpy.ops.wm.open_mainfile(filepath=os.path.abspath("plain.blend"))
+bpy.ops.rigidbody.object_add(type="PASSIVE")
+bpy.ops.wm.save_as_mainfile(filepath=sys.argv[1])
+os._exit(0)
+"""
+DROP = """
+import bpy
+bl_info = {"name": "Drop", "version": (1, 0), "blender": (3, 0, 0)}
+
+@bpy.app.handlers.persistent
+def drop(*_):
+    bpy.data.objects["Cube"].rigid_body.type = "ACTIVE"
+
+def register():
+    bpy.app.handlers.render_pre.append(drop)
+"""
 RISE = """
 import bpy
 bl_info = {"name": "Rise", "version": (1, 0), "blender": (3, 0, 0)}
@@ -193,9 +211,10 @@ def test_a_script_changes_a_relocated_file_once_and_may_choose_its_bake(blender,
         assert same(image.content, folder / "zones.png")
 
 
-def with_drape(blender, file):
+def with_drape(blender, file, **mode):
     archive = file.parent / archive_name("drape")
-    plan = planned(blender, file, Options(allow_scripts=True, addons=(str(file.with_name("drape.py")),)))
+    options = Options(allow_scripts=True, addons=(str(file.with_name("drape.py")),))
+    plan = planned(blender, file, options, **mode)
     archive.parent.mkdir(exist_ok=True)
     archive.write_bytes(plan.generated[archive_name("drape")])
     return plan
@@ -237,6 +256,33 @@ def test_a_simulation_that_is_created_during_the_render_is_refused(blender, fold
         assert session.render(Unit(1, 0, plan.picture.positions), Watcher()).files
         with pytest.raises(FrameFailed, match="simulation of Cube during the render"):
             session.render(Unit(3, 0, plan.picture.positions), Watcher())
+
+
+def test_it_is_also_refused_in_a_frame_that_is_assembled_from_pieces(blender, folder, tmp_path):
+    file = tmp_path / "plain.blend"
+    file.write_bytes((folder / file.name).read_bytes())
+    (tmp_path / "drape.py").write_text(DRAPE.replace("load_post", "frame_change_pre"))
+    plan = with_drape(blender, file, size=(640, 64))
+    (tmp_path / "work").mkdir()
+
+    with closing(opened(blender, file, plan, tmp_path / "work")) as session:
+        piece = session.render(Unit(3, 0, plan.picture.grid.count), Watcher())
+        with pytest.raises(FrameFailed, match="simulation of Cube during the render"):
+            session.finish(3, [piece], Watcher())
+
+
+def test_it_is_also_refused_if_the_file_had_it_but_idle(blender, folder, tmp_path):
+    file = tmp_path / "passive.blend"
+    subprocess.run([blender, "-I", "-c", PASSIVE, file], cwd=folder, check=True, capture_output=True)
+    (tmp_path / "drape.py").write_text(DROP)
+    plan = with_drape(blender, file)
+    (tmp_path / "work").mkdir()
+
+    with (
+        closing(opened(blender, file, plan, tmp_path / "work")) as session,
+        pytest.raises(FrameFailed, match="during the render"),
+    ):
+        session.render(Unit(3, 0, plan.picture.positions), Watcher())
 
 
 def test_a_simulation_that_a_script_creates_is_refused_unless_one_node_bakes_it(
