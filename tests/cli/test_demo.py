@@ -1,6 +1,5 @@
 """The demo's output folder."""
 
-import os
 from pathlib import Path
 
 import pytest
@@ -8,14 +7,22 @@ import pytest
 from mesh.cli.demo.command import DemoFolderTaken, _make_folder
 
 
-def test_the_demo_can_run_twice_in_the_current_folder_but_not_among_other_files(tmp_path, monkeypatch):
+def test_a_second_demo_removes_only_the_files_of_the_first(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     _make_folder(Path())
-    Path("frames").mkdir()
-    Path("frames/1.png").touch()
-    with pytest.raises(DemoFolderTaken):
-        _make_folder(Path("frames"))
+    demos = {"still-life.glb", "still-life.webp", "frames/still-life.0001.png", ".nodes/ada/mesh.toml"}
+    users = {"thesis.txt", "still-life.blend", "frames/shot.0001.png", "scenes/shot.blend"}
+    for file in map(Path, demos | users):
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.touch()
 
     _make_folder(Path())
 
-    assert os.listdir() == [".mesh-demo"]
+    assert {str(file) for file in Path().rglob("*") if file.is_file()} == {*users, ".mesh-demo"}
+
+
+def test_the_demo_refuses_a_folder_that_has_only_other_files(tmp_path):
+    (tmp_path / "still-life.glb").touch()
+
+    with pytest.raises(DemoFolderTaken):
+        _make_folder(tmp_path)

@@ -44,7 +44,9 @@ BUCKET = 32
 """Smaller than usual, so that three nodes have something to share."""
 
 _MARKER = ".mesh-demo"
-"""Marks a folder that the demo created and may therefore replace."""
+"""Marks a folder in which an earlier demo has run."""
+_NODES = ".nodes"
+_OWN_FILES = ("still-life.glb", "still-life.webp", "frames/still-life.*", "alone/still-life.*")
 
 
 class DemoFolderTaken(MeshError):
@@ -71,7 +73,7 @@ class DemoFramesDiffer(MeshError):
     type=click.Path(path_type=Path),
     default=Path("demo-output"),
     show_default=True,
-    help="The folder for the frames. A folder created by an earlier demo is replaced.",
+    help="The folder for the frames. The files of an earlier demo are replaced.",
 )
 def demo(output: Path) -> None:
     """Render on three local nodes and kill one of them midway.
@@ -93,7 +95,7 @@ def demo(output: Path) -> None:
 def _demo(output: Path) -> ExitCode:
     _make_folder(output)
     scene = output / "still-life.glb"
-    homes = output / ".nodes"
+    homes = output / _NODES
     with ExitStack() as stack:
         stack.callback(files.remove_tree, homes)
         say("generating the scene")
@@ -118,14 +120,15 @@ def _demo(output: Path) -> ExitCode:
 
 
 def _make_folder(output: Path) -> None:
-    """Create an empty, marked folder at `output`. Raises DemoFolderTaken or UnwritableFolder."""
+    """Create a marked folder, or remove an earlier demo's files from it. Raises DemoFolderTaken or UnwritableFolder."""
     try:
         output.mkdir(parents=True, exist_ok=True)
         if not (output / _MARKER).is_file() and any(output.iterdir()):
             raise DemoFolderTaken(folder=output)
         (output / _MARKER).touch()
-        for old in set(output.iterdir()) - {output / _MARKER}:  # `output` may be the current folder or a link
-            (remove_folder if old.is_dir() and not old.is_symlink() else files.remove)(old)
+        for old in [file for pattern in _OWN_FILES for file in output.glob(pattern)]:
+            files.remove(old)
+        remove_folder(output / _NODES)
     except OSError as error:
         raise UnwritableFolder(folder=output, reason=error.strerror) from error
 
