@@ -573,6 +573,33 @@ def test_the_plate_of_another_project_does_not_keep_a_comp_from_waiting(client, 
         client.change(comp, JobChange(after=(own,)))
 
 
+@pytest.mark.parametrize(
+    ("link", "target", "read", "written"),
+    [
+        ("film", "store/v2", "film/plate", "store/v2/plate"),
+        ("plate/latest", "plate/v001", "plate/latest", "plate/v002"),
+        ("plate/v001", "archive/first", "plate/v001", "plate/v002"),
+    ],
+)
+def test_links_do_not_hide_that_a_comp_has_an_old_plate(client, monkeypatch, link, target, read, written):
+    for folder in (Path(target), Path(link).parent):
+        folder.mkdir(parents=True, exist_ok=True)
+    Path(link).symlink_to(Path(target).absolute())
+    paint(f"{read}/bg.0001.png", GREEN)
+    plan, here = Command.plan, str(Path.cwd())
+    file_map = FileMap(here, f"{here}/comp.txt", here)
+    monkeypatch.setattr(Command, "plan", lambda *given: replace(plan(*given), file_map=file_map))
+    comp = {"files": ["comp.txt"], "extra": [read], "detach": True, "paused": True}
+    (old,) = client.submit_spec(BG_SPEC | comp).jobs
+    plate = {"output": f"{written}/", "overwrite": True, "deliver": True, "paused": True}
+    (bg,) = client.submit_spec(BG_SPEC | plate).jobs
+
+    with pytest.raises(MeshError, match="would keep its uploaded"):
+        client.change(old.job, JobChange(after=(bg.job,)))
+    with pytest.raises(MeshError, match=r"the frames of bg go to|has yet to write"):
+        client.submit_spec(BG_SPEC | comp | {"after": [bg.job]})
+
+
 def test_the_version_of_a_job_without_a_destination_here_is_found_in_its_claims(node, client):
     Path("plate/v002").mkdir(parents=True)
     paint("plate/v001/bg.0001.png", GREEN)

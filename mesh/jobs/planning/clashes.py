@@ -141,10 +141,10 @@ def check_reads_version(
 def _check_version(
     scene: InspectedScene, other: str, outputs: Iterable[tuple[OutputPattern, Sequence[int]]]
 ) -> None:
-    folders = set(map(_real, _folders(scene)))
+    folders = {folder: _unversioned(folder) for folder in _folders(scene)}
     for pattern, frames in outputs:
-        written = _real(pattern.folder)
-        versions = {one for one in folders if without_versions(Path(one)) == without_versions(Path(written))}
+        written, places = _real(pattern.folder), _unversioned(pattern.folder)
+        versions = {_real(folder) for folder, own in folders.items() if own & places}
         read = {
             os.path.dirname(real): file
             for file, real in _inputs(scene, versions)
@@ -182,10 +182,15 @@ def uploaded_output(names: Iterable[str], delivery: DeliveryDetail, frames: Sequ
 
 def _may_be(read: Path, written: Path) -> bool:
     """Whether two folders may differ only in their version. Of a relative path, only the end is known."""
-    read, written = without_versions(read), without_versions(written)
     if read.is_absolute():
-        return _real(read) == _real(written)
+        return not _unversioned(read).isdisjoint(_unversioned(written))
+    read, written = without_versions(read), without_versions(written)
     return fold(f"{written.as_posix()}/").endswith(fold("/".join(("", *read.parts, ""))))
+
+
+def _unversioned(folder: Path) -> set[str]:
+    """The real path without its version. A link may lead into a version folder, and a version folder may be a link."""
+    return {_real(without_versions(one)) for one in (folder, Path(os.path.realpath(folder)))}
 
 
 def _folders(scene: InspectedScene) -> set[Path]:
