@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-import tempfile
 import time
 from collections.abc import Iterable
 from contextlib import suppress
@@ -13,6 +11,7 @@ from mesh.errors import ExitCode, MeshError
 from mesh.jobs.results.outputs import OutputPattern
 from mesh.model.frames import frames_in_words
 from mesh.model.rerenders import Rerender, Rerenders
+from mesh.system.staging import staging_folder
 
 
 class ObsoleteFiles(MeshError):
@@ -44,6 +43,6 @@ def obsolete_frames(pattern: OutputPattern, frames: Iterable[int], requests: Ite
 
 def _clock_lag(folder: Path) -> float:
     """The seconds by which new files in a folder seem too old. A file server stamps them with its own clock."""
-    with suppress(OSError), tempfile.TemporaryFile(prefix=".mesh-", dir=folder) as probe:
-        return time.time() - os.fstat(probe.fileno()).st_mtime
+    with suppress(OSError), staging_folder(folder, ".mesh-") as probe:
+        return time.time() - probe.stat().st_mtime
     return 0.0
