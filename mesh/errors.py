@@ -17,7 +17,7 @@ from types import TracebackType
 
 
 class ExitCode(IntEnum):
-    """The command line's exit codes, as listed in docs/scripting.md."""
+    """The command line's exit codes, as listed in docs/reference/commands.md."""
 
     DONE = 0
     FRAMES_FAILED = 1
