@@ -29,6 +29,13 @@ MUTANTS = (
         f"{_STORY}[farm-inputs-killed]",
     ),
     Mutant(
+        "inputs-queue-on-the-first-node",
+        "sched/stealing/dispatch",
+        "if left > state.joining else 1",
+        "if left else 1",
+        f"{_STORY}[farm-inputs-few]",
+    ),
+    Mutant(
         "inputs-outlive-their-source",
         "sched/sources",
         "return source.cancelled and",

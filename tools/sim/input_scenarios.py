@@ -167,6 +167,28 @@ def inputs_false(seed: int, nodes: int, log: Log | None, check_every: int) -> Fi
     return {"seconds": seconds, "again": len(chain.pictures.units("segments")) - len(chain.segments.frames)}
 
 
+def inputs_few(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
+    """A finished job is encoded in one segment for each node. The nodes that get the scene first take no second one."""
+    source = manifest("frames", _GROUP * nodes, 1)
+    frames = job_id(source)
+    made = farm(
+        seed,
+        nodes,
+        log=log,
+        check_every=check_every,
+        bucket_seconds=lambda _host, job, _frame: 0.1 if job == frames else 5.0,
+    )
+    made.world.pictures = TracedPictures()
+    begin(made)
+    made.run_until_done(made.submit(0, source), LIMIT)
+    made.simulation.run(made.simulation.now + 3.0)
+    segments = made.submit(0, reader("segments", source, _GROUP))
+    seconds = made.run_until_done(segments, LIMIT)
+    hosts = [host for _, host, one in made.events if isinstance(one, UnitStarted) and one.job == segments]
+    assert sorted(hosts) == list(range(nodes)), f"the segments were made by {hosts}"
+    return {"seconds": seconds}
+
+
 def inputs_cancelled(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     """Cancelling the source cancels the whole chain on every node."""
     chain = Chain(farm(seed, nodes, log=log, check_every=check_every), manifest("frames", 40 * nodes))
@@ -182,6 +204,7 @@ STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] =
     "farm-inputs": (4, inputs),
     "farm-inputs-killed": (4, inputs_killed),
     "farm-inputs-false": (5, inputs_false),
+    "farm-inputs-few": (4, inputs_few),
     "farm-inputs-cancelled": (3, inputs_cancelled),
 }
 """By name: the default number of nodes, and the scenario."""

@@ -52,6 +52,8 @@ class _Round:
 
     job: Job
     able: list[NodeId]
+    joining: int
+    """How many more nodes will be able once they have the scene."""
     busy_for: Callable[[NodeId], float]
     held: dict[NodeId, IntervalSet] = field(default_factory=dict)
     """The missing units that each node claims or has just been sent."""
@@ -88,10 +90,13 @@ class InputDispatch:
         usable = unbroken_frames(source.facts, source.layout) if source.manifest.traits.chained else None
         if inputs.dedicated and source.facts.complete and source.facts.frames_failed:
             self._fail_with_source(job, inputs, source, usable)
-        state = _Round(job, self._able(job), cache(partial(busy_for, core)))
+        candidates = self._candidates(job)
+        able = [node for node in candidates if node in job.facts.scene_holders]
+        state = _Round(job, able, len(candidates) - len(able), cache(partial(busy_for, core)))
         waiting = job.open_work().without(self._in_hand(state))
         checks, share = len(state.able) + (usable or 0), self._share(state)
-        free, is_finished = self._free(state, share), source.complete
+        left, is_finished = waiting.size, source.complete
+        free = self._free(state, share, left)
         for position in _positions(waiting):
             if not free:
                 break
@@ -100,7 +105,8 @@ class InputDispatch:
             checks += len(frames) if results or is_finished else 1
             if results:
                 self._send(state, position, results, free)
-                free = self._free(state, share)
+                left -= 1
+                free = self._free(state, share, left)
             elif is_finished:
                 for frame in frames:
                     self._want(source, frame)
@@ -176,12 +182,10 @@ class InputDispatch:
 
     # --- which node gets a unit ---------------------------------------------------------------------
 
-    def _able(self, job: Job) -> list[NodeId]:
+    def _candidates(self, job: Job) -> list[NodeId]:
         core = self._core
         nodes = [core.me] * core.i_can_render(job) + list(filter(core.here, core.other_able(job)))
-        nodes = [
-            node for node in nodes if node in job.facts.scene_holders and self._ranking.allows(job, node)
-        ]
+        nodes = [node for node in nodes if self._ranking.allows(job, node)]
         # These units would go first there, and hold up a chained job that no other node can continue.
         chains = [one for one in self._ranking.ranked() if one.manifest.traits.chained]
         return [node for node in nodes if not any(self._has_work(chain, node) for chain in chains)]
@@ -201,14 +205,15 @@ class InputDispatch:
         own = core.priority(state.job)
         return math.ceil(len(state.able) * own / (own + others))
 
-    def _free(self, state: _Round, share: int) -> list[NodeId]:
-        """Return the nodes that can take another unit."""
+    def _free(self, state: _Round, share: int, left: int) -> list[NodeId]:
+        """Return the nodes that can take one of the `left` units. The last ones do not queue while nodes are joining."""
+        limit = _PER_NODE if left > state.joining else 1
         has_room = sum(state.load(node) > 0 for node in state.able) < share
         resting = state.job.trade.resting
         return [
             node
             for node in state.able
-            if state.load(node) < _PER_NODE
+            if state.load(node) < limit
             and (has_room or state.load(node))
             and resting.get(node, 0.0) <= self._core.now
         ]
