@@ -600,13 +600,15 @@ def test_links_do_not_hide_that_a_comp_has_an_old_plate(client, monkeypatch, lin
         client.submit_spec(BG_SPEC | comp | {"after": [bg.job]})
 
 
-def test_the_version_of_a_job_without_a_destination_here_is_found_in_its_claims(node, client):
+@pytest.mark.parametrize("read", ["plate/v001", "plate/latest"])
+def test_the_version_of_a_job_without_a_destination_here_is_found_in_its_claims(node, client, read):
     Path("plate/v002").mkdir(parents=True)
+    Path("plate/latest").symlink_to("v001")
     paint("plate/v001/bg.0001.png", GREEN)
     (bg,) = client.submit_spec(BG_SPEC | {"detach": True, "paused": True}).jobs
     pattern = OutputPattern(Path("plate/v002"), "bg.####", (".png",))
     Owners(None).take(bg.job, pattern, [1], Existing.OVERWRITE)
-    comp = {"files": ["comp.txt"], "extra": ["plate/v001"], "after": ["bg"], "detach": True}
+    comp = {"files": ["comp.txt"], "extra": [read], "after": ["bg"], "detach": True}
     with pytest.raises(MeshError, match="the frames of bg go to"):
         client.submit_spec(BG_SPEC | comp)
 

@@ -130,7 +130,7 @@ def check_reads_version(
     scene: InspectedScene, job: JobStatus, delivery: DeliveryDetail, owners: Owners
 ) -> None:
     """Raise ReadsOtherVersion if the scene reads the frames of a job before it only in another version."""
-    read, outputs = _folders(scene), list(_outputs(job, delivery))
+    read, outputs = _version_folders(scene), list(_outputs(job, delivery))
     for folder in () if outputs else read:  # another machine may write the job to a shared volume
         with suppress(OSError):
             for version in versions_of(folder):
@@ -158,7 +158,7 @@ def _check_version(
 
 def newer_version_notes(scene: InspectedScene, owners: Owners) -> Iterator[PlanNote]:
     """Yield a note for each version folder of the scene that a job has superseded. Without `--after`, that may be intended."""
-    read = _folders(scene)
+    read = _version_folders(scene)
     for folder in sorted(filter(version_numbers, read)):
         with suppress(OSError):
             versions = (one for one in versions_of(folder) if one.is_dir() and owners.jobs_at([one]))
@@ -195,6 +195,12 @@ def _unversioned(folder: Path) -> set[str]:
 
 def _folders(scene: InspectedScene) -> set[Path]:
     return {file.local.parent for file in (scene.prepared.files if scene.prepared else ())}
+
+
+def _version_folders(scene: InspectedScene) -> set[Path]:
+    """Like `_folders`, but a link such as `latest` is replaced by the version that it leads to."""
+    real = {one: Path(os.path.realpath(one)) for one in _folders(scene)}
+    return {real[one] if version_numbers(real[one]) and not version_numbers(one) else one for one in real}
 
 
 def _outputs(job: JobStatus, delivery: DeliveryDetail) -> Iterator[tuple[OutputPattern, Sequence[int]]]:
