@@ -11,7 +11,7 @@ def test_a_second_demo_removes_only_the_files_of_the_first(tmp_path, monkeypatch
     monkeypatch.chdir(tmp_path)
     _make_folder(Path())
     demos = {"still-life.glb", "still-life.webp", "frames/still-life.0001.png", ".nodes/ada/mesh.toml"}
-    users = {"thesis.txt", "still-life.blend", "frames/shot.0001.png", "scenes/shot.blend"}
+    users = {"thesis.txt", "still-life.blend", "frames/shot.0001.png", "frames/still-life.0001.xcf"}
     for file in map(Path, demos | users):
         file.parent.mkdir(parents=True, exist_ok=True)
         file.touch()

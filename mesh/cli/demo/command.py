@@ -46,7 +46,10 @@ BUCKET = 32
 _MARKER = ".mesh-demo"
 """Marks a folder in which an earlier demo has run."""
 _NODES = ".nodes"
-_OWN_FILES = ("still-life.glb", "still-life.webp", "frames/still-life.*", "alone/still-life.*")
+_FRAME_FILES = tuple(
+    f"{name}/still-life.{'[0-9]' * 4}.{kind}" for name in ("frames", "alone") for kind in ("exr", "png")
+)
+_OWN_FILES = ("still-life.glb", "still-life.webp", *_FRAME_FILES)
 
 
 class DemoFolderTaken(MeshError):
