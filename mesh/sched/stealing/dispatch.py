@@ -92,7 +92,8 @@ class InputDispatch:
             self._fail_with_source(job, inputs, source, usable)
         candidates = self._candidates(job)
         able = [node for node in candidates if node in job.facts.scene_holders]
-        state = _Round(job, able, len(candidates) - len(able), cache(partial(busy_for, core)))
+        joining = sum(node not in job.facts.too_far for node in {*candidates} - {*able})
+        state = _Round(job, able, joining, cache(partial(busy_for, core)))
         waiting = job.open_work().without(self._in_hand(state))
         checks, share = len(state.able) + (usable or 0), self._share(state)
         left, is_finished = waiting.size, source.complete
