@@ -91,8 +91,9 @@ class InputDispatch:
         if inputs.dedicated and source.facts.complete and source.facts.frames_failed:
             self._fail_with_source(job, inputs, source, usable)
         candidates = self._candidates(job)
-        able = [node for node in candidates if node in job.facts.scene_holders]
-        joining = sum(node not in job.facts.too_far for node in {*candidates} - {*able})
+        holders, too_far = job.facts.scene_holders, job.facts.too_far
+        able = [node for node in candidates if node in holders]
+        joining = sum(node not in holders and node not in too_far for node in candidates)
         state = _Round(job, able, joining, cache(partial(busy_for, core)))
         waiting = job.open_work().without(self._in_hand(state))
         checks, share = len(state.able) + (usable or 0), self._share(state)
