@@ -557,19 +557,35 @@ def test_a_comp_that_has_the_old_plate_cannot_be_put_after_the_job_that_replaces
     client.change(comp("plate"), change)
 
 
+def with_file_map(monkeypatch, home):
+    """Blender's jobs have one. It says where their files were at the first submission."""
+    plan, file_map = Command.plan, FileMap(str(home), f"{home}/comp.txt", str(home))
+    monkeypatch.setattr(Command, "plan", lambda *given: replace(plan(*given), file_map=file_map))
+
+
+def test_a_comp_from_an_archive_of_another_machine_is_compared_by_its_names(client, monkeypatch):
+    paint("plate/bg.0001.png", GREEN)
+    plate = {"output": "plate/", "overwrite": True, "deliver": True, "paused": True}
+    (bg,) = client.submit_spec(BG_SPEC | plate).jobs
+    with_file_map(monkeypatch, "/home/bob/film")
+    comp = {"files": ["comp.txt"], "extra": ["plate"], "detach": True, "paused": True}
+    (old,) = client.submit_spec(BG_SPEC | comp).jobs
+
+    with pytest.raises(MeshError, match="would keep its uploaded plate"):
+        client.change(old.job, JobChange(after=(bg.job,)))
+
+
 def test_the_plate_of_another_project_does_not_keep_a_comp_from_waiting(client, monkeypatch):
     def submit(**keys):
         return client.submit_spec(BG_SPEC | {"paused": True} | keys).jobs[0].job
 
     paint("plate/bg.0001.png", GREEN)
     own, other = (submit(output=one, overwrite=True, deliver=True) for one in ("plate/", "other/plate/"))
-    plan, here = Command.plan, str(Path.cwd())
-    file_map = FileMap(here, f"{here}/comp.txt", here)  # as Blender's jobs have
-    monkeypatch.setattr(Command, "plan", lambda *given: replace(plan(*given), file_map=file_map))
+    with_file_map(monkeypatch, Path.cwd())
     comp = submit(files=["comp.txt"], extra=["plate"], detach=True)
 
     client.change(comp, JobChange(after=(other,)))
-    with pytest.raises(MeshError, match=f"would keep its uploaded {here}"):
+    with pytest.raises(MeshError, match=f"would keep its uploaded {Path.cwd()}"):
         client.change(comp, JobChange(after=(own,)))
 
 
@@ -586,9 +602,7 @@ def test_links_do_not_hide_that_a_comp_has_an_old_plate(client, monkeypatch, lin
         folder.mkdir(parents=True, exist_ok=True)
     Path(link).symlink_to(Path(target).absolute())
     paint(f"{read}/bg.0001.png", GREEN)
-    plan, here = Command.plan, str(Path.cwd())
-    file_map = FileMap(here, f"{here}/comp.txt", here)
-    monkeypatch.setattr(Command, "plan", lambda *given: replace(plan(*given), file_map=file_map))
+    with_file_map(monkeypatch, Path.cwd())
     comp = {"files": ["comp.txt"], "extra": [read], "detach": True, "paused": True}
     (old,) = client.submit_spec(BG_SPEC | comp).jobs
     plate = {"output": f"{written}/", "overwrite": True, "deliver": True, "paused": True}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
 
@@ -56,10 +57,14 @@ async def check_added_dependencies(
 
 
 async def _uploaded(node: Node, scene: JobPlan) -> list[str]:
-    """The absolute paths of a job's files if they are known to be this machine's, and otherwise their names in the job."""
+    """The absolute paths of a job's files if they are known to be this machine's, and otherwise their names in the job.
+
+    An archive has the paths of the machine that first submitted it.
+    """
     view = node.jobs.job(scene.job, shares=False)
     if view and view.submitter == node.me:
         with suppress(BadFileMap, BlockAbsent, BlockCorrupt):
             tree = await read_tree(node.disk, scene.manifest.scene_root)
-            return sorted(map(paths.native, tree.paths()))
+            if await trio.to_thread.run_sync(os.path.isfile, paths.native(tree.file_map.scene)):
+                return sorted(map(paths.native, tree.paths()))
     return [file.path for file in scene.files]
