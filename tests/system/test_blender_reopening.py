@@ -122,23 +122,25 @@ def drape(*_):
 def register():
     bpy.app.handlers.load_post.append(drape)
 """
-PASSIVE = """
+CHANGED = """
 import os, sys, bpy
 bpy.ops.wm.open_mainfile(filepath=os.path.abspath("plain.blend"))
-bpy.ops.rigidbody.object_add(type="PASSIVE")
+cube = bpy.data.objects["Cube"]
+exec(sys.argv[2])
 bpy.ops.wm.save_as_mainfile(filepath=sys.argv[1])
 os._exit(0)
 """
-DROP = """
+BEFORE_RENDER = """
 import bpy
-bl_info = {"name": "Drop", "version": (1, 0), "blender": (3, 0, 0)}
+bl_info = {"name": "Change", "version": (1, 0), "blender": (3, 0, 0)}
 
 @bpy.app.handlers.persistent
-def drop(*_):
-    bpy.data.objects["Cube"].rigid_body.type = "ACTIVE"
+def change(*_):
+    cube = bpy.data.objects["Cube"]
+    %s
 
 def register():
-    bpy.app.handlers.render_pre.append(drop)
+    bpy.app.handlers.render_pre.append(change)
 """
 RISE = """
 import bpy
@@ -271,11 +273,33 @@ def test_it_is_also_refused_in_a_frame_that_is_assembled_from_pieces(blender, fo
             session.finish(3, [piece], Watcher())
 
 
-def test_it_is_also_refused_if_the_file_had_it_but_idle(blender, folder, tmp_path):
-    file = tmp_path / "passive.blend"
-    subprocess.run([blender, "-I", "-c", PASSIVE, file], cwd=folder, check=True, capture_output=True)
-    (tmp_path / "drape.py").write_text(DROP)
-    plan = with_drape(blender, file)
+def changed_before_render(blender, folder, file, saved, change):
+    """Plan the plain scene after the statement `saved`, with an add-on that runs `change` before each render."""
+    subprocess.run([blender, "-I", "-c", CHANGED, file, saved], cwd=folder, check=True, capture_output=True)
+    file.with_name("drape.py").write_text(BEFORE_RENDER % change)
+    return with_drape(blender, file)
+
+
+def test_a_hidden_simulation_that_an_add_on_could_show_is_reported(blender, folder, tmp_path):
+    saved = 'cube.modifiers.new("Cloth", "CLOTH"); cube.hide_render = True'
+    change = "cube.hide_render = bpy.context.scene.frame_current < 3"
+
+    plan = changed_before_render(blender, folder, tmp_path / "a.blend", saved, change)
+
+    assert "simulation of Cube is hidden" in " ".join(plan.notes)
+
+
+@pytest.mark.parametrize(
+    ("saved", "change"),
+    [
+        ('bpy.ops.rigidbody.object_add(type="PASSIVE")', 'cube.rigid_body.type = "ACTIVE"'),
+        ('cube.modifiers.new("Cloth", "CLOTH").show_render = False', "cube.modifiers[0].show_render = True"),
+    ],
+    ids=("idle", "disabled"),
+)
+def test_it_is_also_refused_if_the_file_had_it_but_not_running(blender, folder, tmp_path, saved, change):
+    file = tmp_path / "a.blend"
+    plan = changed_before_render(blender, folder, file, saved, change)
     (tmp_path / "work").mkdir()
 
     with (

@@ -251,10 +251,10 @@ def _notes(facts: Any, options: Options) -> Iterator[str]:
         yield color_note(facts["unknown_colors"])
     if facts["unresolved"] and not options.allow_scripts:  # scripts may define them
         yield unresolved_note(facts["unresolved"])
-    if facts["scripts_may_show"] and options.allow_scripts:
+    if facts["scripts_may_show"] and (options.allow_scripts or options.addons):
         yield (
             f"the simulation of {listed(facts['scripts_may_show'])} is hidden, so the farm does not bake it. "
-            "If one of the file's scripts shows it, it will look wrong: bake it in Blender"
+            "If a script or add-on shows it, it will look wrong: bake it in Blender"
         )
     if options.addons and facts["addons_run_each_frame"] and not options.sampling:
         yield (

@@ -138,7 +138,7 @@ def look(
         "scripts": sorted(set(_blocked(scene))),
         "simulated": sorted({one.name for one in unbaked}),
         "scripts_may_show": sorted({one.name for one in simulations.unused})
-        if any(text.use_module for text in bpy.data.texts)
+        if addons.sources or any(text.use_module for text in bpy.data.texts)
         else [],
         "bakes": bake_facts(scene, simulations, last_frame, in_file),
         "missing_bakes": sorted(set(missing_bakes(simulations.with_bakes))),
