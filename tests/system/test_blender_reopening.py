@@ -260,6 +260,23 @@ def test_a_simulation_that_is_created_during_the_render_is_refused(blender, fold
             session.render(Unit(3, 0, plan.picture.positions), Watcher())
 
 
+@pytest.mark.parametrize("cleanup", ["render_post", "render_complete"])
+def test_it_is_also_refused_if_a_handler_removes_it_afterwards(blender, folder, tmp_path, cleanup):
+    file = tmp_path / "plain.blend"
+    file.write_bytes((folder / file.name).read_bytes())
+    remove = 'bpy.app.handlers.persistent(lambda *_: bpy.data.objects["Cube"].modifiers.clear())'
+    source = DRAPE.replace("load_post", "render_init") + f"    bpy.app.handlers.{cleanup}.append({remove})\n"
+    (tmp_path / "drape.py").write_text(source.replace('assert "draped" not in cube, "twice"', ""))
+    plan = with_drape(blender, file)
+    (tmp_path / "work").mkdir()
+
+    with (
+        closing(opened(blender, file, plan, tmp_path / "work")) as session,
+        pytest.raises(FrameFailed, match="simulation of Cube during the render"),
+    ):
+        session.render(Unit(3, 0, plan.picture.positions), Watcher())
+
+
 def test_it_is_also_refused_in_a_frame_that_is_assembled_from_pieces(blender, folder, tmp_path):
     file = tmp_path / "plain.blend"
     file.write_bytes((folder / file.name).read_bytes())

@@ -103,9 +103,9 @@ def write_passes(engine: Any, passes: Sequence[Sequence[str]], size: Sequence[in
 
 
 @contextmanager
-def handling(handlers: list[Any], handler: Callable[..., object]) -> Iterator[None]:
+def handling(handlers: list[Any], handler: Callable[..., object], *, first: bool = False) -> Iterator[None]:
     """Add a function to one of the lists in `bpy.app.handlers` for the duration of the block."""
-    handlers.append(handler)
+    handlers.insert(0 if first else len(handlers), handler)
     try:
         yield
     finally:
