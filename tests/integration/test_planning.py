@@ -627,6 +627,25 @@ def test_the_version_of_a_job_without_a_destination_here_is_found_in_its_claims(
         client.submit_spec(BG_SPEC | comp)
 
 
+@pytest.mark.parametrize(
+    ("plate", "read", "is_noted"),
+    [
+        ({"detach": True}, "plate/bg.0001.png", True),
+        ({"detach": True}, "plate/wood_2048.png", False),
+        ({"detach": True, "output": "elsewhere/"}, "plate/bg.0001.png", False),
+    ],
+)
+def test_a_comp_is_told_if_its_plate_cannot_be_checked(client, plate, read, is_noted):
+    """Other machines know as little about a job's destination as its own does about a job that has none."""
+    paint(read, GREEN)
+    client.submit_spec(BG_SPEC | {"paused": True} | plate)
+    comp = {"files": ["comp.txt"], "extra": [read], "after": ["bg"], "detach": True}
+
+    summary = client.submit_spec(BG_SPEC | comp)
+
+    assert ("does not know where bg writes" in str(summary)) is is_noted
+
+
 def test_a_package_is_outdated_when_a_newer_version_replaces_the_frames_of_its_shot(client):
     frames = {"output": "plate", "deliver": True}
     for job in (first := client.submit_spec(IMF | frames).jobs):

@@ -14,7 +14,7 @@ from mesh.engines.file_map import STORED_FOLDER, fold
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.kinds.movie.wish import BadMovie
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob
-from mesh.jobs.results.outputs import OutputPattern
+from mesh.jobs.results.outputs import Format, OutputPattern
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.versions import version_numbers, versions_of, without_versions
 from mesh.model.delivery import UNDER_WAY, DeliveryState
@@ -105,7 +105,41 @@ def _check_inputs_are_not_outputs(jobs: Sequence[PlannedJob]) -> None:
                 raise ReadsOldFrames(name=reader.name, file=file, other=writer.name)
 
 
-def check_reads_current(
+def check_reads(
+    scene: InspectedScene, job: JobStatus, delivery: DeliveryDetail, owners: Owners
+) -> list[PlanNote]:
+    """Compare a scene's files with the frames of a job before it. Raises ReadsOldFrames, ReadsOtherVersion.
+
+    Returns a note if that is impossible, because only another machine knows where the frames go.
+    """
+    _check_reads_current(scene, job, delivery, owners)
+    read, outputs = _version_folders(scene), list(_outputs(job, delivery))
+    for folder in () if outputs else read:  # another machine may write the job to a shared volume
+        with suppress(OSError):
+            for version in versions_of(folder):
+                outputs += owners.claims_of(job.job, version)
+    _check_version(scene, job.name, outputs)
+    if outputs or job.job in owners.jobs_at(read) or not (file := _possible_frame(scene, job)):
+        return []
+    text = (
+        f"{scene.name} reads {file}. This machine does not know where {job.name} writes its frames, "
+        "so check that this file is not an old one"
+    )
+    return [PlanNote(NoteKind.SCENE, text, scene.name)]
+
+
+def _possible_frame(scene: InspectedScene, job: JobStatus) -> Path | None:
+    """Return a file of the scene that has the format and the number of one of the job's frames."""
+    endings = {Path(one).suffix for one in job.files} or {f".{one}" for one in Format}
+    frames = set(parse_frames(job.frames) if job.frames else ())  # a waiting job may have none yet
+    for file in (one.local for one in (scene.prepared.files if scene.prepared else ())):
+        numbers = map(int, re.findall(r"\d+", file.stem))
+        if file.suffix.lower() in endings and any(one in frames for one in numbers):
+            return file
+    return None
+
+
+def _check_reads_current(
     scene: InspectedScene, job: JobStatus, delivery: DeliveryDetail, owners: Owners
 ) -> None:
     """Raise ReadsOldFrames if the scene uses a file that a job before it has yet to write, here or on a shared volume."""
@@ -124,18 +158,6 @@ def check_reads_current(
         for file, real in _inputs(scene, {_real(pattern.folder)}):
             if _writes(pattern, frames, real):
                 raise ReadsOldFrames(name=scene.name, file=file, other=job.name)
-
-
-def check_reads_version(
-    scene: InspectedScene, job: JobStatus, delivery: DeliveryDetail, owners: Owners
-) -> None:
-    """Raise ReadsOtherVersion if the scene reads the frames of a job before it only in another version."""
-    read, outputs = _version_folders(scene), list(_outputs(job, delivery))
-    for folder in () if outputs else read:  # another machine may write the job to a shared volume
-        with suppress(OSError):
-            for version in versions_of(folder):
-                outputs += owners.claims_of(job.job, version)
-    _check_version(scene, job.name, outputs)
 
 
 def _check_version(
@@ -221,7 +243,7 @@ def inputs_being_replaced(
     for job in jobs() if claimants else ():
         if job.job in claimants and (job.state not in ENDED or job.delivery in UNDER_WAY):
             try:
-                check_reads_current(scene, job, DeliveryDetail(), owners)
+                _check_reads_current(scene, job, DeliveryDetail(), owners)
             except ReadsOldFrames as error:
                 yield error
 

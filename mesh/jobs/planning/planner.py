@@ -18,12 +18,7 @@ from mesh.engines.contract import Engine
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.planning.caller import Caller
-from mesh.jobs.planning.clashes import (
-    check_reads_current,
-    check_reads_version,
-    inputs_being_replaced,
-    newer_version_notes,
-)
+from mesh.jobs.planning.clashes import check_reads, inputs_being_replaced, newer_version_notes
 from mesh.jobs.planning.expecting import announce
 from mesh.jobs.planning.kept_frames import bypassed_file_notes, kept_frame_notes
 from mesh.jobs.planning.movies import plan_movie
@@ -49,7 +44,7 @@ if TYPE_CHECKING:  # most requests check nothing out
 
 
 class FramesUnknown(MeshError):
-    """The frame range of {scene} is unknown until the file exists. With --wait-for-files, specify the frames with --frames."""
+    """With --wait-for-files, {scene} is read only later, so its frame range is unknown. Specify the frames with --frames."""
 
     exit_code = ExitCode.USAGE
 
@@ -235,9 +230,7 @@ class Planner:
                     earlier = client.job(name).status
                     if earlier.successor:
                         earlier = client.job(earlier.successor).status
-                    delivery = client.delivery(earlier.job)
-                    check_reads_current(scene, earlier, delivery, owners)
-                    check_reads_version(scene, earlier, delivery, owners)
+                    notes += check_reads(scene, earlier, client.delivery(earlier.job), owners)
             with self.caller.working("Waiting for nodes to detect their renderers."):
                 if scene.prepared is not None:
                     find_build(scene.engine, scene.prepared.plan.options, scene.prepared.plan.needs, client)

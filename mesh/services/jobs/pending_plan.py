@@ -23,12 +23,7 @@ from mesh.engines.sandbox.launch import node_environment
 from mesh.errors import MeshError
 from mesh.jobs.files.extra import find_extra
 from mesh.jobs.planning.caller import Caller
-from mesh.jobs.planning.clashes import (
-    check_reads_current,
-    check_reads_version,
-    inputs_being_replaced,
-    newer_version_notes,
-)
+from mesh.jobs.planning.clashes import check_reads, inputs_being_replaced, newer_version_notes
 from mesh.jobs.planning.movies import plan_movie
 from mesh.jobs.planning.packages import with_package
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob, scene_notes
@@ -107,8 +102,7 @@ def plan_arrived(
     owners = Owners(paths.owners, config.paths)
     notes = [*scene_notes(scene), *newer_version_notes(scene, owners)]
     for status, delivery in earlier:
-        check_reads_current(scene, status, delivery, owners)
-        check_reads_version(scene, status, delivery, owners)
+        notes += check_reads(scene, status, delivery, owners)
     for error in inputs_being_replaced(scene, owners, partial(_progressing_jobs, paths)):
         raise error
     pattern = parse_output(spec.output, scene.name, (), len(scene.frames), scene.files)
