@@ -88,17 +88,18 @@ def test_what_comes_from_one_site_is_not_told_back_to_it() -> None:
 
 def test_a_member_is_told_of_once_however_often_it_changes_meanwhile() -> None:
     # Given that the budget of the link is spent
-    bench = relay(GossipConfig(relay_rate=10.0))
-    for number in range(10, 60):
+    bench = relay(GossipConfig(relay_rate=100.0))
+    for number in range(30, 50):
         bench.hear(record_of(number, meta=Meta(site="berlin", tags=("t" * 32,) * 8)))
     bench.until(10.0)
     spent = sum(len(record.claim) for _, bulletin in bulletins(bench) for record in bulletin.records)
-    assert spent <= 4096 + 10 * 10
+    assert spent <= 4096 + 10 * 100
+    assert handle(49) not in told_of(bulletins(bench))
     # When one that waits changes again and again, and there is room at last
     for incarnation in range(1, 20):
-        bench.hear(record_of(59, incarnation, meta=Meta(site="berlin", tags=("t" * 32,) * 8)))
-    bench.until(3000.0)
-    assert told_of(bulletins(bench)).count(handle(59)) <= 1
+        bench.hear(record_of(49, incarnation, meta=Meta(site="berlin", tags=("t" * 32,) * 8)))
+    bench.until(30.0)
+    assert told_of(bulletins(bench)).count(handle(49)) == 1
 
 
 def test_what_a_relay_did_not_get_another_of_its_group_is_told() -> None:
