@@ -297,6 +297,15 @@ def changed_before_render(blender, folder, file, saved, change):
     return with_drape(blender, file)
 
 
+def test_a_handler_may_clear_the_other_handlers(blender, folder, tmp_path):
+    file = tmp_path / "a.blend"
+    plan = changed_before_render(blender, folder, file, "pass", "bpy.app.handlers.render_post.clear()")
+    (tmp_path / "work").mkdir()
+
+    with closing(opened(blender, file, plan, tmp_path / "work")) as session:
+        assert session.render(Unit(3, 0, plan.picture.positions), Watcher())
+
+
 def test_a_hidden_simulation_that_an_add_on_could_show_is_reported(blender, folder, tmp_path):
     saved = 'cube.modifiers.new("Cloth", "CLOTH"); cube.hide_render = True'
     change = "cube.hide_render = bpy.context.scene.frame_current < 3"

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from array import array
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Any
 
 import bpy
@@ -109,7 +109,8 @@ def handling(handlers: list[Any], handler: Callable[..., object], *, first: bool
     try:
         yield
     finally:
-        handlers.remove(handler)
+        with suppress(ValueError):  # a script may have cleared the list
+            handlers.remove(handler)
 
 
 @contextmanager
