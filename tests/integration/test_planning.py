@@ -583,6 +583,7 @@ def test_the_plate_of_another_project_does_not_keep_a_comp_from_waiting(client, 
     own, other = (submit(output=one, overwrite=True, deliver=True) for one in ("plate/", "other/plate/"))
     with_file_map(monkeypatch, Path.cwd())
     comp = submit(files=["comp.txt"], extra=["plate"], detach=True)
+    Path("comp.txt").rename("comp_v2.txt")
 
     client.change(comp, JobChange(after=(other,)))
     with pytest.raises(MeshError, match=f"would keep its uploaded {Path.cwd()}"):
@@ -632,6 +633,7 @@ def test_the_version_of_a_job_without_a_destination_here_is_found_in_its_claims(
     [
         ({"detach": True}, "plate/bg.0001.png", True),
         ({"detach": True}, "plate/wood_2048.png", False),
+        ({"detach": True}, "plate/logo_v1.png", False),
         ({"detach": True, "output": "elsewhere/"}, "plate/bg.0001.png", False),
     ],
 )

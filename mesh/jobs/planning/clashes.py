@@ -22,6 +22,9 @@ from mesh.model.frames import parse_frames
 from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.packages.errors import BadPackageRequest
 
+_FRAME_NUMBER = re.compile(r"(\d{3,}|(?<=\.)\d+)$")
+"""As in `bg_0001` and `bg.1`, but not in `logo_v2`."""
+
 
 class SameFileNames(MeshError):
     """{first} and {second} would both write {pattern}. {remedy}"""
@@ -110,7 +113,7 @@ def check_reads(
 ) -> list[PlanNote]:
     """Compare a scene's files with the frames of a job before it. Raises ReadsOldFrames, ReadsOtherVersion.
 
-    Returns a note if that is impossible, because only another machine knows where the frames go.
+    Returns a note if that is impossible, because this machine does not know where the frames go.
     """
     _check_reads_current(scene, job, delivery, owners)
     read, outputs = _version_folders(scene), list(_outputs(job, delivery))
@@ -132,11 +135,14 @@ def _possible_frame(scene: InspectedScene, job: JobStatus) -> Path | None:
     """Return a file of the scene that has the format and the number of one of the job's frames."""
     endings = {Path(one).suffix for one in job.files} or {f".{one}" for one in Format}
     frames = set(parse_frames(job.frames) if job.frames else ())  # a waiting job may have none yet
-    for file in (one.local for one in (scene.prepared.files if scene.prepared else ())):
-        numbers = map(int, re.findall(r"\d+", file.stem))
-        if file.suffix.lower() in endings and any(one in frames for one in numbers):
-            return file
-    return None
+    found = (
+        file
+        for file in (one.local for one in (scene.prepared.files if scene.prepared else ()))
+        if file.suffix.lower() in endings
+        and (number := _FRAME_NUMBER.search(file.stem))
+        and int(number[0]) in frames
+    )
+    return max(found, key=lambda file: job.name in file.name, default=None)
 
 
 def _check_reads_current(

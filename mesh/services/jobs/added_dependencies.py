@@ -65,6 +65,8 @@ async def _uploaded(node: Node, scene: JobPlan) -> list[str]:
     if view and view.submitter == node.me:
         with suppress(BadFileMap, BlockAbsent, BlockCorrupt):
             tree = await read_tree(node.disk, scene.manifest.scene_root)
-            if await trio.to_thread.run_sync(os.path.isfile, paths.native(tree.file_map.scene)):
+            if await trio.to_thread.run_sync(
+                os.path.isdir, os.path.dirname(paths.native(tree.file_map.scene))
+            ):
                 return sorted(map(paths.native, tree.paths()))
     return [file.path for file in scene.files]
