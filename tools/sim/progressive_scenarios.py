@@ -126,7 +126,7 @@ def limits(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     # Each node renders its first sample before the clock starts, and completes the one in hand at the end.
     overrun = timed.samples - limit / SAMPLE_SECONDS * (nodes + 2)
     assert -nodes <= overrun <= 2 * (nodes + 2), f"{overrun} samples beyond the limit"
-    noise = 0.9 * (timed.noise or 0.0)
+    noise, speculated = 0.9 * (timed.noise or 0.0), _speculated(made)
     act(EditName.CONTINUE, *continue_words(0.0, noise))
     clean = finished_still(made, job)
     assert clean.stopped_by is StopReason.NOISE
@@ -136,7 +136,8 @@ def limits(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     act(EditName.FINISH)
     stopped = finished_still(made, job)
     assert stopped.stopped_by is StopReason.USER
-    assert made.world.rendered == stopped.samples + 3, "samples were rendered twice, or left out"
+    unused = made.world.rendered - stopped.samples - 3
+    assert 0 <= unused <= _speculated(made) - speculated, "samples were rendered twice, or left out"
     act(EditName.CONTINUE, *continue_words(0.0, 0.0))
     finished_still(made, job)
     assert list(map(len, made.world.sums.finished)) == [timed.samples, clean.samples, stopped.samples, total]
