@@ -47,6 +47,7 @@ def test_records_that_are_read_are_those_that_were_written(tmp_path: Path, seed:
     else:  # as a process that was killed leaves it: most is in the log
         shutil.copytree(tmp_path, tmp_path / "killed")
         path = tmp_path / "killed" / path.name
+        store.close()
     what = damage.spoil(rng.choice(sorted(path.parent.glob(f"{path.name}*"))), rng)
     with RecordStore(path, told.append) as store:
         found = read_all(store)
