@@ -1,41 +1,24 @@
 """What a release stored beyond plain jobs (`tools/releases/studio.py`) opens in this release, and unfinished work continues."""
 
 import json
-import time
-from contextlib import ExitStack
 
 import pytest
 
 from mesh.api.convert import to_json
-from tests.journeys.computers import LATE_CLOCK
 from tests.security.people import does
 from tests.support.real_nodes import is_done, wait_for
-from tests.support.recorded_farms import UpgradedFarm
 from tests.support.web_requests import WebUser
+from tests.system.recorded_studios import reopened
 from tests.system.test_blender import same
-from tools.harness.processes import wait_for_members
 from tools.releases.comparison import broken_promises
 from tools.releases.farm import digests
 from tools.releases.folders import recorded_farms
-from tools.releases.studio import FOLDER, NAME, mounted
+from tools.releases.studio import FOLDER
 
 
 @pytest.fixture(scope="module", params=recorded_farms("login"))
 def farm(request, blender, tmp_path_factory):
-    """Its clocks show an hour after the recording, because logins and history expire."""
-    folder = tmp_path_factory.mktemp(request.param)
-    with ExitStack() as stack:
-        farm = UpgradedFarm(request.param, folder, stack)
-        stack.enter_context(mounted(folder / NAME))
-        late = round(time.time()) - farm.facts["recorded_at"] - 3600
-        (folder / "sitecustomize.py").write_text(LATE_CLOCK.format(late=late))
-        with (folder / "founder/mesh.toml").open("a") as settings:
-            settings.write(f'[engines.blender]\nprograms = ["{blender}"]\n')
-        environment = {"PYTHONPATH": str(folder)}
-        founder = farm.start("founder", options=(), environment=environment)
-        for name in ("member1", "member2"):
-            farm.start(name, through="founder", options=(), environment=environment)
-        wait_for_members(founder, 3)
+    with reopened(request.param, tmp_path_factory.mktemp(request.param), blender) as farm:
         yield farm
 
 
