@@ -1,11 +1,12 @@
 """Run by a Blender: a still that needs all of its pixels at once: denoiser, glare, a File Output node, a stamp.
 
-`python -I blender_still.py FILE FOLDER VARIANT...` makes it, and renders it into the folder.
+`python -I blender_still.py FILE FOLDER VARIANT...` makes it, and renders it into the folder. A `+` separates several stills.
 """
 
 import os
 import sys
 import wave
+from itertools import groupby
 from math import radians
 
 import bpy
@@ -17,7 +18,7 @@ WIDTH, HEIGHT = 96, 64
 
 
 def make(path: str, *variants: str) -> None:
-    bpy.ops.wm.read_factory_settings(use_empty=True)
+    bpy.ops.wm.read_homefile(use_empty=True, use_factory_startup=True)
     scene = bpy.context.scene
     paint = bpy.data.materials.new("paint")
     paint.use_nodes = True
@@ -153,7 +154,10 @@ def render_alone(path: str, folder: str) -> None:
     bpy.ops.render.render(animation=True)
 
 
-make(sys.argv[1], *sys.argv[3:])
-render_alone(*sys.argv[1:3])
+for is_separator, words in groupby(sys.argv[1:], "+".__eq__):
+    if not is_separator:
+        file, output, *chosen = words
+        make(file, *chosen)
+        render_alone(file, output)
 sys.stdout.flush()
 os._exit(0)

@@ -4,22 +4,23 @@ denoised and composited over all of its pixels, with every file that its nodes w
 from __future__ import annotations
 
 import subprocess
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import closing
 from itertools import cycle, pairwise
 from pathlib import Path
 
 import pytest
 
-from mesh.engines.blender import Blender
 from mesh.engines.blender.builds import BuildLocation
 from mesh.engines.blender.program import Program
+from mesh.engines.blender.session import BlenderSession
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Build, Files, Scene, Session
 from mesh.model.traits import Picture
 from mesh.model.units import Unit
 from mesh.render.pixels import Payload, decode, encode
 from tests.engines.test_blender import Control
-from tests.support.soak import few
+from tests.support.soak import few, soak_repeats
 from tests.system.dying_nodes import submit_while_one_dies
 from tests.system.test_blender import pixels
 
@@ -35,20 +36,33 @@ def run(blender: Path, *arguments: str) -> None:
     assert done.returncode == 0, done.stdout[-2000:] + done.stderr
 
 
-def picture_of(blender: Path, scene: Path, work: Path) -> Picture:
-    """As the plan of a job has it, with smaller buckets."""
-    with Program(str(blender), "inspect", work) as program:
-        facts = program.ask("look", file=str(scene), wishes={})
-    planes = tuple(facts["pieces"]["planes"])
-    return Picture(WIDTH, HEIGHT, BUCKET, planes, tuple(facts["pictures"]), has_last_step=True)
+class Blenders:
+    """One that inspects and two that render. They stay open from one scene to the next."""
 
+    def __init__(self, blender: Path, work: Path) -> None:
+        self._build, self._work = Build("4.5", str(BuildLocation(str(blender), ()))), work
+        self._inspector = Program(str(blender), "inspect", work)
+        self._sessions: dict[str, BlenderSession] = {}
 
-def opened(blender: Path, scene: Path, picture: Picture, work: Path) -> Session:
-    work.mkdir()
-    build = Build("4.5", str(BuildLocation(str(blender), ())))
-    return Blender().open(
-        Scene(scene.parent, scene.name, (FRAME,), picture, Options(), build, 2, work, work / "cache")
-    )
+    def open(self, file: Path) -> list[Session]:
+        """The picture is as the plan of a job has it, with smaller buckets."""
+        facts = self._inspector.ask("look", file=str(file), wishes={})
+        planes = tuple(facts["pieces"]["planes"])
+        picture = Picture(WIDTH, HEIGHT, BUCKET, planes, tuple(facts["pictures"]), has_last_step=True)
+        for name in ("ada", "grace"):
+            (work := self._work / name).mkdir(exist_ok=True)
+            scene = Scene(
+                file.parent, file.name, (FRAME,), picture, Options(), self._build, 2, work, work / "cache"
+            )
+            if name in self._sessions:
+                self._sessions[name].turn_to(scene)
+            else:
+                self._sessions[name] = BlenderSession(scene)
+        return list(self._sessions.values())
+
+    def close(self) -> None:
+        for one in (self._inspector, *self._sessions.values()):
+            one.close()
 
 
 def render(session: Session, start: int, stop: int) -> Payload:
@@ -103,14 +117,8 @@ def name_of(value: tuple[object, ...]) -> str:
     return "-".join(map(str, value)) or "plain"
 
 
-@pytest.mark.parametrize(("variants", "cuts"), VARIANTS, ids=name_of)
-def test_pieces_add_up_to_what_blender_makes_alone(
-    blender: Path, tmp_path: Path, variants: tuple[str, ...], cuts: tuple[int, ...]
-) -> None:
-    scene, alone = tmp_path / "still.blend", tmp_path / "alone"
-    run(blender, str(scene), str(alone), *variants)
-    picture = picture_of(blender, scene, tmp_path)
-    sessions = [opened(blender, scene, picture, tmp_path / name) for name in ("ada", "grace")]
+def assert_pieces_add_up(blenders: Blenders, folder: Path, cuts: tuple[int, ...]) -> None:
+    sessions, alone = blenders.open(folder / "still.blend"), folder / "alone"
 
     pieces = [
         render(session, *cut)
@@ -120,24 +128,48 @@ def test_pieces_add_up_to_what_blender_makes_alone(
 
     assert not differences(files, alone)
     assert not differences(whole(sessions[0]), alone), "after a piece, a whole frame is another one"
-    for session in sessions:
-        session.close()
 
 
 @pytest.fixture(scope="module")
-def interior(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Path]:
-    """The scene, and what Blender makes of it alone."""
-    folder = tmp_path_factory.mktemp("interior")
-    scene, alone = folder / "still.blend", folder / "alone"
-    run(blender, str(scene), str(alone), "interior")
-    return scene, alone
+def stills(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A folder for each variant, with the scene and what Blender makes of it alone."""
+    root, arguments = tmp_path_factory.mktemp("stills"), []
+    for variants in (*(variants for variants, _ in VARIANTS), ("interior",)):
+        (folder := root / name_of(variants)).mkdir()
+        arguments += str(folder / "still.blend"), str(folder / "alone"), *variants, "+"
+    run(blender, *arguments)
+    return root
 
 
-@pytest.mark.parametrize("count", few([3, 2, 1]))
-def test_a_still_is_the_same_on_any_number_of_nodes_though_one_of_several_is_killed(
-    blender: Path, interior: tuple[Path, Path], tmp_path: Path, count: int
+@pytest.fixture(scope="module")
+def blenders(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Blenders]:
+    with closing(Blenders(blender, tmp_path_factory.mktemp("blenders"))) as running:
+        yield running
+
+
+@pytest.mark.parametrize(("variants", "cuts"), VARIANTS, ids=name_of)
+def test_the_pieces_of_one_scene_after_another_add_up(
+    blenders: Blenders, stills: Path, variants: tuple[str, ...], cuts: tuple[int, ...]
 ) -> None:
-    scene, alone = interior
+    assert_pieces_add_up(blenders, stills / name_of(variants), cuts)
+
+
+@soak_repeats("test_the_pieces_of_one_scene_after_another_add_up")
+@pytest.mark.parametrize(("variants", "cuts"), VARIANTS, ids=name_of)
+def test_pieces_add_up_to_what_blender_makes_alone(
+    blender: Path, tmp_path: Path, variants: tuple[str, ...], cuts: tuple[int, ...]
+) -> None:
+    """Each scene gets new Blenders."""
+    run(blender, str(tmp_path / "still.blend"), str(tmp_path / "alone"), *variants)
+    with closing(Blenders(blender, tmp_path)) as blenders:
+        assert_pieces_add_up(blenders, tmp_path, cuts)
+
+
+@pytest.mark.parametrize("count", few([2, 3, 1]))
+def test_a_still_is_the_same_on_any_number_of_nodes_though_one_of_several_is_killed(
+    blender: Path, stills: Path, tmp_path: Path, count: int
+) -> None:
+    scene, alone = stills / "interior/still.blend", stills / "interior/alone"
     submit_while_one_dies(
         tmp_path, blender, str(scene), "-o", str(tmp_path / "frames" / "alone.####"), count=count
     )
