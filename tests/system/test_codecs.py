@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from fractions import Fraction
+from itertools import cycle, islice
 from pathlib import Path
 
 import numpy as np
@@ -76,20 +77,20 @@ def test_prores_4444_keeps_transparency_and_surround_sound(tmp_path):
     assert movie.audio["channels"] == 6
 
 
+def pairs(container):
+    """Each of its video and audio codecs is in at least one pair."""
+    video = [codec for codec in VideoCodec if container in ENCODERS[codec].containers]
+    audio = AUDIO_CODECS[container]
+    return islice(zip(cycle(video), cycle(audio), strict=True), max(len(video), len(audio)))
+
+
 @pytest.mark.parametrize(
-    ("codec", "container"), [(codec, one) for codec in VideoCodec for one in ENCODERS[codec].containers]
+    ("container", "codec", "audio"), [(one, *pair) for one in Container for pair in pairs(one)]
 )
-def test_every_video_codec_works_in_each_of_its_containers(codec, container, tmp_path):
+def test_every_codec_works_in_each_of_its_containers(container, codec, audio, tmp_path):
     profile = 4 if codec is VideoCodec.PRORES_4444 else 3
-    settings = MovieSettings(container, codec, prores_profile=profile, audio=AUDIO_CODECS[container][0])
+    settings = MovieSettings(container, codec, prores_profile=profile, audio=audio)
     assert_right(encoded(tmp_path, settings.at_rate(RATE)))
-
-
-@pytest.mark.parametrize(
-    ("container", "audio"), [(one, audio) for one in Container for audio in AUDIO_CODECS[one][1:]]
-)
-def test_every_audio_codec_works_in_each_of_its_containers(container, audio, tmp_path):
-    assert_right(encoded(tmp_path, MovieSettings(container, audio=audio).at_rate(RATE)))
 
 
 @pytest.mark.parametrize("codec", [VideoCodec.H264, VideoCodec.H265, VideoCodec.VP9, VideoCodec.AV1])
