@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import struct
+from functools import cache
 from pathlib import Path
 
 import av
@@ -37,18 +38,28 @@ def tones(speakers, seconds=0.5):
     return 0.3 * np.sin(2 * np.pi * np.arange(round(48_000 * seconds))[:, None] / 48_000 * hertz)
 
 
-def write(name, tracks, options=PCM, rate=48_000):
-    """Write a track for each array. A .mov, .mkv, .mp4 or .mxf file also gets half a second of picture."""
+def raw_inputs(tracks, rate=48_000):
     inputs = []
     for number, samples in enumerate(tracks):
         Path(f"{number}.raw").write_bytes(samples.astype("<f4").tobytes())
         inputs += f"-f f32le -ar {rate} -ac {samples.shape[1]} -i {number}.raw".split()
+    return inputs
+
+
+def write(name, tracks, options=PCM, rate=48_000):
+    """Write a track for each array. A .mov, .mkv, .mp4 or .mxf file also gets half a second of picture."""
+    inputs = raw_inputs(tracks, rate)
     maps = [f"-map {number}" for number in range(len(tracks))]
     if Path(name).suffix in (".mov", ".mkv", ".mp4", ".mxf"):
         inputs += ["-f", "lavfi", "-i", "color=s=64x64:r=24:d=0.5"]
         maps.insert(0, f"-map {len(tracks)} -c:v mpeg2video")
     ffmpeg(*inputs, *" ".join([*maps, options]).split(), "-y", name)
     return name
+
+
+@cache
+def silent_movie():
+    return Path(write("silent.mov", [], "")).read_bytes()
 
 
 def source(name, tracks, options=PCM):
@@ -82,8 +93,10 @@ def untagged(speakers):
 
 def stems(speakers, names):
     Path("mix").mkdir()
-    for tracks, name in zip(speakers.split("|"), names.split(","), strict=True):
-        source(f"mix/{name}.wav", tracks)
+    inputs, outputs = raw_inputs(map(tones, speakers.split("|"))), []
+    for number, name in enumerate(names.split(",")):
+        outputs += "-map", number, *PCM.split(), f"mix/{name}.wav"
+    ffmpeg(*inputs, *outputs)
     return "mix"
 
 
@@ -124,14 +137,13 @@ def in_package(name, order="", **more):
     """A movie is the package's source, and any other file is the sound of a silent one."""
     is_master = Path(name).suffix in (".mov", ".mkv", ".mp4", ".mxf")
     sound = {} if is_master else {"stems" if Path(name).is_dir() else "sounds": (Path(name),)}
-    master = name if is_master else write("silent.mov", [], "")
+    master = name if is_master else "silent.mov"
+    Path("silent.mov").write_bytes(silent_movie())
     orders = (order,) if order else ()
     request = PackageRequest(master, Path("out"), ImfSettings(), channel_orders=orders, **sound, **more)
     (track,) = check_package(request, None).sounds
-    Path("track.raw").write_bytes(b"".join(track.samples()))
-    channels = track.track.channels
-    raw = ffmpeg("-f", "s24le", "-ar", 48_000, "-ac", channels, "-i", "track.raw", "-f", "f32le", "-")
-    return np.frombuffer(raw, "<f4").reshape(-1, channels)
+    s24le = np.frombuffer(b"".join(track.samples()), np.uint8).reshape(-1, 3)
+    return np.pad(s24le, ((0, 0), (1, 0))).view("<i4").reshape(-1, track.track.channels) / 2**31
 
 
 @pytest.fixture(autouse=True)
