@@ -24,7 +24,7 @@ scene = bpy.context.scene
 scene.render.engine, scene.frame_end = "CYCLES", 3
 scene.render.resolution_x, scene.render.resolution_y = 32, 18
 scene.cycles.samples, scene.cycles.use_denoising = 1, False
-scene.render.use_file_extension = False
+scene.render.use_file_extension, scene.view_settings.view_transform = False, "Standard"
 bpy.ops.wm.save_as_mainfile(filepath=os.path.abspath("plain.blend"))
 scene.objects["Cube"].modifiers.new("Smooth", "SUBSURF").render_levels = 2
 scene.objects["Cube"].modifiers.new("Cloth", "CLOTH").point_cache.frame_end = 3
@@ -61,10 +61,9 @@ bpy.ops.wm.open_mainfile(filepath=bpy.data.filepath, use_scripts=True)
 bpy.context.scene.render.filepath = "//draped#.png"
 bpy.ops.ptcache.bake_all()
 bpy.ops.render.render(animation=True)
-os._exit(0)
+bpy.app.handlers.load_post.clear()
 '''
 ZONES = '''
-import os, bpy
 bpy.ops.wm.open_mainfile(filepath=os.path.abspath("plain.blend"))
 tree = bpy.data.node_groups.new("Drift", "GeometryNodeTree")
 for side in ("INPUT", "OUTPUT"):
@@ -104,7 +103,6 @@ bpy.ops.wm.save_as_mainfile(filepath=os.path.abspath("zones.blend"))
 bpy.ops.wm.open_mainfile(filepath=bpy.data.filepath, use_scripts=True)
 bpy.context.scene.render.filepath = "//zones.png"
 bpy.ops.render.render(write_still=True)
-os._exit(0)
 '''
 DRAPE = """
 import bpy
@@ -122,13 +120,16 @@ def drape(*_):
 def register():
     bpy.app.handlers.load_post.append(drape)
 """
-CHANGED = """
-import os, sys, bpy
-bpy.ops.wm.open_mainfile(filepath=os.path.abspath("plain.blend"))
-cube = bpy.data.objects["Cube"]
-exec(sys.argv[2])
-bpy.ops.wm.save_as_mainfile(filepath=sys.argv[1])
-os._exit(0)
+DORMANT = """
+for name, statement in {
+    "hidden": 'cube.modifiers.new("Cloth", "CLOTH"); cube.hide_render = True',
+    "idle": 'bpy.ops.rigidbody.object_add(type="PASSIVE")',
+    "disabled": 'cube.modifiers.new("Cloth", "CLOTH").show_render = False',
+}.items():
+    bpy.ops.wm.open_mainfile(filepath=os.path.abspath("plain.blend"))
+    cube = bpy.data.objects["Cube"]
+    exec(statement)
+    bpy.ops.wm.save_as_mainfile(filepath=os.path.abspath(f"{name}.blend"))
 """
 BEFORE_RENDER = """
 import bpy
@@ -159,7 +160,8 @@ def register():
 def folder(blender, tmp_path_factory):
     folder = tmp_path_factory.mktemp("shot")
     (folder / "drape.py").write_text(DRAPE)
-    subprocess.run([blender, "-I", "-c", SHOT], cwd=folder, check=True, capture_output=True)
+    script = f"{SHOT}{DORMANT}{ZONES}os._exit(0)"
+    subprocess.run([blender, "-I", "-c", script], cwd=folder, check=True, capture_output=True)
     return folder
 
 
@@ -205,7 +207,6 @@ def test_an_addon_still_follows_the_frame_after_a_live_edit_is_withdrawn(blender
 
 
 def test_a_script_changes_a_relocated_file_once_and_may_choose_its_bake(blender, folder, tmp_path):
-    subprocess.run([blender, "-I", "-c", ZONES], cwd=folder, check=True, capture_output=True)
     plan = planned(blender, folder / "zones.blend", Options(allow_scripts=True))
 
     with closing(opened(blender, folder / "zones.blend", plan, tmp_path)) as session:
@@ -291,15 +292,15 @@ def test_it_is_also_refused_in_a_frame_that_is_assembled_from_pieces(blender, fo
 
 
 def changed_before_render(blender, folder, file, saved, change):
-    """Plan the plain scene after the statement `saved`, with an add-on that runs `change` before each render."""
-    subprocess.run([blender, "-I", "-c", CHANGED, file, saved], cwd=folder, check=True, capture_output=True)
+    """Plan a copy of the scene `saved`, with an add-on that runs `change` before each render."""
+    file.write_bytes((folder / f"{saved}.blend").read_bytes())
     file.with_name("drape.py").write_text(BEFORE_RENDER % change)
     return with_drape(blender, file)
 
 
 def test_a_handler_may_clear_the_other_handlers(blender, folder, tmp_path):
     file = tmp_path / "a.blend"
-    plan = changed_before_render(blender, folder, file, "pass", "bpy.app.handlers.render_post.clear()")
+    plan = changed_before_render(blender, folder, file, "plain", "bpy.app.handlers.render_post.clear()")
     (tmp_path / "work").mkdir()
 
     with closing(opened(blender, file, plan, tmp_path / "work")) as session:
@@ -307,10 +308,9 @@ def test_a_handler_may_clear_the_other_handlers(blender, folder, tmp_path):
 
 
 def test_a_hidden_simulation_that_an_add_on_could_show_is_reported(blender, folder, tmp_path):
-    saved = 'cube.modifiers.new("Cloth", "CLOTH"); cube.hide_render = True'
     change = "cube.hide_render = bpy.context.scene.frame_current < 3"
 
-    plan = changed_before_render(blender, folder, tmp_path / "a.blend", saved, change)
+    plan = changed_before_render(blender, folder, tmp_path / "a.blend", "hidden", change)
 
     assert "simulation of Cube is hidden" in " ".join(plan.notes)
 
@@ -318,8 +318,8 @@ def test_a_hidden_simulation_that_an_add_on_could_show_is_reported(blender, fold
 @pytest.mark.parametrize(
     ("saved", "change"),
     [
-        ('bpy.ops.rigidbody.object_add(type="PASSIVE")', 'cube.rigid_body.type = "ACTIVE"'),
-        ('cube.modifiers.new("Cloth", "CLOTH").show_render = False', "cube.modifiers[0].show_render = True"),
+        ("idle", 'cube.rigid_body.type = "ACTIVE"'),
+        ("disabled", "cube.modifiers[0].show_render = True"),
     ],
     ids=("idle", "disabled"),
 )
