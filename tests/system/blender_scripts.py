@@ -46,13 +46,17 @@ bpy.app.handlers.render_write.append(pry)
 """
 
 for name, script in (("troubles", TROUBLES), ("tells", TELLS), ("pries", PRIES)):
-    bpy.ops.wm.read_factory_settings()
+    bpy.ops.wm.read_homefile(use_factory_startup=True)
     scene = bpy.context.scene
     scene.render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 1, False
     scene.render.resolution_x, scene.render.resolution_y, scene.frame_end = 64, 48, 1
     scene.cycles.use_adaptive_sampling, scene.cycles.tile_size = False, 32
+    scene.view_settings.view_transform = "Standard"  # AgX takes each new Blender a while to set up
     text = bpy.data.texts.new(f"{name}.py")
     text.write(script)
     text.use_module = True
     bpy.ops.wm.save_as_mainfile(filepath=os.path.join(FOLDER, f"{name}.blend"))
+bpy.data.objects["Cube"].modifiers.new("Cloth", "CLOTH")
+bpy.data.objects["Cube"].hide_render = True
+bpy.ops.wm.save_as_mainfile(filepath=os.path.join(FOLDER, "hidden.blend"))
 os._exit(0)

@@ -49,15 +49,11 @@ def opens(blender: Path, scenes: Path, tmp_path: Path) -> Iterator[Opens]:
         session.close()
 
 
-def test_a_hidden_simulation_that_a_script_could_show_is_reported(blender: Path, tmp_path: Path) -> None:
-    script = (
-        "import bpy, os; cube = bpy.data.objects['Cube']; cube.modifiers.new('Cloth', 'CLOTH'); cube.hide_render = True; "
-        "bpy.data.texts.new('show.py').use_module = True; bpy.ops.wm.save_as_mainfile(filepath=os.path.abspath('a.blend'))"
-    )
-    subprocess.run([blender, "-c", script], cwd=tmp_path, check=True, capture_output=True)
-
+def test_a_hidden_simulation_that_a_script_could_show_is_reported(
+    blender: Path, scenes: Path, tmp_path: Path
+) -> None:
     with Program(str(blender), "inspect", tmp_path) as program:
-        facts = program.ask("look", file=str(tmp_path / "a.blend"), wishes=Options().wishes(None))
+        facts = program.ask("look", file=str(scenes / "hidden.blend"), wishes=Options().wishes(None))
 
     assert (facts["simulated"], facts["scripts_may_show"]) == ([], ["Cube"])
 
