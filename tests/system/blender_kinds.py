@@ -2,6 +2,7 @@
 
 `python -I blender_kinds.py -- FOLDER [KIND...]` makes of each `KIND/shot/shot.blend`, whose files are in `KIND/files`, and its frames
 1 to 3 as `KIND/alone.0001.png` ...; `KIND/without.png` is frame 2 where those files are not there.
+A KIND such as `font+movie` is one scene that shows those kinds side by side, each in a square of the picture.
 """
 
 import os
@@ -505,6 +506,27 @@ def save() -> None:
     bpy.ops.wm.save_as_mainfile(filepath=_blend, relative_remap=False)
 
 
+def side_by_side(folder: str, names: list[str]) -> None:
+    """Each kind is built in its own scene, because most of them expect an empty one."""
+    for name in names:
+        os.mkdir(f"{folder}/{name}")
+        KINDS[name](f"{folder}/{name}")
+        scene = bpy.context.scene
+        bpy.data.libraries.write(f"{folder}/{name}.blend", set(scene.objects) - {scene.camera})
+        begin()
+    scene, side = bpy.context.scene, 12
+    for place, name in enumerate(names):
+        with bpy.data.libraries.load(f"{folder}/{name}.blend") as (source, appended):
+            appended.objects = source.objects
+        os.remove(f"{folder}/{name}.blend")
+        for thing in appended.objects:
+            scene.collection.objects.link(thing)
+            if not thing.parent:
+                thing.location.x += side * (place - (len(names) - 1) / 2)
+    scene.camera.data.type, scene.camera.data.ortho_scale = "ORTHO", side * len(names)
+    scene.render.resolution_x = scene.render.resolution_y * len(names)
+
+
 def render(name: str, first: int, last: int) -> None:
     bpy.ops.wm.open_mainfile(filepath=_blend)
     scene = bpy.context.scene
@@ -522,7 +544,10 @@ def main(root: str, *wanted: str) -> None:
         _blend = os.path.join(home, "shot", "shot.blend")
         os.makedirs(os.path.dirname(_blend))
         begin()
-        KINDS[name](files)
+        if "+" in name:
+            side_by_side(files, name.split("+"))
+        else:
+            KINDS[name](files)
         save()
         render(os.path.join(home, "alone."), 1, FRAMES)
         if os.listdir(files):

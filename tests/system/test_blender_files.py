@@ -6,33 +6,27 @@ from __future__ import annotations
 import os
 import shutil
 import subprocess
+from dataclasses import replace
 from pathlib import Path
 
+import numpy as np
 import psutil
 import pytest
 
 from mesh.engines.blender.program import is_module
 from tests.integration.test_commands import mesh_command
-from tests.system.test_blender import planned, same
+from tests.system.test_blender import opened, pixels, planned, render, same
 
 SCRIPT = Path(__file__).with_name("blender_kinds.py")
 FRAMES = (1, 2, 3)
 KINDS = (
-    *("baked_nodes", "particles_on_disk", "markers"),  # other tests use these scenes too
-    *(
-        "sequence",
-        "alembic",
-        "strip",
-        "osl",
-        "volume",
-        "movie",
-        "clip_of_pictures",
-        "clip",
-    ),
-    *("composited_sequence", "font", "usd", "mesh_cache", "imported_by_nodes", "ies"),
-    *("external_cache", "fewer_samples"),
-    *("displaced_by_camera", "diced_by_camera", "culled_by_camera"),
+    "sequence+movie+font+alembic+usd+mesh_cache+imported_by_nodes+volume",
+    # These would affect the other kinds in a shared scene.
+    *("baked_nodes", "particles_on_disk", "external_cache", "ies", "osl"),
+    *("strip", "clip", "clip_of_pictures", "composited_sequence"),
 )
+CHANGING = ("markers", "fewer_samples", "displaced_by_camera", "diced_by_camera", "culled_by_camera")
+"""These use no files."""
 
 
 def make(blender: Path, folder: Path, *kinds: str, **environment: str) -> None:
@@ -51,7 +45,7 @@ def make(blender: Path, folder: Path, *kinds: str, **environment: str) -> None:
 def scenes(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A folder for each kind, with a scene and its frames."""
     folder = tmp_path_factory.mktemp("kinds")
-    make(blender, folder, *KINDS, "zone_packed")
+    make(blender, folder, *KINDS, *CHANGING, "zone_packed")
     return folder
 
 
@@ -64,17 +58,43 @@ def submit(node: Path, scene: Path, output: Path, version: str = "4.5") -> str:
     return done.stderr
 
 
+def differing(kinds: str, one: Path, other: Path) -> list[str]:
+    """The kinds whose part of the picture differs."""
+    names = kinds.split("+")
+    ones, others = (np.hsplit(pixels(file)[0], len(names)) for file in (one, other))
+    return [name for name, *parts in zip(names, ones, others, strict=True) if not np.array_equal(*parts)]
+
+
 @pytest.mark.parametrize("kind", KINDS)
 def test_all_that_a_file_uses_goes_along(node: Path, scenes: Path, tmp_path: Path, kind: str) -> None:
-    home = scenes / kind
+    # The node keeps its Blender for scenes that are submitted from the same path.
+    home, shot = scenes / kind, scenes / "current" / "shot"
+    shutil.rmtree(shot, ignore_errors=True)
+    shutil.copytree(home / "shot", shot)
 
-    notes = submit(node, home / "shot" / "shot.blend", tmp_path)
+    notes = submit(node, shot / "shot.blend", tmp_path)
 
     assert "is not baked" not in notes
     for frame in FRAMES:
-        assert same(tmp_path / f"shot.000{frame}.png", home / f"alone.000{frame}.png"), frame
-    without = home / "without.0002.png"
-    assert not without.exists() or not same(without, home / "alone.0002.png"), "its files make no difference"
+        assert not differing(kind, tmp_path / f"shot.000{frame}.png", home / f"alone.000{frame}.png"), frame
+    if (without := home / "without.0002.png").exists():
+        assert differing(kind, without, home / "alone.0002.png") == kind.split("+"), (
+            "files make no difference"
+        )
+
+
+def test_nothing_of_a_frame_is_kept_that_the_camera_or_the_samples_of_the_next_change(
+    blender: Path, scenes: Path, tmp_path: Path
+) -> None:
+    session = opened(blender, scenes / CHANGING[0] / "shot" / "shot.blend", tmp_path / "work", size=(48, 32))
+    for kind in CHANGING:
+        session.turn_to(replace(session._scene, folder=scenes / kind / "shot"))
+        for frame in FRAMES:
+            assert same(render(session, frame)["*.png"], scenes / kind / f"alone.000{frame}.png"), (
+                kind,
+                frame,
+            )
+    session.close()
 
 
 def test_a_file_that_is_sent_again_is_rendered_by_the_blender_that_has_it_open(
