@@ -68,6 +68,7 @@ for build, addon in SCENES[KIND].items():
     shot.render.engine, shot.frame_end = "CYCLES", 2
     shot.render.resolution_x, shot.render.resolution_y = 48, 32
     shot.cycles.samples, shot.cycles.use_denoising = 1, False
+    shot.view_settings.view_transform = "Standard"  # the others take each new Blender a while to set up
     build(shot)
     bpy.ops.wm.save_as_mainfile(filepath=f"{FOLDER}/{build.__name__}.blend")
     if build is sun:

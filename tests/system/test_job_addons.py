@@ -148,7 +148,7 @@ def test_a_public_render_engine_runs_its_own_program(submit, project, tmp_path):
 )
 @pytest.mark.usefixtures("bundled")
 def test_public_addons_are_found_by_name(submit, project, tmp_path, file, scene, addon):
-    printed = submit(file, addon, "--scene", "Scene")
+    printed = submit(file, addon, "--scene", "Scene", "--max-nodes", 1)
 
     assert f"is uploaded from /usr/share/blender/scripts/addons/{addon}" in printed
     assert ("an add-on runs at every frame" in printed) == (scene == "sun")
@@ -163,7 +163,8 @@ def test_an_uploaded_render_engine_survives_resubmitting_and_archiving(submit, m
     mesh("resubmit", "kept", "--frames", "1-2")
     mesh("archive", "kept", tmp_path / "kept.zip")
     assert "add --allow-scripts" in mesh("submit", tmp_path / "kept.zip", "--dry-run", status=2)
-    mesh("submit", tmp_path / "kept.zip", "--allow-scripts", "--name", "again", "-o", tmp_path / "again/####")
+    again = ("--name", "again", "--max-nodes", 1, "-o", tmp_path / "again/####")
+    mesh("submit", tmp_path / "kept.zip", "--allow-scripts", *again)
 
     assert_as_alone(tmp_path / "again", project, "stripes")
 
@@ -267,7 +268,7 @@ def test_an_addon_that_fails_on_a_node_is_loaded_and_reported_once(submit, tmp_p
 
 def test_a_watched_folder_brings_its_addon(farm, project):
     (project / "job.toml").write_text(
-        'file = "lift.blend"\naddon = "lift.py"\nallow-scripts = true\noutput = "watched/####"'
+        'file = "lift.blend"\naddon = "lift.py"\nallow-scripts = true\nmax-nodes = 1\noutput = "watched/####"'
     )
     ended = (WatchState.DONE, WatchState.REFUSED)
 
@@ -292,6 +293,7 @@ def test_an_upload_brings_its_addon_and_names_no_other(farm, mesh, project, tmp_
                 {
                     "files": ["lift.blend"],
                     "name": "page",
+                    "max_nodes": 1,
                     "options": {"addons": [addon], "allow_scripts": True},
                 },
             )
