@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shutil
 import subprocess
 from pathlib import Path
 
@@ -15,6 +14,7 @@ from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Plan, Wish
 from mesh.jobs.results.outputs import OutputPattern
 from tests.integration.test_commands import mesh_command
+from tests.system.conftest import blender_or_skip
 from tests.system.test_blender import opened, pixels, render
 from tests.system.test_blender_submit import submit
 
@@ -35,24 +35,30 @@ def planned(
     return Blender().plan(Wish(scene, options, size=size, settings={"programs": [str(blender)]}))
 
 
-@pytest.fixture
-def debians(tmp_path: Path) -> Path:
-    """Blender 3.4, which has saved the scenes into the test's folder."""
-    program = Path(shutil.which("blender") or "")
-    subprocess.run([program, "-b", "--python", SCRIPT, "--", tmp_path], check=True, capture_output=True)
-    return program
+@pytest.fixture(scope="module")
+def debians() -> Path:
+    return blender_or_skip("debian")
+
+
+@pytest.fixture(scope="module")
+def old_scenes(debians: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("debian")
+    subprocess.run([debians, "-b", "--python", SCRIPT, "--", folder], check=True, capture_output=True)
+    return folder
 
 
 @pytest.mark.needs("blender")
-def test_style_modules_of_freestyle_are_scripts_like_any_other(debians: Path, tmp_path: Path) -> None:
+def test_style_modules_of_freestyle_are_scripts_like_any_other(
+    debians: Path, old_scenes: Path, tmp_path: Path
+) -> None:
     """Debian's Blender runs them whatever it is told of scripts."""
-    scene = tmp_path / "styled.blend"
+    scene = old_scenes / "styled.blend"
 
     for allowed in (False, True):
         session = opened(debians, scene, tmp_path / "work", Options(allow_scripts=allowed), (64, 48))
         render(session, 1)
         session.close()
-        assert (tmp_path / "ran").exists() is allowed
+        assert (old_scenes / "ran").exists() is allowed
 
     (problem,) = planned(debians, scene).problems
     assert "the Freestyle module style.py. Allow it" in str(problem)
@@ -99,11 +105,11 @@ def test_it_is_told_that_a_stamp_shows_the_path_on_the_node(blender: Path, scene
 
 @pytest.mark.needs("blender")
 def test_a_version_is_blamed_for_whole_frames_only_where_another_would_cut_them(
-    debians: Path, tmp_path: Path
+    debians: Path, old_scenes: Path, tmp_path: Path
 ) -> None:
     with Program(str(debians), "inspect", tmp_path) as program:
         for name, why in (("eevee", "a renderer other than Cycles"), ("stamped", "needs at least 4.2")):
-            assert why in program.ask("look", file=str(tmp_path / f"{name}.blend"), wishes={})["whole"][0]
+            assert why in program.ask("look", file=str(old_scenes / f"{name}.blend"), wishes={})["whole"][0]
 
 
 def test_the_files_of_nodes_are_foreseen_as_blender_writes_them(blender: Path, tmp_path: Path) -> None:
