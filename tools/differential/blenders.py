@@ -8,6 +8,7 @@ import shutil
 import subprocess
 from collections.abc import Mapping
 from contextlib import suppress
+from functools import cached_property
 from multiprocessing.connection import wait
 from pathlib import Path
 from typing import Any
@@ -43,10 +44,15 @@ class Blender:
         self._processes: dict[str, _Process] = {}
         description = self.call("describe", {})
         self.version: str = description["version"]
-        self.abilities = frozenset[str](description["abilities"])
+        self._described = frozenset[str](description["abilities"])
+
+    @cached_property
+    def abilities(self) -> frozenset[str]:
+        """Trying fluids costs a bake, or a crash and a new process."""
         with suppress(BlenderFailed):
             if self.call("try_fluids", {})["baked"]:
-                self.abilities |= {"fluids"}
+                return self._described | {"fluids"}
+        return self._described
 
     def call(self, function: str, variables: Mapping[str, str], **arguments: object) -> Any:
         """Call a function of `inside.py`. Raises BlenderFailed."""
