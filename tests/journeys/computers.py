@@ -22,8 +22,10 @@ from pathlib import Path
 
 from mesh.config.paths import Paths
 from mesh.control.client import Client
+from mesh.model.status import NodeState
+from tests.journeys.forking_shell import run_line
 from tests.support.gltf_builder import little_room
-from tests.support.real_nodes import PATIENCE
+from tests.support.real_nodes import PATIENCE, wait_for
 
 CTRL_C = "\x03"
 ENTER = "\r"
@@ -157,6 +159,8 @@ class Computer:
     folder: Path
     """Where its commands are typed."""
     environment: Mapping[str, str]
+    forking: bool = False
+    """Whether commands without a terminal skip their imports. See `forking_shell.py`."""
     _terminals: list[Terminal] = field(default_factory=list)
 
     @property
@@ -165,6 +169,8 @@ class Computer:
 
     def types(self, line: str) -> Said:
         """Runs a command line to its end, with nobody there to answer questions."""
+        if self.forking:
+            return Said(*run_line(line, self.folder, self.environment))
         done = subprocess.run(
             ["bash", "-c", line],
             cwd=self.folder,
@@ -245,18 +251,23 @@ class Computer:
         """Its node, for what no command tells."""
         return Client.connect(Paths(self.home, self.home))
 
+    def sees(self, count: int) -> None:
+        """Wait until its node knows this many living members, including itself."""
+        with self.client() as client:
+            wait_for(client, lambda now: sum(node.state is NodeState.ALIVE for node in now.nodes) == count)
+
     def files(self, folder: str) -> dict[str, bytes]:
         """What is in one of its folders."""
         return {file.name: file.read_bytes() for file in sorted((self.folder / folder).glob("[!.]*"))}
 
 
 @contextmanager
-def computers(folder: Path, *names: str) -> Iterator[tuple[Computer, ...]]:
+def computers(folder: Path, *names: str, forking: bool = False) -> Iterator[tuple[Computer, ...]]:
     """Computers on one network, each with a scene to render; all that they run ends with this."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
         probe.bind(("127.0.0.1", 0))
         beacons = probe.getsockname()[1]
-    found = tuple(_set_up(name, folder / name, beacons) for name in names)
+    found = tuple(_set_up(name, folder / name, beacons, forking) for name in names)
     try:
         yield found
     finally:
@@ -264,11 +275,11 @@ def computers(folder: Path, *names: str) -> Iterator[tuple[Computer, ...]]:
             computer.dies()
 
 
-def _set_up(name: str, folder: Path, beacons: int) -> Computer:
+def _set_up(name: str, folder: Path, beacons: int, forking: bool) -> Computer:
     home = folder / "home"
     home.mkdir(parents=True)
     (home / "mesh.toml").write_text(_SETTINGS.format(name=name, beacons=beacons))
     (folder / "scene.glb").write_bytes(little_room().glb())
     (folder / "mesh.py").write_text("raise SystemExit('a script that came with a scene was run')")
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
-    return Computer(name, folder, {**os.environ, "MESH_HOME": str(home), "PATH": path})
+    return Computer(name, folder, {**os.environ, "MESH_HOME": str(home), "PATH": path}, forking)
