@@ -40,10 +40,11 @@ def until(computer: Computer, name: str, **wanted: object) -> None:
 
 
 def test_frames_arrive_in_the_morning_after_the_desk_was_switched_off(tmp_path: Path) -> None:
-    with computers(tmp_path, "farm", "desk") as (farm, desk):
+    with computers(tmp_path, "farm", "desk", forking=True) as (farm, desk):
         teach_scribbling(tmp_path, farm, desk)
         farm.joins("mesh join --found")
         desk.is_let_in(farm.types("mesh invite"), "--no-render")
+        desk.sees(2)
         # given a job that has delivered two frames when its machine loses power
         assert f"writes its frames to {desk.folder}/out/" in desk.does(f"{SUBMIT} -o out --deliver --paused")
         desk.does("mesh edit scene --frames 1-2 && mesh resume scene")
@@ -95,11 +96,12 @@ def test_frames_arrive_in_the_morning_after_the_desk_was_switched_off(tmp_path: 
 
 
 def test_a_delivered_job_stays_done_until_a_frame_is_asked_for(tmp_path: Path) -> None:
-    with computers(tmp_path, "server", "anna", "ben", "cleo") as (server, anna, ben, cleo):
+    with computers(tmp_path, "server", "anna", "ben", "cleo", forking=True) as (server, anna, ben, cleo):
         teach_scribbling(tmp_path, server, anna, ben, cleo)
         server.joins("mesh join --found --no-render")
         anna.is_let_in(server.types("mesh invite"))
         cleo.is_let_in(server.types("mesh invite"), "--no-render")
+        cleo.sees(3)
         # given a job whose frames a waiting command has written, and whose results only anna and cleo hold
         # (It starts paused, or it could end before the server has been asked to keep its scene.)
         cleo.does(f"{SUBMIT} --paused --detach")
