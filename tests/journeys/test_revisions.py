@@ -9,16 +9,17 @@ import wave
 import pytest
 
 from tests.journeys.computers import computers
-from tests.support.real_nodes import wait_for
+from tests.support.real_nodes import is_done, wait_for
 
 SUBMIT = "mesh submit scene.glb --resolution 48x32 --samples 1 --format png --detach"
 
 
 @pytest.fixture(scope="module")
 def studio(tmp_path_factory):
-    with computers(tmp_path_factory.mktemp("studio"), "admin", "desk") as (admin, desk):
+    with computers(tmp_path_factory.mktemp("studio"), "admin", "desk", forking=True) as (admin, desk):
         admin.joins("mesh join --create")
         desk.is_let_in(admin.types("mesh invite"), "--no-render")
+        desk.sees(2)
         yield admin, desk
 
 
@@ -95,7 +96,9 @@ def test_an_admins_resubmit_makes_the_artists_movie_again_and_marks_a_separate_o
         wait_for(client, lambda _status: client.job(separate).status.outdated)
     assert re.search(r"└ other.mp4 +outdated", desk.does("mesh jobs"))
     desk.does(resubmitted.proposed("resubmit"))
-    wait_for_movie("other.mp4", separate)
+    latest = wait_for_movie("other.mp4", separate)
+    with admin.client() as client:
+        wait_for(client, is_done(latest))
     assert "together with cut.mp4" in admin.does("mesh delete cut")
     assert (desk.folder / "cut.mp4").exists()
 
