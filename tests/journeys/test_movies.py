@@ -25,11 +25,12 @@ WIDTH, HEIGHT, COUNT = 64, 48, 100
 
 @pytest.fixture(scope="module")
 def studio(tmp_path_factory):
-    with computers(tmp_path_factory.mktemp("studio"), "desk", "helper") as (desk, helper):
+    with computers(tmp_path_factory.mktemp("studio"), "desk", "helper", forking=True) as (desk, helper):
         for computer in (desk, helper):
             computer.environment = {**computer.environment, TEST_ENGINES: "1"}
         desk.joins("mesh join --create")
         helper.is_let_in(desk.types("mesh invite"))
+        desk.sees(2)
         yield desk, helper
 
 
