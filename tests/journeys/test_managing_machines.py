@@ -23,7 +23,7 @@ def until(client, name, wanted):
 
 def test_an_admin_drains_configures_restarts_and_stops_another_machine(tmp_path, monkeypatch):
     monkeypatch.setenv(TEST_ENGINES, "1")
-    with computers(tmp_path, "ada", "grace") as (ada, grace):
+    with computers(tmp_path, "ada", "grace", forking=True) as (ada, grace):
         ada.joins("mesh join --create --no-render")
         terminal = grace.is_let_in(ada.types("mesh invite"), "--tags desk")
         with ada.client() as admin:
@@ -63,6 +63,7 @@ def test_an_admin_drains_configures_restarts_and_stops_another_machine(tmp_path,
             day = f"{datetime.now() + timedelta(days=3):%a}"
             ada.does(f"mesh machine set grace --threads 3 --memory 2GiB --tags gpu --schedule '{day} 19-21'")
             assert f"outside its hours until {day} 19:00" in grace.does("mesh free")
+            wait_until(lambda: "gpu" in admin.machines()[1].tags, lambda: str(admin.machines()))
             assert "grace restarts" in ada.does("mesh machine restart --tag gpu")
             wait_until(lambda: terminal.shown.count("stop with Ctrl-C") == 2, terminal.__str__)
             node = until(admin, "grace", lambda node: node.hold == "off-schedule")
