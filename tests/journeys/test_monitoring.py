@@ -91,7 +91,7 @@ min_free = 1
         assert sorted(arrived()) == sorted(expected)
         assert len(hook.received) == len(expected)
 
-    with computers(tmp_path, "ada", "grace", "linus") as (ada, grace, linus):
+    with computers(tmp_path, "ada", "grace", "linus", forking=True) as (ada, grace, linus):
         # given a desk without [notify], and two machines that have it
         add_settings(ada, f"{TEMPLATES}[notify]\nmin_free = 1\n[metrics]\naddress = '127.0.0.1:{port}'\n")
         ada.joins()
@@ -182,7 +182,7 @@ min_free = 1
 
 
 def test_a_machine_alone_tests_its_destinations_and_keeps_names_as_text(tmp_path, hook):
-    with computers(tmp_path, "ada") as (ada,), mail_server() as mail:
+    with computers(tmp_path, "ada", forking=True) as (ada,), mail_server() as mail:
         # given mail as HTML, a chat, ntfy, and a webhook whose token is wrong
         assert "under [notify]" in ada.types("mesh notify test").text
         urls = [
@@ -212,7 +212,10 @@ def test_a_machine_alone_tests_its_destinations_and_keeps_names_as_text(tmp_path
 
 
 def test_without_a_node_the_doctor_finds_what_would_stop_one_and_its_fixes_work(tmp_path):
-    with computers(tmp_path, "ada") as (ada,), socket.create_server(("127.0.0.1", 0)) as occupier:
+    with (
+        computers(tmp_path, "ada", forking=True) as (ada,),
+        socket.create_server(("127.0.0.1", 0)) as occupier,
+    ):
         # given a member whose key others can read, whose port is taken, and whose settings have mistakes
         ada.joins("mesh join --create")
         ada.dies()
