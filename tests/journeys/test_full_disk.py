@@ -19,7 +19,7 @@ from tests.support.renderers import renderers_suspended
 
 @pytest.fixture
 def ada(tmp_path: Path) -> Iterator[Computer]:
-    with computers(tmp_path, "ada") as (ada,):
+    with computers(tmp_path, "ada", forking=True) as (ada,):
         yield ada
 
 
