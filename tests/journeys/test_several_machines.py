@@ -18,7 +18,7 @@ CHEAP = "--resolution 96x64 --samples 4"
 
 
 def test_three_machines_render_for_any_of_them_and_the_frames_outlive_who_asked(tmp_path: Path) -> None:
-    with computers(tmp_path, "ada", "grace", "linus") as (ada, grace, linus):
+    with computers(tmp_path, "ada", "grace", "linus", forking=True) as (ada, grace, linus):
         # given three machines: one founds the mesh, and lets in the others, which find it by themselves
         ada.joins("mesh join")
         for other in (grace, linus):
