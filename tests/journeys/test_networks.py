@@ -9,8 +9,10 @@ from mesh.control.client import Client
 from mesh.model.status import NodeState
 from tests.journeys.computers import Terminal, computers
 from tests.support.real_nodes import wait_for
+from tests.support.soak import scaled
 
 CHEAP = "--resolution 96x64 --samples 4"
+FRAMES = scaled(6, 60)
 FAR = "--no-discovery"
 """Hears no beacons, as in another subnet."""
 
@@ -38,7 +40,7 @@ def wait_for_address(client: Client, host: str) -> None:
 
 
 def test_a_machine_whose_network_comes_late_renders_for_everybody(tmp_path: Path) -> None:
-    with computers(tmp_path, "ada", "grace") as (ada, grace):
+    with computers(tmp_path, "ada", "grace", forking=True) as (ada, grace):
         # given a node that starts before its machine has a network, and renders what is submitted there
         grace.has_network("")
         ada.joins("mesh join")
@@ -56,7 +58,7 @@ def test_a_machine_whose_network_comes_late_renders_for_everybody(tmp_path: Path
 
 
 def test_who_finds_nobody_says_so_and_leaves_their_jobs_to_them_until_told_otherwise(tmp_path: Path) -> None:
-    with computers(tmp_path, "ada", "grace") as (ada, grace):
+    with computers(tmp_path, "ada", "grace", forking=True) as (ada, grace):
         # given a machine in another subnet, whose plug is pulled as soon as it is a member
         there = address_in(ada.joins(f"mesh join {FAR}"))
         grace.is_let_in(ada.types("mesh invite"), f"--at {there} {FAR}")
@@ -67,7 +69,7 @@ def test_who_finds_nobody_says_so_and_leaves_their_jobs_to_them_until_told_other
             wait_for_mesh(client, "ada", "grace")
             # and when both go off before a job of ada's is done (they are busy, or it could end first)
             grace.does("mesh busy")
-            ada.does(f"mesh busy && mesh submit scene.glb --frames 1-60 --detach {CHEAP}")
+            ada.does(f"mesh busy && mesh submit scene.glb --frames 1-{FRAMES} --detach {CHEAP}")
             wait_for(client, lambda status: status.jobs[0].durable)
         grace.dies()
         ada.dies()
@@ -80,11 +82,11 @@ def test_who_finds_nobody_says_so_and_leaves_their_jobs_to_them_until_told_other
         # until somebody runs the command that it proposes
         grace.does(grace.types("mesh jobs").proposed("retry"))
         grace.does("mesh collect scene")
-        assert len(grace.files("renders")) == 2 * 60
+        assert len(grace.files("renders")) == 2 * FRAMES
 
 
 def test_a_node_behind_a_firewall_renders_with_the_others_and_needs_no_setting(tmp_path: Path) -> None:
-    with computers(tmp_path, "ada", "grace", "linus") as (ada, grace, linus):
+    with computers(tmp_path, "ada", "grace", "linus", forking=True) as (ada, grace, linus):
         ada.joins("mesh join")
         linus.is_let_in(ada.types("mesh invite"))
         # given a node that nobody can dial where it says that it is
