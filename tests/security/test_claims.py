@@ -18,6 +18,7 @@ from tests.security.attacker import invited, line
 from tests.security.people import does
 from tests.support.gossip_lab import ME, keys_of
 from tests.support.real_nodes import wait_for
+from tests.support.soak import scaled
 from tools.harness.processes import running_mesh
 from tools.sim.forger import Forger
 
@@ -45,15 +46,15 @@ def test_no_host_that_a_claim_may_have_costs_the_others_that_are_remembered(
 
 def test_no_claim_ends_a_node(tmp_path: Path) -> None:
     """Nodes of tests end at any mistake of ours, also at those that others survive."""
-    forger = Forger(random.Random(1))
+    forger, count = Forger(random.Random(1)), scaled(10, 40)
     with (
         running_mesh(tmp_path, ("ada",), {"ada": ("--no-render",)}) as nodes,
         nodes["ada"].connect() as client,
     ):
         eve = invited(nodes["ada"], "eve")
         claims = (replace(forger.make(Claim), boot=Boot(1), left=False) for _ in range(400))
-        fitting = [claim for claim in claims if len(encode_record(claim)) < MAX_CLAIM - 20][:40]
-        assert len(fitting) == 40
+        fitting = [claim for claim in claims if len(encode_record(claim)) < MAX_CLAIM - 20][:count]
+        assert len(fitting) == count
         for number, claim in enumerate(fitting):
             name = f"eve{number}"
             with line(eve, nodes["ada"]) as open_line:

@@ -51,6 +51,7 @@ from tests.security.attacker import (
 from tests.security.people import does, is_over, job_once, submit, told
 from tests.support.members import rights_of
 from tests.support.real_nodes import wait_for
+from tests.support.soak import scaled
 from tools.harness.jobs import engine_parts, nap_pixels
 from tools.harness.processes import LOOPBACK, NodeProcess, running_mesh, start_node, wait_for_members
 from tools.sim.forger import Forger
@@ -319,7 +320,7 @@ def test_no_nonsense_ends_or_blocks_a_node(studio: Studio) -> None:
     with line(liar, studio.ada) as open_line:
         open_line.say(JobWanted(id_of(job)))
         forger.hear(open_line.hear(JobOffer))
-        for kind in 10 * list(MESSAGES.values()):
+        for kind in scaled(3, 10) * list(MESSAGES.values()):
             open_line.say(forger.make(kind), written(liar, job, forger.make(Entry)))
         with pytest.raises(HungUp):
             open_line.say_bytes(b"\xff" * 99)
