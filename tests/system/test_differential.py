@@ -3,7 +3,8 @@
 When the generator finds a fault, add its reduced choices to one of these scenes.
 """
 
-from contextlib import closing
+from contextlib import ExitStack, closing
+from functools import lru_cache
 
 import pytest
 
@@ -68,24 +69,25 @@ def test_the_sample_has_every_choice():
 
 
 @pytest.fixture(scope="module")
-def bench(request, tmp_path_factory):
-    program = blender_or_skip(request.param)
-    folder = tmp_path_factory.mktemp("differential")
-    with (
-        closing(Blender(program, folder / "blender.log")) as blender,
-        running_bench(blender, folder) as running,
-    ):
-        yield running
+def bench_for(tmp_path_factory):
+    """With a parametrized fixture, pytest would reorder the cases and start each Blender several times."""
+    with ExitStack() as stack:
+
+        @lru_cache(maxsize=1)
+        def start(version):
+            program, folder = blender_or_skip(version), tmp_path_factory.mktemp("differential")
+            stack.close()
+            blender = stack.enter_context(closing(Blender(program, folder / "blender.log")))
+            return stack.enter_context(running_bench(blender, folder))
+
+        yield start
 
 
 @pytest.mark.parametrize(
-    ("bench", "names"),
-    [(version, names) for version, scenes in SAMPLE.items() for names in scenes],
-    indirect=["bench"],
-    scope="module",
+    ("version", "names"), [(version, names) for version, scenes in SAMPLE.items() for names in scenes]
 )
-def test_the_farm_delivers_what_blender_alone_writes(bench, names):
-    recipe = parse(names.split())
+def test_the_farm_delivers_what_blender_alone_writes(bench_for, version, names):
+    bench, recipe = bench_for(version), parse(names.split())
     assert is_possible(recipe, bench.blender.abilities)
 
     outcome = bench.judge(recipe)
