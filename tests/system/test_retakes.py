@@ -1,7 +1,8 @@
 """A fixed sample of generated retakes: no frame is wrongly reused, and the fingerprint alone would be right too."""
 
 import subprocess
-from contextlib import closing
+from contextlib import ExitStack, closing
+from functools import lru_cache
 
 import pytest
 
@@ -71,18 +72,23 @@ def test_the_sample_has_every_extra():
 
 
 @pytest.fixture(scope="module")
-def bench(request, tmp_path_factory):
-    program = blender_or_skip(request.param)
-    folder = tmp_path_factory.mktemp("retakes")
-    with (
-        closing(Blender(program, folder / "blender.log")) as blender,
-        closing(RetakeBench(blender, folder)) as it,
-    ):
-        yield it
+def bench_for(tmp_path_factory):
+    """With a parametrized fixture, pytest would reorder the cases and start each Blender several times."""
+    with ExitStack() as stack:
+
+        @lru_cache(maxsize=1)
+        def start(version):
+            program, folder = blender_or_skip(version), tmp_path_factory.mktemp("retakes")
+            stack.close()
+            blender = stack.enter_context(closing(Blender(program, folder / "blender.log")))
+            return stack.enter_context(closing(RetakeBench(blender, folder)))
+
+        yield start
 
 
-@pytest.mark.parametrize(("bench", "names", "edits", "reused"), SAMPLE, indirect=["bench"], scope="module")
-def test_exactly_the_unchanged_frames_are_reused(bench, names, edits, reused):
+@pytest.mark.parametrize(("version", "names", "edits", "reused"), SAMPLE)
+def test_exactly_the_unchanged_frames_are_reused(bench_for, version, names, edits, reused):
+    bench = bench_for(version)
     bench.counts.clear()
     bench.faults.clear()
 
