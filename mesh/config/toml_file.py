@@ -15,6 +15,7 @@ from collections.abc import Callable
 from typing import Any
 
 import mesh
+from mesh.config.releases import is_at_least
 
 _LOGIN = re.compile(r"[^\s/\"']*:(?!//)[^\s]*@|(?<=//)[^/@]*@")
 _URL_TOKENS = re.compile(r"""(\bhttp://[^\s/?"']*[/?]|\b(?!http:)\w{1,32}://)[^\s"']+""")
@@ -80,10 +81,7 @@ def _decode(data: bytes, warn: Callable[[str], None]) -> str:
 
 
 def _enable(marker: re.Match[str]) -> str:
-    def numbers(release: str) -> list[int]:
-        return [*map(int, re.findall(r"\d+", release)), 0, 0][:3]
-
-    return "" if numbers(marker[1]) <= numbers(mesh.__version__) else marker[0]
+    return "" if is_at_least(mesh.__version__, marker[1]) else marker[0]
 
 
 def _repair(token: re.Match[str]) -> str:

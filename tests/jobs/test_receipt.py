@@ -50,6 +50,6 @@ def test_a_scene_that_is_saved_after_its_scan_is_not_baked(mesh, node):
 
 @pytest.mark.parametrize("choice", [{"build": "4.5.3"}, {"mix_builds": True}])
 def test_builds_are_not_chosen_through_a_node_that_would_ignore_the_choice(mesh, node, monkeypatch, choice):
-    monkeypatch.setattr("mesh.api.client.base.__version__", "9.0.0")
+    monkeypatch.setattr("mesh.__version__", "0.2.0")
     with Client.connect() as client, pytest.raises(NodeIsOlder):
         client.resubmit("shot", **choice)

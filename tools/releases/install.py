@@ -18,7 +18,9 @@ import platformdirs
 ROOT = Path(__file__).parents[2]
 OLDEST_COMPATIBLE = "03456bd"
 """The oldest release that shares a farm with this one."""
-PREVIOUS = "079c3411"
+BEFORE_CONTROLS = "079c3411"
+"""Release 0.2.0. It announces features, but has none of the job controls, movie options or pools of 0.3.0."""
+PREVIOUS = "1c2a19e7"
 """The latest release before this one."""
 
 
@@ -47,9 +49,9 @@ def install_release(commit: str, extras: str = "") -> Path:
     return _install(f"{commit}-{extras}" if extras else commit, "", arguments)
 
 
-def install_previous() -> Path:
+def install_previous(commit: str = PREVIOUS) -> Path:
     """With PyAV, so that its nodes take part in movies."""
-    return install_release(PREVIOUS, extras="movie")
+    return install_release(commit, extras="movie")
 
 
 def install_lowest() -> Path:
@@ -65,8 +67,8 @@ def install_all() -> None:
     install_lowest()
     if has_history(OLDEST_COMPATIBLE):
         install_release(OLDEST_COMPATIBLE)
-    if has_history(PREVIOUS):
-        install_previous()
+    for commit in filter(has_history, (BEFORE_CONTROLS, PREVIOUS)):
+        install_previous(commit)
 
 
 def _install(name: str, inputs: str, arguments: Callable[[Path], tuple[str, ...]]) -> Path:

@@ -24,6 +24,7 @@ from mesh.api.bodies.core import (
 from mesh.api.convert import Json, from_json, to_json
 from mesh.api.sockets import connected, has_ended
 from mesh.config.paths import Paths
+from mesh.config.releases import is_at_least
 from mesh.errors import SeveralErrors
 from mesh.model.words import harmless
 from mesh.node.errors import UnknownJob, UnknownNode
@@ -89,9 +90,11 @@ class BaseClient:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def require_this_release(self, what: str) -> None:
-        """An older node would ignore the fields of a request that it does not know. Raises NodeIsOlder."""
-        if (release := self._get(ProgramInfo, "/v1/program").version) != __version__:
+    def require_this_release(self, what: str, since: str | None = None) -> None:
+        """An older node would ignore the fields of a request that it does not know. `since` is the first release that
+        knows them, if that is not this one. Raises NodeIsOlder."""
+        release = self._get(ProgramInfo, "/v1/program").version
+        if release != __version__ and not (since and is_at_least(release, since)):
             raise errors.NodeIsOlder(release=release, what=what)
 
     def _get(self, kind: type[T], path: str, **query: str | float) -> T:

@@ -32,7 +32,9 @@ class ExportClient(BaseClient):
     def export_package(self, request: PackageExportRequest) -> Export:
         has_sound_options = request.channel_order or (request.sound_start, request.channels) != (None, None)
         if request.source != NO_OVERRIDES or has_sound_options or request.timed_text:
-            self.require_this_release("a package with subtitles, or with options for its source or sound")
+            self.require_this_release(
+                "a package with subtitles, or with options for its source or sound", since="0.3.0"
+            )
         return self._post(Export, "/v1/packages", request)
 
     def attach_package(self, job: str, request: ShotPackageRequest) -> JobStatus:

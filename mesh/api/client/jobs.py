@@ -26,7 +26,7 @@ class JobsClient(BaseClient):
     ) -> Resubmission:
         """Submit a job again, optionally with other `frames`, and cancel the old job if it is unfinished."""
         if build or mix_builds:
-            self.require_this_release("a job with other builds")
+            self.require_this_release("a job with other builds", since="0.3.0")
         request = ResubmitRequest(frames, submitter, build, mix_builds)
         return self._post(Resubmission, f"{job_path(job)}/resubmit", request)
 

@@ -63,9 +63,9 @@ class PlanSubmission:
         new = [job for job in plan if job.frames and job not in ids]
         for job in new:
             if job.package is not None:
-                self.client.require_this_release("a job's package")
+                self.client.require_this_release("a job's package", since="0.3.0")
             elif job.movies and job.scene.is_late:
-                self.client.require_this_release("the movie of a job that waits for its files")
+                self.client.require_this_release("the movie of a job that waits for its files", since="0.3.0")
             if job.scene.prepared is not None:
                 job.scene.prepared.check_unchanged()
         try:
