@@ -113,6 +113,8 @@ async def _run(
 ) -> bool:
     endpoint = await listening(config)
     with ExitStack() as resources:
+        for datagrams in endpoint.datagrams:
+            resources.enter_context(datagrams)
 
         def make(opened: ExitStack) -> Node:
             upgrade_jobs(paths, config.cache, identity)

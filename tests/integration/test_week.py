@@ -1,4 +1,4 @@
-"""A few generated weeks of a studio, and short weeks that once went wrong. `make soak-week` generates many more."""
+"""Weeks of a studio on real nodes: every route and every kind of failure once. `test_virtual_week.py` has their combinations."""
 
 from __future__ import annotations
 
@@ -7,82 +7,28 @@ import sys
 import pytest
 
 from tests.week.farm import running_farm
-from tests.week.machine import WeekFailed, generate, replay
+from tests.week.machine import generate, replay
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the nodes and commands are forked")
 
 WEEKS = {
-    "old_version": """
-        submit(route="command", mode="wait", existing="overwrite", paused=True)
-        submit(existing="overwrite", edited=True)
-        resume(job=0)""",
-    "copied_shot": """
-        submit(route="watched folder")
-        copy_shot()""",
-    "resubmitted_movie": """
-        submit(movie=True, paused=True)
-        resubmit(job=0)""",
-    "detached_job_of_another_user": """
-        submit(mode="detach", existing="overwrite")
-        resubmit(job=0, by_admin=True)""",
-    "replaced_frames_of_a_movie": """
-        submit(movie=True)
-        submit(existing="overwrite", edited=True)
-        resubmit(job=0)""",
-    "replaced_plate": """
-        submit()
-        submit_comp(job=0)
-        submit(existing="overwrite", edited=True, paused=True)
-        cancel(job=2)
-        submit(mode="detach", folder="final", edited=True)
-        collect_by_script(job=3)
-        collect_by_script(job=3, folder="final")""",
-    "plate_of_another_machine": """
-        submit()
-        submit_comp(job=0)
-        submit_on_other_machine(existing="overwrite")""",
-    "older_version_collected": """
+    "routes": """
+        start(disk="shared")
+        submit(route="command", mode="wait", movie=True)
+        submit(route="job file", existing="overwrite", edited=True)
+        submit(route="add-on", folder="final")
         submit(route="page")
-        resubmit(job=0, by_admin=True)
-        collect(job=0)""",
-    "plate_of_an_older_version": """
-        submit()
-        resubmit(job=0)
-        submit_comp(job=1)
-        collect_by_script(job=0)
-        encode(job=2)""",
-    "cancelled_on_another_machine": """
-        submit()
-        submit_on_other_machine(existing="overwrite", paused=True)
-        rerender(job=0)
-        cancel(job=1)""",
-    "retried_frame": """
+        submit(route="watched folder", existing="overwrite", edited=True)
+        submit_on_other_machine(existing="overwrite")""",
+    "failures": """
+        start(disk="direct")
         set_failing_frames(frames=(2,))
         submit(route="command", mode="wait")
-        retry(job=0)""",
-    "one_failure": """
-        set_failing_frames(frames=(2,))
-        submit_for_the_night()""",
-    "scouted_overnight": """
-        submit_with_controls(route="command", mode="wait", frames=(1, 2, 3), movie=True, scout=2, max_nodes=1, is_early=True)
-        pause(job=0)
-        resume(job=0)
-        reach_start_time(job=0)
-        rerender(job=0)
-        resubmit(job=0)
-        resume(job=2)""",
-    "scout_that_times_out": """
-        set_failing_frames(frames=(2,))
-        submit_with_controls(scout=1, frame_timeout=3)
-        submit_comp(job=0, waits_for_files=True)
+        submit_with_controls(folder="final", frame_timeout=3)
         retry(job=0)
-        edit_controls(job=0)""",
-    "replaced_masks": """
-        submit_with_masks()
-        submit_with_masks(paused=True)
-        submit_with_masks(frames=(2, 3))
-        resume(job=1)""",
-    "trial_frame": "try_one_frame()",
+        submit(route="command", mode="wait", existing="overwrite", paused=True)
+        restart(kill=True)
+        resume(job=2)""",
 }
 
 
@@ -92,25 +38,10 @@ def farm(tmp_path_factory):
         yield running
 
 
-def violation(run, *arguments):
-    try:
-        run(*arguments)
-    except WeekFailed as failure:
-        return str(failure)
-    return ""
-
-
 @pytest.mark.parametrize("name", WEEKS)
-def test_a_second_pass_keeps_the_rules(farm, name):
-    found = violation(replay, farm, f'start(disk="shared")\n{WEEKS[name]}')
-    assert not found, found
+def test_a_week_keeps_the_rules(farm, name):
+    replay(farm, WEEKS[name])
 
 
-def test_a_movie_is_outdated_if_its_frames_are_replaced_while_its_submitter_is_off(farm):
-    found = violation(replay, farm, 'start(disk="direct")\nreplace_overnight()')
-    assert not found, found
-
-
-def test_generated_weeks_keep_the_rules(farm):
-    found = violation(generate, farm, 2, 1)
-    assert not found, found
+def test_a_generated_week_keeps_the_rules(farm):
+    generate(farm, [100], steps=12)

@@ -8,11 +8,13 @@ import json
 import ssl
 from contextlib import closing
 from dataclasses import dataclass, field, replace
+from functools import partial
 from urllib.parse import urlsplit
 from zipfile import ZIP_DEFLATED, ZipFile
 
 from mesh.api.bodies.web import WebLinkRequest, WebRole
 from mesh.control.client import Client
+from tests.support.one_process.fibers import blocking
 from tests.support.real_nodes import PATIENCE
 
 
@@ -76,6 +78,9 @@ class WebUser:
         )
 
     def request(self, method: str, path: str, body, headers: dict[str, str] | None = None) -> WebAnswer:
+        return blocking(partial(self._request, method, path, body, headers))
+
+    def _request(self, method: str, path: str, body, headers: dict[str, str] | None) -> WebAnswer:
         with closing(self.connection()) as connection:
             connection.request(method, path, body, self.headers | (headers or {}))
             response = connection.getresponse()

@@ -1,7 +1,7 @@
-"""A studio's week: generated sequences of job operations on real nodes, compared with a model (docs/design/simulator.md).
+"""A studio's week: generated sequences of job operations on two nodes, compared with a model (docs/design/simulator.md).
 
 __main__.py  the command that generates weeks, or replays one
-machine.py   the Hypothesis state machine, and the text form of a week
+machine.py   draws the steps of a week, and replays its text
 steps.py     what people do: each step acts on the farm and on the model
 routes.py    the ways to submit a request
 rules.py     what must hold after every step

@@ -1,16 +1,19 @@
-"""The two real nodes that the weeks share. They are forked, because starting Python is most of the cost of a week."""
+"""The two nodes that the weeks share. They are forked processes, or run in this one on a virtual clock."""
 
 from __future__ import annotations
 
 import json
 import sys
+import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
+from itertools import count
 from pathlib import Path
 
 from mesh.api.bodies.machines import MachineRequest
 from mesh.control.client import Client
 from tests.support.fake_service import free_port
+from tests.support.one_process import one_process
 from tests.support.real_nodes import wait_for
 from tests.week import painter, passes_engine
 from tests.week.model import DESK, RACK
@@ -19,9 +22,14 @@ from tools.harness.processes import LOOPBACK, NodeProcess, running_mesh, start_n
 
 DISKS = ("local", "shared", "direct")
 """Where a week's folder can be: on the artist's own disk, on a shared volume, or on one that rendering nodes write to."""
+_POLL_SECONDS = 0.1
+"""Files and processes change without a new status, so a wait for one ends after this long."""
 
 
 class Farm:
+    command = "python -m tests.week --real"
+    """Runs weeks on such a farm."""
+
     def __init__(self, root: Path, nodes: dict[str, NodeProcess], stack: ExitStack) -> None:
         self.root, self.nodes, self._stack = root, nodes, stack
         self.clients: dict[str, Client] = {name: node.connect() for name, node in nodes.items()}
@@ -46,10 +54,18 @@ class Farm:
             (rack.resume_machines if is_on else rack.drain_machines)(MachineRequest((RACK,)))
             self._is_rendering = is_on
 
+    def moments(self) -> Iterator[None]:
+        """Yield now, and then whenever something may have changed."""
+        client = self.clients[DESK]
+        revision = client.status().revision
+        while True:
+            yield
+            revision = client.wait_status(revision, _POLL_SECONDS).revision
+
     def environment(self, machine: str) -> dict[str, str]:
         return dict(self.nodes[machine].environment)
 
-    def restart(self, machine: str, *, kill: bool, meanwhile: Callable[[], None] = lambda: None) -> None:
+    def restart(self, machine: str, *, kill: bool, meanwhile: Callable[[], None]) -> None:
         old = self.nodes[machine]
         self.clients[machine].close()
         if kill:
@@ -79,8 +95,27 @@ class Farm:
         self.set_rendering(True)
 
 
+class VirtualFarm(Farm):
+    command = "python -m tests.week"
+
+    def moments(self) -> Iterator[None]:
+        """Time passes only once both nodes are idle, so one look after a pause usually finds the end of the step."""
+        for attempt in count():
+            yield
+            time.sleep(0.5 * 2**attempt)
+
+
 @contextmanager
-def running_farm(root: Path) -> Iterator[Farm]:
+def virtual_farm(root: Path) -> Iterator[Farm]:
+    with (
+        one_process(passes_engine.WithPasses, scripts={painter.__file__: painter.main}),
+        running_farm(root, VirtualFarm) as farm,
+    ):
+        yield farm
+
+
+@contextmanager
+def running_farm(root: Path, kind: type[Farm] = Farm) -> Iterator[Farm]:
     fork_server.enable()
     (root / "conditions").write_text("0")
     run = [
@@ -109,6 +144,6 @@ def running_farm(root: Path) -> Iterator[Farm]:
         )
     environments = {RACK: passes_engine.install(root / "installed")}
     with running_mesh(root, (RACK, DESK), environments=environments) as nodes, ExitStack() as stack:
-        farm = Farm(root, nodes, stack)
+        farm = kind(root, nodes, stack)
         farm.wait_for_renderer()
         yield farm

@@ -1,4 +1,4 @@
-"""Generates weeks with Hypothesis, and replays a week from its text, which has one call of a step on each line."""
+"""Generates weeks from seeds, and replays a week from its text, which has one call of a step on each line."""
 
 from __future__ import annotations
 
@@ -6,13 +6,9 @@ import ast
 import logging
 import shlex
 from collections import Counter
+from collections.abc import Iterable
 from contextlib import closing
 from random import Random
-
-import hypothesis
-from hypothesis import HealthCheck, Phase
-from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, rule, run_state_machine_as_test
 
 from tests.week import rules
 from tests.week.farm import DISKS, Farm
@@ -21,11 +17,11 @@ from tests.week.studio import Studio
 
 logger = logging.getLogger(__name__)
 
-STEPS_A_WEEK = 12
+STEPS_A_WEEK = 30
 
 
-class WeekFailed(BaseException):
-    """Ends the run at the first failure. After an `Exception`, Hypothesis would run the week again and lose a race."""
+class WeekFailed(Exception):
+    """Its message has the violation, and the command that replays the week."""
 
 
 class Week:
@@ -48,7 +44,7 @@ class Week:
         except Exception as error:
             text = shlex.quote("\n".join(self._lines).replace("'", '"'))
             raise WeekFailed(
-                f"{type(error).__name__}: {error}\n\nReplay this week with:\n\npython -m tests.week --replay {text}"
+                f"{type(error).__name__}: {error}\n\nReplay this week with:\n\n{studio.farm.command} --replay {text}"
             ) from error
 
     def close(self) -> None:
@@ -66,41 +62,15 @@ def replay(farm: Farm, text: str) -> None:
             week.take(name, arguments)
 
 
-def generate(farm: Farm, weeks: int, seed: int) -> Counter[str]:
-    """Run that many weeks, and return how often each step was taken. Raises WeekFailed."""
+def generate(farm: Farm, seeds: Iterable[int], steps: int = STEPS_A_WEEK) -> Counter[str]:
+    """Run a week for each seed, and return how often each step was taken. Raises WeekFailed."""
     taken: Counter[str] = Counter()
-
-    class StudioWeek(RuleBasedStateMachine):
-        """It has one rule for all steps, because Hypothesis cannot weight rules."""
-
-        week: Week | None = None
-
-        @initialize(disk=st.sampled_from(DISKS))
-        def start(self, disk: str) -> None:
-            self.week = Week(farm, disk)
-            taken["start"] += 1
-
-        @rule(salt=st.integers())
-        def take_step(self, salt: int) -> None:
-            """Hypothesis prefers simple values and repeats them, so its value only seeds a weighted choice."""
-            random = Random(f"{seed} {taken.total()} {salt}")
-            choices = {name: step.choices(self.week.studio) for name, step in STEPS.items()}
-            names = [name for name in STEPS if all(choices[name].values())]
-            (name,) = random.choices(names, [STEPS[name].weight for name in names])
-            taken[name] += 1
-            self.week.take(name, {key: random.choice(values) for key, values in choices[name].items()})
-
-        def teardown(self) -> None:
-            if self.week is not None:
-                self.week.close()
-
-    settings = hypothesis.settings(
-        max_examples=weeks,
-        stateful_step_count=STEPS_A_WEEK + 1,
-        phases=[Phase.generate],
-        database=None,
-        deadline=None,
-        suppress_health_check=list(HealthCheck),
-    )
-    run_state_machine_as_test(hypothesis.seed(seed)(StudioWeek), settings=settings)
+    for random in map(Random, seeds):
+        with closing(Week(farm, random.choice(DISKS))) as week:
+            for _ in range(steps):
+                choices = {name: step.choices(week.studio) for name, step in STEPS.items()}
+                names = [name for name in STEPS if all(choices[name].values())]
+                (name,) = random.choices(names, [STEPS[name].weight for name in names])
+                taken[name] += 1
+                week.take(name, {key: random.choice(values) for key, values in choices[name].items()})
     return taken

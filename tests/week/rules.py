@@ -18,9 +18,6 @@ from tests.week.model import DESK, SKIP, Job, Model
 from tests.week.routes import watched_status
 from tests.week.studio import Studio, Violation
 
-_POLL_SECONDS = 0.1
-"""Files and processes change without a new status, so a wait for one ends after this long."""
-
 
 @dataclass(frozen=True)
 class Observation:
@@ -199,9 +196,8 @@ RULES = (
 
 def check(studio: Studio) -> None:
     """Wait until the farm is idle and all rules hold. A false success fails at once, even if it would pass. Raises Violation."""
-    deadline, client = time.monotonic() + PATIENCE, studio.farm.clients[DESK]
-    while True:
-        revision = client.status().revision
+    deadline = time.monotonic() + PATIENCE
+    for _ in studio.farm.moments():
         seen = _observe(studio)
         if false := list(successes_are_true(studio, seen, only=studio.actor)):
             raise Violation("\n".join(f"successes_are_true: {text}" for text in false))
@@ -210,5 +206,4 @@ def check(studio: Studio) -> None:
             break
         if time.monotonic() > deadline:
             raise Violation("\n".join(violations))
-        client.wait_status(revision, _POLL_SECONDS)
     studio.commands = {command: running for command, running in studio.commands.items() if not command.ended}

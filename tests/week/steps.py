@@ -193,8 +193,7 @@ def replace_overnight(studio: Studio, shot: str = "010") -> None:
         submit_on_other_machine(studio, shot, existing=OVERWRITE)
         wait_for(rack, lambda _: rack.job(studio.ids[model.jobs[-1]]).status.delivery == "delivered")
 
-    studio.farm.restart(DESK, kill=False, meanwhile=at_night)
-    model.stop(DESK)
+    studio.restart(DESK, kill=False, meanwhile=at_night)
     old.paused, movie.is_stale = False, True
 
 
@@ -264,8 +263,7 @@ def resume_machine(studio: Studio, drained: bool = False) -> None:
 
 @step(1, machine=(DESK, DESK, RACK), kill=(False, True))
 def restart(studio: Studio, machine: str = DESK, kill: bool = False) -> None:
-    studio.farm.restart(machine, kill=kill)
-    studio.model.stop(machine)
+    studio.restart(machine, kill=kill)
 
 
 # --- operations -------------------------------------------------------------------------------------------

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+from collections.abc import Callable
 from concurrent.futures import Executor, Future
 from functools import lru_cache
 from io import BytesIO
@@ -17,10 +18,11 @@ from mesh.control.client import Client
 from mesh.model.kinds import Kind
 from mesh.services.watching.scanner import FolderScanner
 from mesh.services.watching.submission import submit_watched
+from tests.support.real_nodes import PATIENCE
 from tests.week.farm import Farm
 from tests.week.model import DESK, PLATE, Command, Job, Model, Stamp
 from tests.week.painter import values_in, values_in_png
-from tools.harness.fork_server import ForkedCommand
+from tools.harness.fork_server import fork
 
 _MOMENTS = count(1_700_000_000)
 
@@ -33,7 +35,7 @@ class RunningCommand:
     def __init__(self, farm: Farm, machine: str, log: Path, *words: object) -> None:
         self._log = log
         log.touch()
-        self.process = ForkedCommand(list(map(str, words)), farm.environment(machine), log, log)
+        self.process = fork(list(map(str, words)), farm.environment(machine), log, log)
         self.process.stdin.close()
 
     def output(self) -> str:
@@ -76,6 +78,18 @@ class Studio:
         log = self.folder / f"command{len(self._started)}.log"
         self._started.append(RunningCommand(self.farm, machine, log, *words))
         return self._started[-1]
+
+    def restart(self, machine: str, *, kill: bool, meanwhile: Callable[[], None] = lambda: None) -> None:
+        """The node stays off until its commands have noticed. Otherwise some would continue with the new one."""
+
+        def while_off() -> None:
+            for command, running in self.commands.items():
+                if command.machine == machine:
+                    running.process.wait(PATIENCE)
+            meanwhile()
+
+        self.farm.restart(machine, kill=kill, meanwhile=while_off)
+        self.model.stop(machine)
 
     def save(self, path: str, text: str) -> Path:
         """Each file gets a later time, as it would if people worked at their own pace."""

@@ -24,6 +24,8 @@ _lock = threading.Lock()
 """multiprocessing loses an exit status if two threads ask for it at once."""
 _start_variables: list[dict[str, str]] = []
 """Those of the server. It is empty until `enable` is called."""
+stand_in: type[ForkedCommand] | None = None
+"""While this is set, it runs the commands instead (`tests/support/one_process`)."""
 
 
 def enable() -> None:
@@ -34,7 +36,13 @@ def enable() -> None:
 
 
 def can_fork(environment: Mapping[str, str]) -> bool:
-    return _start_variables == [_read_at_start(environment)] == [_read_at_start(os.environ)]
+    return bool(stand_in) or _start_variables == [_read_at_start(environment)] == [_read_at_start(os.environ)]
+
+
+def fork(
+    arguments: Sequence[str], environment: Mapping[str, str], stdout: Path, stderr: Path
+) -> ForkedCommand:
+    return (stand_in or ForkedCommand)(arguments, environment, stdout, stderr)
 
 
 def _read_at_start(environment: Mapping[str, str]) -> dict[str, str]:
@@ -90,7 +98,7 @@ def run_mesh(
             check=False,
         )
     with tempfile.NamedTemporaryFile("w+") as stdout, tempfile.NamedTemporaryFile("w+") as stderr:
-        process = ForkedCommand(arguments, environment, Path(stdout.name), Path(stderr.name))
+        process = fork(arguments, environment, Path(stdout.name), Path(stderr.name))
         try:
             with suppress(BrokenPipeError), process.stdin:
                 process.stdin.write(typed.encode())

@@ -16,7 +16,7 @@ from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.engines.registry import TEST_ENGINES
 from mesh.model.status import NodeState
-from tools.harness.fork_server import ForkedCommand, can_fork
+from tools.harness.fork_server import ForkedCommand, can_fork, fork
 
 START_SECONDS = 120.0
 LOOPBACK = ("--loopback", "--port", "0")
@@ -94,7 +94,7 @@ def start_node(
     process: subprocess.Popen[bytes] | ForkedCommand
     with output.open("ab") as log:
         if may_fork and command == (sys.executable, "-m", "mesh.cli") and can_fork(variables):
-            process = ForkedCommand(words, variables, output, output)
+            process = fork(words, variables, output, output)
         else:
             process = subprocess.Popen(
                 [*command, *words],

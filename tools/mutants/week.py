@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
-_WEEK = "tests/integration/test_week.py -k"
+_WEEK = "tests/integration/test_virtual_week.py -k"
 
 MUTANTS = (
     Mutant(

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import math
 import sys
-import time
 from collections.abc import Callable, Mapping
 from dataclasses import field, replace
 from pathlib import Path
@@ -47,7 +46,7 @@ class OpenJob:
     """The folders of the jobs that this process had before."""
     opened: bool = False
     compiling: bool = False
-    began: float = field(default_factory=time.monotonic)
+    began: float = field(default_factory=trio.current_time)
     load_seconds: float = 0.0
     """How long it took to open, until a finished unit has reported that."""
 

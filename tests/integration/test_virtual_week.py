@@ -1,0 +1,106 @@
+"""Generated weeks of a studio, and short weeks that once went wrong, in one process. `make soak-week` generates many more."""
+
+from __future__ import annotations
+
+import sys
+
+import pytest
+
+from tests.week.farm import virtual_farm
+from tests.week.machine import generate, replay
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
+
+WEEKS = {
+    "old_version": """
+        submit(route="command", mode="wait", existing="overwrite", paused=True)
+        submit(existing="overwrite", edited=True)
+        resume(job=0)""",
+    "copied_shot": """
+        submit(route="watched folder")
+        copy_shot()""",
+    "resubmitted_movie": """
+        submit(movie=True, paused=True)
+        resubmit(job=0)""",
+    "detached_job_of_another_user": """
+        submit(mode="detach", existing="overwrite")
+        resubmit(job=0, by_admin=True)""",
+    "replaced_frames_of_a_movie": """
+        submit(movie=True)
+        submit(existing="overwrite", edited=True)
+        resubmit(job=0)""",
+    "replaced_plate": """
+        submit()
+        submit_comp(job=0)
+        submit(existing="overwrite", edited=True, paused=True)
+        cancel(job=2)
+        submit(mode="detach", folder="final", edited=True)
+        collect_by_script(job=3)
+        collect_by_script(job=3, folder="final")""",
+    "plate_of_another_machine": """
+        submit()
+        submit_comp(job=0)
+        submit_on_other_machine(existing="overwrite")""",
+    "older_version_collected": """
+        submit(route="page")
+        resubmit(job=0, by_admin=True)
+        collect(job=0)""",
+    "plate_of_an_older_version": """
+        submit()
+        resubmit(job=0)
+        submit_comp(job=1)
+        collect_by_script(job=0)
+        encode(job=2)""",
+    "cancelled_on_another_machine": """
+        submit()
+        submit_on_other_machine(existing="overwrite", paused=True)
+        rerender(job=0)
+        cancel(job=1)""",
+    "retried_frame": """
+        set_failing_frames(frames=(2,))
+        submit(route="command", mode="wait")
+        retry(job=0)""",
+    "one_failure": """
+        set_failing_frames(frames=(2,))
+        submit_for_the_night()""",
+    "scouted_overnight": """
+        submit_with_controls(route="command", mode="wait", frames=(1, 2, 3), movie=True, scout=2, max_nodes=1, is_early=True)
+        pause(job=0)
+        resume(job=0)
+        reach_start_time(job=0)
+        rerender(job=0)
+        resubmit(job=0)
+        resume(job=2)""",
+    "scout_that_times_out": """
+        set_failing_frames(frames=(2,))
+        submit_with_controls(scout=1, frame_timeout=3)
+        submit_comp(job=0, waits_for_files=True)
+        retry(job=0)
+        edit_controls(job=0)""",
+    "replaced_masks": """
+        submit_with_masks()
+        submit_with_masks(paused=True)
+        submit_with_masks(frames=(2, 3))
+        resume(job=1)""",
+    "trial_frame": "try_one_frame()",
+}
+
+
+@pytest.fixture(scope="module")
+def farm(tmp_path_factory):
+    with virtual_farm(tmp_path_factory.mktemp("week")) as running:
+        yield running
+
+
+@pytest.mark.parametrize("name", WEEKS)
+def test_a_second_pass_keeps_the_rules(farm, name):
+    replay(farm, f'start(disk="shared")\n{WEEKS[name]}')
+
+
+def test_a_movie_is_outdated_if_its_frames_are_replaced_while_its_submitter_is_off(farm):
+    replay(farm, 'start(disk="direct")\nreplace_overnight()')
+
+
+@pytest.mark.parametrize("seed", range(1, 7))
+def test_a_generated_week_keeps_the_rules(farm, seed):
+    generate(farm, [seed])
