@@ -4,18 +4,22 @@ PYTHON  := $(VENV)/bin/python
 READY   := $(VENV)/.ready
 WEB     := node_modules/.ready
 SERIES  ?= 1
+# RUN ends with a table of what the run has cost, and each STEP is one of its rows.
+COSTS   := $(shell command -v python3.11 || echo python3) -m tools.costs
+RUN     := $(COSTS) run
+STEP    := $(COSTS) step
 
-.PHONY: help setup demo gallery reference screenshots windowed-blender test test-system lint lint-linux lint-win32 lint-darwin lint-web format soak soak-newest soak-arm soak-tests soak-simulated soak-real soak-week soak-scenes bench clean
+.PHONY: help setup demo gallery reference screenshots windowed-blender check test test-system lint run-test run-test-system lint-ruff lint-linux lint-win32 lint-darwin lint-web format soak soak-newest soak-arm soak-tests soak-simulated soak-real soak-week soak-scenes bench clean
 help:            ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
 
 setup: $(READY)  ## the private environment in .venv
 $(READY): pyproject.toml constraints.txt tools/setup.sh
-	sh tools/setup.sh $(VENV)
+	@$(STEP) "install .venv" sh tools/setup.sh $(VENV)
 	@touch $@
 
-$(WEB): package.json package-lock.json tools/web_tools.sh
-	sh tools/web_tools.sh
+$(WEB): package.json package-lock.json tools/web_tools.sh | $(READY)  # both may need apt
+	@$(STEP) "install node_modules" sh tools/web_tools.sh
 	@touch $@
 
 demo: $(READY)   ## three nodes render an animation, one is killed, no frame is lost
@@ -34,28 +38,33 @@ windowed-blender: $(READY)
 	sh tools/system_packages.sh debootstrap
 	$(PYTHON) -m tools.harness.windowed_blender
 
-test: $(READY)   ## the test suite, with a sample of its seeds
+check: $(READY)  ## lint, and the tests of what the working copy changes: make check SINCE=main~3
+	@$(RUN) "make check" sh -c '$(MAKE) -s lint && $(PYTHON) -m tools.tests changed $(SINCE)'
+
+test:            ## the test suite, with a sample of its seeds
+	@$(RUN) "make test" $(MAKE) -s run-test
+run-test: $(READY)
 	$(PYTHON) -m tools.tests
 
-test-system: $(READY)  ## end-to-end tests, and those that need root or Debian packages, which it installs
-	sh tools/system_packages.sh
+test-system:     ## end-to-end tests, and those that need root or Debian packages, which it installs
+	@$(RUN) "make test-system" $(MAKE) -s run-test-system
+run-test-system: $(READY)
+	$(STEP) "install Debian's packages" sh tools/system_packages.sh
 	-@$(MAKE) -s $(WEB)  # without npm, the browser tests are skipped
 	$(PYTHON) -m tools.tests system
 
-lint: $(READY) $(WEB) ## ruff, mypy for Linux, Windows and macOS, and Biome and TypeScript for the web page
-	$(VENV)/bin/ruff check .
-	$(VENV)/bin/ruff format --check .
-	$(MAKE) -s -j4 lint-linux lint-win32 lint-darwin lint-web
+lint:            ## ruff, mypy for Linux, Windows and macOS, and Biome and TypeScript for the web page
+	@$(RUN) "make lint" $(MAKE) -s -j4 lint-ruff lint-linux lint-win32 lint-darwin lint-web
+lint-ruff: $(READY)
+	$(STEP) $@ sh -c '$(VENV)/bin/ruff check . && $(VENV)/bin/ruff format --check .'
 lint-linux: $(READY)
-	$(VENV)/bin/mypy --platform linux --exclude 'mesh/system/(macos|windows)'
+	$(STEP) $@ $(VENV)/bin/mypy --platform linux --exclude 'mesh/system/(macos|windows)'
 lint-win32: $(READY)
-	$(VENV)/bin/mypy --platform win32 --cache-dir .mypy_cache/win32 -p mesh --exclude 'mesh/system/(linux|macos|posix)'
+	$(STEP) $@ $(VENV)/bin/mypy --platform win32 --cache-dir .mypy_cache/win32 -p mesh --exclude 'mesh/system/(linux|macos|posix)'
 lint-darwin: $(READY)
-	$(VENV)/bin/mypy --platform darwin --cache-dir .mypy_cache/darwin -p mesh --exclude 'mesh/system/(linux|windows)'
+	$(STEP) $@ $(VENV)/bin/mypy --platform darwin --cache-dir .mypy_cache/darwin -p mesh --exclude 'mesh/system/(linux|windows)'
 lint-web: $(READY) $(WEB)
-	node_modules/.bin/biome check --error-on-warnings
-	$(PYTHON) -m tools.web_types
-	node_modules/.bin/tsc
+	$(STEP) $@ sh -c 'node_modules/.bin/biome check --error-on-warnings && $(PYTHON) -m tools.web_types && node_modules/.bin/tsc'
 
 format: $(READY) $(WEB) ## apply the fixes and the formatting of ruff and Biome
 	$(VENV)/bin/ruff check --fix .
@@ -83,6 +92,7 @@ soak-arm: $(READY)
 	$(PYTHON) -m tools.arm
 soak-week: $(READY)
 	$(PYTHON) -m tests.week --weeks $(or $(WEEKS),500) --seed $(or $(SEED),1) --jobs 2
+	$(PYTHON) -m tests.week --weeks $(or $(REAL_WEEKS),50) --seed $(or $(SEED),1) --jobs 2 --real
 soak-scenes: $(READY)  ## generated scenes against Blender alone; it resumes: make soak-scenes SERIES=2
 	sh tools/system_packages.sh
 	$(PYTHON) -m tools.differential run $(SERIES)000-$(SERIES)319 --again --fill

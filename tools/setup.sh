@@ -35,6 +35,10 @@ if [ ! -x "$venv/bin/pip" ]; then
     "$python" -m venv --clear "$venv"
 fi
 echo "setup: installing the mesh and its libraries into $venv (about a minute, once)"
-"$venv/bin/python" -m pip install --quiet --disable-pip-version-check --no-compile -c constraints.txt -e '.[dev,denoise]'
-# pip would use one core, and skip the editable install. Where Python may not keep bytecode, every process would compile again.
-"$venv/bin/python" -m compileall -qq -j 0 "$venv/lib" mesh tools || true  # some libraries ship files for other Pythons
+pip() { "$venv/bin/python" -m pip install --quiet --disable-pip-version-check --no-compile -c constraints.txt "$@"; }
+# uv takes a tenth of pip's time, but does not read pip's settings. So pip takes over if uv fails, as it may behind a proxy.
+pip uv
+"$venv/bin/uv" pip install --quiet --python "$venv/bin/python" -c constraints.txt -e '.[dev,denoise]' || pip -e '.[dev,denoise]'
+# The installers skip the editable install. Where Python may not keep bytecode, every process would compile again.
+# Some libraries ship files for other Pythons. Their own tests, and mypy's sources, are never imported.
+"$venv/bin/python" -m compileall -qq -j 0 -x '/(tests|mypy|mypyc|setuptools)/' "$venv/lib" mesh tools || true

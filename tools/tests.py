@@ -1,6 +1,7 @@
 """Runs the test suite (`python -m tools.tests`) or the system tests (`python -m tools.tests system`).
 
 `python -m tools.tests end-to-end` runs the part of the system tests that needs only PyPI.
+`python -m tools.tests changed [COMMIT]` runs the tests of what differs from that commit, by default HEAD.
 `python -m tools.tests newest` runs all tests on the newest Python, with the newest libraries.
 
 Two pytest runs work side by side. Tests with real nodes spend much of their time waiting, so that run has more workers than
@@ -21,7 +22,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from mesh.config.paths import Paths
-from tools import wheelhouse
+from tools import affected, costs, wheelhouse
 from tools.harness import container, kubernetes
 from tools.harness.system_blender import BETWEEN, NEWEST, USUAL, NoPythonForBlender, set_up
 from tools.newest import install_newest, newest_python
@@ -126,7 +127,10 @@ def compile_kernels() -> None:
     """Compiles the built-in renderer once. Otherwise every worker that renders would compile it at the same time."""
     print("compiling the built-in renderer, unless that is cached", flush=True)
     command = (sys.executable, "-m", "mesh.engines.builtin.self_check", Paths.locate({}).kernels, "frames")
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as check:
+    with (
+        costs.step("compile the kernels"),
+        subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as check,
+    ):
         check.wait()  # before its input is closed, which would end it
 
 
@@ -142,20 +146,18 @@ def prepare_system() -> None:
         with suppress(NoWine):  # as above
             prepare_windows()
 
-    with ThreadPoolExecutor() as pool:
-        steps = [
-            pool.submit(step)
-            for step in (
-                install_blenders,
-                install_all,
-                wheelhouse.prepare,
-                wheelhouse.prepare_extension,
-                compile_kernels,
-                install_windows,
-                container.prepare,
-                kubernetes.prepare,
-            )
-        ]
+    installations = {
+        "Blender": install_blenders,
+        "earlier releases": install_all,
+        "the manual's wheels": wheelhouse.prepare,
+        "the extension's wheels": wheelhouse.prepare_extension,
+        "Windows, with its kernels": install_windows,
+        "the container's root": container.prepare,
+        "Kubernetes": kubernetes.prepare,
+    }
+    with ThreadPoolExecutor(len(installations) + 1) as pool:
+        steps = [pool.submit(costs.step(f"install {name}")(one)) for name, one in installations.items()]
+        steps.append(pool.submit(compile_kernels))
     for step in steps:
         step.result()
 
@@ -191,7 +193,8 @@ def _separate_workers(count: int) -> tuple[str, ...]:
 def main(arguments: Sequence[str]) -> int:
     # Without cached bytecode, every worker would rewrite and compile every test module.
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
-    run = (sys.executable, "-m", "pytest", *(() if os.environ.get("MESH_TEST_SOAK") == "1" else _WATCHDOG))
+    watchdog = () if os.environ.get("MESH_TEST_SOAK") == "1" else _WATCHDOG
+    run = (sys.executable, "-m", "pytest", "-p", "tools.harness.file_costs", *watchdog)
     subprocess.run((sys.executable, "-m", "tools.harness.dataclass_cache"), check=True)
     end_to_end = [*apart(), *run, *_workers(3), *(str(TESTS / name) for name in END_TO_END)]
     if list(arguments) == ["end-to-end"]:
@@ -204,12 +207,20 @@ def main(arguments: Sequence[str]) -> int:
         smoke = [
             sys.executable,
             "-m",
+            "tools.costs",
+            "step",
+            "smoke test",
+            sys.executable,
+            "-m",
             "tools.smoke",
-            "--imitate",
-            "--python",
-            str(newest_python() or sys.executable),
         ]
+        smoke += ("--imitate", "--python", str(newest_python() or sys.executable))
         return side_by_side(system, smoke, prepare_system)
+    if list(arguments[:1]) == ["changed"]:
+        files = affected.choose_tests(affected.changed_files(*arguments[1:2]))
+        print(f"{len(files)} test files are affected", flush=True)
+        workers = _separate_workers(3) if apart() else _workers(3)
+        return subprocess.run([*run, *workers, *files], check=False).returncode if files else 0
     if list(arguments) == ["newest"]:
         prepare_system()  # past releases and the lowest versions do not install on the newest Python
         tests = (install_newest(TESTS.parent / "build" / "newest"), "-m", "tools.tests")
@@ -222,4 +233,6 @@ def main(arguments: Sequence[str]) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    with costs.measured_run():
+        status = main(sys.argv[1:])
+    sys.exit(status)
