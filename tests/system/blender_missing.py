@@ -1,7 +1,7 @@
 """Run by a Blender: builds scenes whose files are easy to overlook, and renders them as Blender alone does.
 
 `python -I blender_missing.py -- FOLDER [CASE...]` writes `CASE/film/shots/010/shot.blend` and `CASE/alone.0001.png` and so on.
-The folder `film` is the scene's project.
+The folder `film` is the scene's project. Each case is built in `FOLDER/current`, so its absolute paths lead there.
 """
 
 import os
@@ -248,7 +248,7 @@ def script_data_file() -> None:
 @case
 def script_outside() -> None:
     """The script examines and reads a file outside the project, by its absolute path."""
-    path = write("../../../library/track.csv", "0\n-2\n2\n")
+    path = write("../../../../library/track.csv", "0\n-2\n2\n")
     script(f"assert os.path.getsize({path!r}) == 7\nrows = open({path!r}).read().split()")
 
 
@@ -281,24 +281,26 @@ def begin() -> None:
     bpy.ops.object.light_add(type="SUN", rotation=(0.4, 0.3, 0))
     scene.render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 2, False
     scene.render.resolution_x, scene.render.resolution_y = 48, 32
+    scene.view_settings.view_transform = "Standard"  # AgX is slow to load
     save()
 
 
 def main(root: str, *wanted: str) -> None:
     sys.dont_write_bytecode = True
     for name in wanted or CASES:
-        folder = os.path.join(root, name, "film", "shots", "010")
+        folder = os.path.join(root, "current", "film", "shots", "010")
         os.makedirs(folder)
         os.chdir(folder)
         begin()
         change = CASES[name]()
         save()
         bpy.ops.wm.open_mainfile(filepath=bpy.data.filepath, use_scripts=True)
-        bpy.context.scene.render.filepath = os.path.join(root, name, "alone.")
+        bpy.context.scene.render.filepath = os.path.join(root, "current", "alone.")
         bpy.ops.render.render(animation=True)
         if change:
             change()
             save()
+        os.rename(os.path.join(root, "current"), os.path.join(root, name))
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shlex
+import shutil
 import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -98,7 +99,11 @@ def farm(blender: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fa
 def test_the_scan_finds_every_file_and_no_renderer_raises_an_alarm(
     farm: Farm, tmp_path: Path, case: str
 ) -> None:
-    printed, job = farm.render(case, tmp_path)
+    # The node keeps its Blender for scenes that are submitted from the same path.
+    shutil.rmtree(farm.cases / "current", ignore_errors=True)
+    shutil.copytree(farm.cases / case, farm.cases / "current")
+
+    printed, job = farm.render("current", tmp_path)
 
     assert (farm.reports(job.job), job.warnings) == ([], ())
     assert ("letter case or Unicode form" in printed) == (case == "wrong_case")
@@ -143,7 +148,7 @@ def test_a_scripts_modules_and_data_are_uploaded(farm: Farm, tmp_path: Path) -> 
 
 
 def test_files_can_be_added_by_hand(farm: Farm, tmp_path: Path) -> None:
-    library = farm.cases / "script_outside" / "library"
+    library = farm.cases / "library"
 
     _, job = farm.render("script_outside", tmp_path, "--allow-scripts", "--with", library)
 
@@ -151,7 +156,7 @@ def test_files_can_be_added_by_hand(farm: Farm, tmp_path: Path) -> None:
 
 
 def test_a_file_outside_the_project_waits_for_permission(farm: Farm, tmp_path: Path) -> None:
-    path = farm.cases / "script_outside" / "library" / "track.csv"
+    path = farm.cases / "library" / "track.csv"
 
     job, (upload, _) = farm.waiting("script_outside")
     refused = farm.run("files", job.short, "--upload", path)
