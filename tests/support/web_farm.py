@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -17,6 +15,7 @@ from mesh.engines.contract import Wish
 from mesh.jobs.submission import JobWish, prepare, submit
 from mesh.model.status import JobStatus
 from tests.support.real_nodes import job_in, wait_for
+from tools.harness.fork_server import run_mesh
 from tools.harness.processes import NodeProcess, running_mesh
 
 SITES = {"desk": "paris", "render1": "paris", "render2": "berlin"}
@@ -57,9 +56,9 @@ class WebFarm:
 
     def mesh(self, *arguments: object) -> str:
         """Run a command on `desk`, and return what it printed."""
-        command = [sys.executable, "-m", "mesh.cli", *map(str, arguments)]
-        environment = dict(self.nodes["desk"].environment)
-        return subprocess.run(command, env=environment, stdout=subprocess.PIPE, text=True, check=True).stdout
+        done = run_mesh(self.nodes["desk"].environment, *arguments)
+        assert done.returncode == 0, done.stderr
+        return done.stdout
 
     def wait_for_job(self, job: str, wanted: Callable[[JobStatus], object]) -> JobStatus:
         status = wait_for(self.client, lambda mesh: bool((found := job_in(mesh, job)) and wanted(found)))
