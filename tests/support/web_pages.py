@@ -16,12 +16,15 @@ from playwright.sync_api import (
     Page,
     Request,
     Route,
+    ViewportSize,
     WebSocketRoute,
     expect,
 )
 
+from mesh.model.status import MeshStatus
 from tests.support.manual_pages import ROOT
-from tests.support.real_nodes import PATIENCE
+from tests.support.real_nodes import PATIENCE, wait_for
+from tests.support.web_farm import WebFarm
 
 AXE = ROOT / "node_modules/axe-core/axe.min.js"
 PHONE = 390
@@ -33,26 +36,30 @@ _RECORD_NOTICES = """new MutationObserver(() => {
     for (const { textContent } of document.querySelectorAll("[role=log][aria-label=Notices] p"))
         if (!dataset.notices?.includes(textContent)) dataset.notices = `${dataset.notices ?? ""}${textContent}\\n`;
 }).observe(document, { subtree: true, childList: true, characterData: true })"""
+_JOB_STATES = """async () => {
+    const { farm } = await import(new URL("farm.js", document.querySelector("script[type=module]").src));
+    return Object.fromEntries(farm.jobs.map((job) => [job.job, job.state]));
+}"""
+_LEAVE_VIEW = """() => {
+    document.querySelector("dialog")?.close("");
+    for (const dismiss of document.querySelectorAll("[role=log][aria-label=Notices] button")) dismiss.click();
+    location.hash = "/nothing";
+}"""
 
 expect.set_options(timeout=PATIENCE * 1000)
 
 
 class Pages:
-    """The pages of one test. Each has its own cookies.
+    """The pages of one test file. Each has its own cookies. Those of `visit` stay open, and the others end with their test."""
 
-    `problems` collects console errors, uncaught exceptions, violations of the content security policy, and requests to
-    any other origin than the page's own.
-    """
-
-    def __init__(self, browser: Browser) -> None:
+    def __init__(self, browser: Browser, farm: WebFarm) -> None:
         self._browser = browser
+        self._farm = farm
+        self._kept: dict[tuple[str | None, str, bool], Page] = {}
+        self._visited: set[Page] = set()
         self._contexts: list[BrowserContext] = []
         self._errors: list[str] = []
         self._allowed: list[str] = []
-
-    @property
-    def problems(self) -> list[str]:
-        return [error for error in self._errors if not any(re.search(one, error) for one in self._allowed)]
 
     def allow(self, pattern: str) -> None:
         """Expect errors that match, such as `status of 400`, which Chromium logs for a request that the node refuses."""
@@ -60,9 +67,8 @@ class Pages:
 
     def new(self, origin: str, *, width: int = 1280, theme: str = "light", **options) -> Page:
         """An empty page that may talk to the host and port of the URL `origin`. `options` go to `Browser.new_context`."""
-        viewport = {"width": width, "height": 844 if width == PHONE else width * 10 // 16}
         context = self._browser.new_context(
-            viewport=viewport, color_scheme=theme, has_touch=width == PHONE, **options
+            viewport=_viewport(width), color_scheme=theme, has_touch=width == PHONE, **options
         )
         self._contexts.append(context)
         context.set_default_timeout(PATIENCE * 1000)
@@ -89,9 +95,62 @@ class Pages:
         """Log in with a link, and show the view at `path`. `options` are those of `new`."""
         return log_in(self.new(link, **options), link, path)
 
+    def visit(
+        self,
+        path: str = "/",
+        role: str | None = None,
+        *,
+        node: str = "desk",
+        width: int = 1280,
+        theme: str = "light",
+    ) -> Page:
+        """Open the view at `path` afresh in a page that the file's tests share, because loading one costs more than most tests.
+
+        Use `open` if the test changes the login, the context or the page's scripts.
+        """
+        key = role, node, width == PHONE
+        if (page := self._kept.get(key)) is None:
+            page = self._kept[key] = self.open(self._farm.link(role, node), path, width=width, theme=theme)
+            self._contexts.remove(page.context)
+        else:
+            page.set_viewport_size(_viewport(width))
+            page.emulate_media(color_scheme=theme)
+            with self._farm.nodes[node].connect() as client:
+                wait_for(client, lambda mesh: _shows_jobs(page, mesh))
+            go(page, path)
+        self._visited.add(page)
+        return page
+
+    def end_test(self) -> list[str]:
+        """Return the test's console errors, uncaught exceptions, violations of the content security policy, and requests
+        to any other origin than the page's own."""
+        while self._visited:
+            page = self._visited.pop()
+            page.unroute_all()
+            page.evaluate(_LEAVE_VIEW)
+            expect(page.locator("main h1, dialog")).to_have_text(["There is no such page"])
+            page.evaluate("() => delete document.documentElement.dataset.notices")
+        problems = [
+            error for error in self._errors if not any(re.search(one, error) for one in self._allowed)
+        ]
+        while self._contexts:
+            self._contexts.pop().close()
+        self._errors.clear()
+        self._allowed.clear()
+        return problems
+
     def close(self) -> None:
-        for context in self._contexts:
-            context.close()
+        for page in self._kept.values():
+            page.context.close()
+
+
+def _viewport(width: int) -> ViewportSize:
+    return {"width": width, "height": 844 if width == PHONE else width * 10 // 16}
+
+
+def _shows_jobs(page: Page, mesh: MeshStatus) -> bool:
+    """Whether the feed has brought the page up to date, as a page that was just loaded would be."""
+    return {job.job: job.state for job in mesh.jobs}.items() <= page.evaluate(_JOB_STATES).items()
 
 
 class FeedTap:

@@ -20,12 +20,12 @@ _FLAGS = (
 
 
 @contextmanager
-def chromium() -> Iterator[Browser]:
+def chromium(*flags: str) -> Iterator[Browser]:
     """A headless browser that can reach only this machine."""
     # The full browser builds its toolbars for every context, which costs more than most tests.
     program = shutil.which("chromium-headless-shell") or shutil.which("chromium")
     with (
         sync_playwright() as playwright,
-        closing(playwright.chromium.launch(executable_path=program, args=_FLAGS)) as browser,
+        closing(playwright.chromium.launch(executable_path=program, args=(*_FLAGS, *flags))) as browser,
     ):
         yield browser

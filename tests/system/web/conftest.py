@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shutil
 from collections.abc import Iterator
+from contextlib import closing
 
 import pytest
 from playwright.sync_api import Browser
@@ -15,12 +16,19 @@ from tests.support.web_farm import WebFarm, web_farm
 from tests.support.web_pages import AXE, Pages
 from tools.harness.browser import chromium
 
+# Pages live for seconds, which does not repay optimising their scripts, and none uses WebGL.
+THRIFTY = (
+    "--js-flags=--no-maglev --no-turbofan --single-threaded --min-semi-space-size=16",
+    "--disable-software-rasterizer",
+    "--in-process-gpu",
+)
+
 
 @pytest.fixture(scope="package")
 def browser() -> Iterator[Browser]:
     if shutil.which("chromium") is None or not AXE.exists():
         pytest.skip("chromium or axe-core missing: `make test-system` as root installs them")
-    with chromium() as browser:
+    with chromium(*THRIFTY) as browser:
         yield browser
 
 
@@ -30,12 +38,16 @@ def farm(browser: Browser, tmp_path_factory: pytest.TempPathFactory) -> Iterator
         yield farm
 
 
+@pytest.fixture(scope="module")
+def pages_of_file(browser: Browser, farm: WebFarm) -> Iterator[Pages]:
+    with closing(Pages(browser, farm)) as pages:
+        yield pages
+
+
 @pytest.fixture
-def pages(browser: Browser) -> Iterator[Pages]:
-    pages = Pages(browser)
-    yield pages
-    problems = pages.problems
-    pages.close()
+def pages(pages_of_file: Pages) -> Iterator[Pages]:
+    yield pages_of_file
+    problems = pages_of_file.end_test()
     assert not problems
 
 

@@ -126,7 +126,7 @@ def test_a_mixed_job_records_the_build_of_each_frame(farm, pages):
 
     for text in (mesh(farm, "show", job), mesh(farm, "collect", job, "-o", farm.folder / "out")):
         assert all(one in text for one in ("4.5.9: frame 1", "4.5.3: frame 2", "4.5.9-arm64: frame 3")), text
-    page = pages.open(farm.link(), f"/jobs/{job}/frames/3")
+    page = pages.visit(f"/jobs/{job}/frames/3")
     expect(page.locator("dl.facts")).to_contain_text("4.5.9-arm64")
     go(page, f"/jobs/{job}/details")
     expect(page.locator("main")).to_contain_text("4.5.3: frame 2")
@@ -167,7 +167,7 @@ def test_the_page_offers_the_fixes_that_a_login_may_use(farm, pages):
     expect(page.get_by_label("Machines for this job").get_by_role("button")).to_have_count(0)
     check_accessibility(page)
 
-    page = pages.open(farm.link(), "/jobs?q=paged")
+    page = pages.visit("/jobs?q=paged")
     expect(page.locator("tbody")).to_contain_text("1 of 3 machines")
     go(page, path)
     buttons = page.get_by_label("Machines for this job").get_by_role("button")
@@ -178,7 +178,7 @@ def test_the_page_offers_the_fixes_that_a_login_may_use(farm, pages):
 
 
 def test_the_form_mixes_builds(farm, pages):
-    page = pages.open(farm.link(), "/submit")
+    page = pages.visit("/submit")
     choose_file(page, "formed.blend", json.dumps(SCENE).encode())
     page.get_by_label("Mix Blender builds").check()
     page.get_by_label("Start paused").check()
@@ -189,7 +189,7 @@ def test_the_form_mixes_builds(farm, pages):
 
 def test_blender_is_installed_from_the_page_and_by_the_proposed_command(farm, pages, mirror):
     """It adds only a series that the other tests do not use."""
-    page = pages.open(farm.link(), f"/machines/{farm.client.status().me}")
+    page = pages.visit(f"/machines/{farm.client.status().me}")
 
     def install_here():
         dialog = choose(page, "Install Blender…")

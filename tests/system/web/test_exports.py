@@ -68,7 +68,7 @@ def hall(farm):
 
 
 def test_the_submit_form_asks_for_a_movie_with_a_sound_from_the_zip(farm, pages):
-    page = pages.open(farm.link("artist"), "/submit")
+    page = pages.visit("/submit", "artist")
     files = {"film/shots/porch.glb": little_room().glb(), "film/sound/mix.wav": sound(2)["buffer"]}
     choose_file(page, "film.zip", zipped(files | {"film/a.de.srt": subtitles("")["buffer"]}))
     page.get_by_label("film/a.de.srt").select_option("subtitles")
@@ -85,7 +85,7 @@ def test_the_submit_form_asks_for_a_movie_with_a_sound_from_the_zip(farm, pages)
 
 def test_a_job_s_movie_gets_an_uploaded_sound_after_a_wrong_one(farm, pages, hall):
     pages.allow("status of 400.*movie")
-    page = pages.open(farm.link("artist"), f"/jobs/{hall}")
+    page = pages.visit(f"/jobs/{hall}", "artist")
     dialog = choose(page, "Make a review movie…")
     fill(dialog, {"Frame rate": "24"})
     dialog.get_by_label("Sound").set_input_files(sound(24))
@@ -122,7 +122,7 @@ def test_an_archive_is_downloaded_and_submitted_again(farm, pages, hall):
 
 def test_a_package_is_made_with_a_sound_and_downloaded(farm, pages, hall, tmp_path):
     pages.allow("status of 400.*packages")
-    page = pages.open(farm.link("artist"), f"/jobs/{hall}")
+    page = pages.visit(f"/jobs/{hall}", "artist")
     dialog = choose(page, "Make a DCP or IMF package…")
     fill(dialog, {"Frame rate": "24", "Language": "en"})
     dialog.get_by_label("Sound").set_input_files(sound(2))

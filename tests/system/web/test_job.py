@@ -97,7 +97,7 @@ def test_thumbnails_appear_while_the_page_is_open(farm, pages, pictures):
     job = submit_script(
         farm, pictures, "arriving", 'cp "$3/$1.png" "$2"', "1-2", "--with", "*.png", "--paused"
     )
-    page = pages.open(farm.link(), f"/jobs/{job[:8]}")
+    page = pages.visit(f"/jobs/{job[:8]}")
     expect(tile(page, 2)).to_contain_text("Waiting")
     farm.client.act(job, JobAction.RESUME)
     assert shown_colour(tile(page, 2).locator("img")) == pytest.approx((122, 130, 110), abs=4)
@@ -105,7 +105,7 @@ def test_thumbnails_appear_while_the_page_is_open(farm, pages, pictures):
 
 
 def test_the_overview_leads_to_frames_that_look_wrong_and_one_click_renders_them_again(farm, pages, shot):
-    page = pages.open(farm.link())
+    page = pages.visit()
     expect(page.get_by_role("heading", level=1)).to_have_text("3 machines online, no jobs to render")
     expect(page.get_by_role("region", name="Latest frame").locator("img")).not_to_have_js_property(
         "naturalWidth", 0
@@ -126,7 +126,7 @@ def test_the_overview_leads_to_frames_that_look_wrong_and_one_click_renders_them
 
 
 def test_a_range_of_frames_is_selected_with_shift(farm, pages, shot):
-    page = pages.open(farm.link(), f"/jobs/{shot}")
+    page = pages.visit(f"/jobs/{shot}")
     page.get_by_label("Select frame 1").click()
     page.get_by_label("Select frame 4").click(modifiers=["Shift"])
     expect(page.get_by_role("button", name="Render 4 selected frames again")).to_be_visible()
@@ -144,7 +144,7 @@ def test_a_viewer_downloads_frames_but_has_no_actions(farm, pages, shot, picture
 
 
 def test_the_viewer_steps_zooms_and_plays_by_keyboard(farm, pages, shot):
-    page = pages.open(farm.link(), f"/jobs/{shot}/frames/5")
+    page = pages.visit(f"/jobs/{shot}/frames/5")
     page.keyboard.press("ArrowRight")
     expect(page).to_have_url(re.compile(f"/frames/{MAGENTA}$"))
     expect(page.get_by_text("the magenta of a missing texture")).to_be_visible()
@@ -168,7 +168,7 @@ def test_the_viewer_shows_passes_and_exposure_which_a_link_keeps(farm, pages, tm
     (tmp_path / "room.glb").write_bytes(little_room().glb())
     options = ("--resolution", "48x32", "--samples", "2", "--aov", "depth", "--on", "render2")
     job = finished(farm, submit(farm, tmp_path / "room.glb", "room", *options))
-    page = pages.open(farm.link(), f"/jobs/{job}/frames/1")
+    page = pages.visit(f"/jobs/{job}/frames/1")
     image = page.locator(".canvas img")
     expect(image).to_have_attribute("src", re.compile("size=full"))
     plain = shown_colour(image)
@@ -186,7 +186,7 @@ def test_the_viewer_shows_passes_and_exposure_which_a_link_keeps(farm, pages, tm
 
 def test_a_frame_in_progress_shows_its_buckets_with_their_machine(farm, pages):
     job = farm.submit("buckets", frames=1, milliseconds=3_600_000, on=("render1",))
-    page = pages.open(farm.link(), f"/jobs/{job}/frames/1")
+    page = pages.visit(f"/jobs/{job}/frames/1")
     expect(page.locator(".buckets .rendering text").first).to_have_text("render1")
     expect(page.get_by_role("list", name="Buckets by machine")).to_contain_text("render1")
     check_accessibility(page)
@@ -200,7 +200,7 @@ def test_a_frame_in_progress_shows_its_buckets_with_their_machine(farm, pages):
 def test_the_log_of_a_running_frame_grows(farm, pages, tmp_path):
     script = 'n=0; while sleep 0.2; do n=$((n + 1)); echo "line $n"; done'
     job = submit_script(farm, tmp_path, "talkative", script, "1", "--on", "render2")
-    log = pages.open(farm.link(), f"/jobs/{job}/frames/1").get_by_role("group", name="Log of render2")
+    log = pages.visit(f"/jobs/{job}/frames/1").get_by_role("group", name="Log of render2")
     # A message replaces the log whenever render2 answers late.
     text = log.filter(has_text=re.compile(r"line \d")).inner_text()
     last = int(re.findall(r"line (\d+)", text)[-1])
@@ -210,7 +210,7 @@ def test_the_log_of_a_running_frame_grows(farm, pages, tmp_path):
 
 def test_a_failed_frame_shows_why(farm, pages, tmp_path):
     job = submit_script(farm, tmp_path, "broken", "echo no licence; exit 3", "1")
-    page = pages.open(farm.link(), f"/jobs/{job}?show=failed")
+    page = pages.visit(f"/jobs/{job}?show=failed")
     tile(page, 1).click()
     expect(page.locator(".stage")).to_have_text("This frame failed.")
     expect(page.locator(".log").first).to_contain_text("no licence")
@@ -219,14 +219,14 @@ def test_a_failed_frame_shows_why(farm, pages, tmp_path):
 
 def test_a_waiting_job_says_why(farm, pages):
     job = farm.submit("choosy", tags=("nowhere",))
-    page = pages.open(farm.link(), f"/jobs/{job}")
+    page = pages.visit(f"/jobs/{job}")
     expect(page.locator(".callout", has_text="Waiting:")).to_contain_text("nowhere")
     farm.client.act(job, JobAction.CANCEL)
 
 
 def test_the_review_movie_is_requested_and_plays(farm, pages, shot):
     pages.allow("status of 400.*movie")
-    page = pages.open(farm.link("artist"), f"/jobs/{shot}")
+    page = pages.visit(f"/jobs/{shot}", "artist")
     dialog = choose(page, "Make a review movie…")
     dialog.get_by_role("button", name="Make the movie").click()
     expect(dialog.get_by_role("alert")).to_contain_text("Specify it in the field “Frame rate”")
@@ -245,7 +245,7 @@ def test_a_movie_is_shown_with_its_shot_and_is_outdated_once_that_is_resubmitted
         farm, submit_script(farm, pictures, "take", 'cp "$3/$1.png" "$2"', "1-2", "--with", "*.png")
     )
     movie = finished(farm, farm.client.make_movie(take, MovieRequest(fps="24")).movie.hex())
-    page = pages.open(farm.link("artist"), "/jobs")
+    page = pages.visit("/jobs", "artist")
     row = page.get_by_role("row").filter(has_text="take.mp4")
     expect(row).to_contain_text("Movie of take, frames 1-2")
 
@@ -262,7 +262,7 @@ def test_a_movie_is_shown_with_its_shot_and_is_outdated_once_that_is_resubmitted
 
 
 def test_finished_frames_are_not_called_waiting_while_they_load(farm, pages, shot):
-    page = pages.open(farm.link(), width=PHONE)
+    page = pages.visit(width=PHONE)
     with delayed(page, r"/sheet\?"):
         go(page, f"/jobs/{shot}")
         expect(tile(page, 1)).to_contain_text("Loading…")
@@ -275,7 +275,7 @@ def test_finished_frames_are_not_called_waiting_while_they_load(farm, pages, sho
 
 @pytest.mark.parametrize(("width", "theme"), [(PHONE, "light"), (1280, "dark")])
 def test_every_tab_is_accessible(farm, pages, shot, width, theme):
-    page = pages.open(farm.link(), f"/jobs/{shot}", width=width, theme=theme)
+    page = pages.visit(f"/jobs/{shot}", width=width, theme=theme)
     for tab, content in (
         ("Frames", ".flags .badge"),
         ("Viewer", ".log"),
@@ -288,7 +288,7 @@ def test_every_tab_is_accessible(farm, pages, shot, width, theme):
 
 
 def test_addresses_that_name_nothing_are_explained(farm, pages, shot):
-    page = pages.open(farm.link(), "/jobs/0123456789")
+    page = pages.visit("/jobs/0123456789")
     expect(page.get_by_role("heading", level=1)).to_have_text("This job is not on the farm")
     go(page, f"/jobs/{shot}/frames/99")
     expect(page.get_by_text("This job has the frames 1-8.")).to_be_visible()
@@ -299,7 +299,7 @@ def test_addresses_that_name_nothing_are_explained(farm, pages, shot):
 def test_an_open_player_changes_to_the_newest_movie(farm, pages, pictures):
     job = submit_script(farm, pictures, "watched", 'cp "$3/$1.png" "$2"', "1-2", "--with", "*.png")
     farm.client.make_movie(job, MovieRequest(fps="2"))
-    page = pages.open(farm.link(), f"/jobs/{job}")
+    page = pages.visit(f"/jobs/{job}")
     page.get_by_role("link", name="Movie", exact=True).click()
     expect(page.locator("video")).to_have_js_property("duration", 1)
 
@@ -309,7 +309,7 @@ def test_an_open_player_changes_to_the_newest_movie(farm, pages, pictures):
 
 
 def test_frames_are_loaded_again_after_a_response_was_cut_off(farm, pages, shot):
-    page = pages.open(farm.link())
+    page = pages.visit()
     page.route(re.compile(r"/sheet\?"), lambda route: route.fulfill(body='{"cursor": '), times=1)
     go(page, f"/jobs/{shot}")
     expect(tile(page, BLACK)).to_contain_text("Black")
@@ -317,7 +317,7 @@ def test_frames_are_loaded_again_after_a_response_was_cut_off(farm, pages, shot)
 
 def test_a_refusal_is_reported_even_if_its_dialog_was_closed(farm, pages, shot):
     pages.allow("status of 400.*movie")
-    page = pages.open(farm.link("artist"), f"/jobs/{shot}")
+    page = pages.visit(f"/jobs/{shot}", "artist")
     dialog = choose(page, "Make a review movie…")
     with delayed(page, "/movie$"):
         dialog.get_by_role("button", name="Make the movie").click()

@@ -26,7 +26,7 @@ def test_search_filters_and_order_are_kept_in_the_url(farm, pages):
     done = farm.submit("find-done")
     farm.submit("elsewhere", paused=True)
     farm.wait_for_job(done, lambda job: job.state is JobState.DONE)
-    page = pages.open(farm.link(), "/jobs")
+    page = pages.visit("/jobs")
 
     page.get_by_role("searchbox").press_sequentially("FIND-")
     expect(names(page)).to_have_text(["find-done", "find-10", "find-9"])
@@ -48,7 +48,7 @@ def test_search_filters_and_order_are_kept_in_the_url(farm, pages):
 def test_a_selection_is_resumed_paused_edited_cancelled_and_deleted(farm, pages):
     jobs = [farm.submit(f"batch-{number}", paused=True, tags=("nobody",)) for number in range(4)]
     *chosen, other = jobs
-    page = pages.open(farm.link(), "/jobs?q=batch-&sort=name", theme="dark")
+    page = pages.visit("/jobs?q=batch-&sort=name", theme="dark")
     pages.allow("status of 404.*change")
     select(page, "batch-0")
     select(page, "batch-2", modifiers=["Shift"])
@@ -180,7 +180,7 @@ def test_actions_are_offered_only_to_those_who_have_the_right(farm, pages):
 
 def test_the_list_works_by_keyboard(farm, pages):
     job = farm.submit("keys", paused=True)
-    page = pages.open(farm.link(), "/jobs?q=keys")
+    page = pages.visit("/jobs?q=keys")
     page.get_by_role("checkbox", name="Select all jobs").press("Space")
     more = page.locator(".menu summary")
     expect(more).to_be_visible()

@@ -27,7 +27,7 @@ def fact(page, name):
 
 
 def test_machines_are_filtered_drained_configured_and_resumed(farm, pages):
-    page = pages.open(farm.link(), "/machines?site=berlin")
+    page = pages.visit("/machines?site=berlin")
     names = page.locator("tbody .name strong")
     expect(names).to_have_text(["render2"])
     page.get_by_label("Site", exact=True).select_option("")
@@ -66,7 +66,7 @@ def test_machines_are_filtered_drained_configured_and_resumed(farm, pages):
 def test_a_machine_shows_its_equipment_and_history(farm, pages, width, theme):
     job = farm.submit(f"past-{width}", on=("render1",))
     farm.wait_for_job(job, lambda status: status.state is JobState.DONE)
-    page = pages.open(farm.link(), "/machines", width=width, theme=theme)
+    page = pages.visit("/machines", width=width, theme=theme)
     row(page, "render1").get_by_role("link").first.click()
 
     expect(fact(page, "Release")).to_have_text(__version__)
@@ -81,7 +81,7 @@ def test_a_machine_shows_its_equipment_and_history(farm, pages, width, theme):
 
 def test_a_rendering_machine_gives_up_its_frame_for_its_user_or_an_admin(farm, pages):
     farm.submit("endless", frames=1, milliseconds=3_600_000, on=("desk",))
-    page = pages.open(farm.link(), f"/machines/{node_of(farm, 'desk')}")
+    page = pages.visit(f"/machines/{node_of(farm, 'desk')}")
     state = page.locator(".machine-header .badge")
     expect(page.get_by_role("heading", name="endless")).to_be_visible()
 
@@ -99,7 +99,7 @@ def test_a_rendering_machine_gives_up_its_frame_for_its_user_or_an_admin(farm, p
 
 
 def test_sites_show_their_relays_and_both_checks_report(farm, pages):
-    page = pages.open(farm.link(), "/sites", width=PHONE, theme="dark")
+    page = pages.visit("/sites", width=PHONE, theme="dark")
     berlin = page.get_by_role("listitem").filter(has=page.get_by_role("heading", name="berlin"))
     expect(berlin.locator(".relay")).to_contain_text(["Relay"])
     expect(berlin).to_contain_text("B/s with this machine")
@@ -121,7 +121,7 @@ def test_a_machine_is_promoted_restarted_stopped_woken_and_removed(farm, pages, 
     options = ("--site", "paris", "--no-render", *LOOPBACK)
     spare = start_node("spare", tmp_path, *options, code=farm.client.invite(1, 1.0))
     request.addfinalizer(spare.end)
-    page = pages.open(farm.link(), "/machines")
+    page = pages.visit("/machines")
     row(page, "spare").get_by_role("link").click()
     state = page.locator(".machine-header .badge")
 

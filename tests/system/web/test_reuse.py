@@ -110,7 +110,7 @@ def test_retakes_of_a_shot(ada, shots, tmp_path):
 
 def test_the_page_submits_a_retake_and_marks_its_changed_frame(farm, shots, pages):
     for name in ("shot_v1", "shot_v2"):
-        page = pages.open(farm.link(node="bob"), "/submit")
+        page = pages.visit("/submit", node="bob")
         choose_file(page, f"{name}.blend", (shots / f"{name}.blend").read_bytes())
         page.get_by_label("Job name").fill(f"uploaded {name}")
         page.get_by_label("Reuse unchanged frames").select_option("Yes")
