@@ -27,8 +27,12 @@ def install() -> Steps:
     """Until the add-on has found the mesh. The scene is a small one of Cycles."""
     bpy.ops.preferences.addon_install(filepath=str(ARCHIVE))
     bpy.ops.preferences.addon_enable(module="render_mesh")
-    from render_mesh import session
+    from render_mesh import session, window
 
+    # Drawing is slow without a graphics card, and each check of a frame's progress redraws the render window.
+    window.LOOK = 0.5
+    bpy.context.preferences.filepaths.file_preview_type = "NONE"
+    bpy.context.preferences.system.viewport_aa = "OFF"
     scene = bpy.context.scene
     scene.render.resolution_x, scene.render.resolution_y = 96, 54
     scene.render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 2, False
@@ -64,11 +68,15 @@ def key(name: str, window: int = 0) -> Steps:
         yield
 
 
-def screenshot(name: str, area: Any) -> Steps:
-    """Not by Blender's own operator, which has garbled the window when a timer called it."""
+def redraw(area: Any) -> Steps:
     for _ in ("front buffer", "back buffer"):
         area.tag_redraw()
         yield
+
+
+def screenshot(name: str, area: Any) -> Steps:
+    """Not by Blender's own operator, which has garbled the window when a timer called it."""
+    yield from redraw(area)
     screen = ("-f", "x11grab", "-draw_mouse", "0", "-i", os.environ["DISPLAY"])
     subprocess.run(
         ["ffmpeg", "-nostdin", "-v", "error", *screen, "-frames:v", "1", FOLDER / name], check=True

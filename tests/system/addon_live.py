@@ -13,7 +13,7 @@ import bpy
 from cycles import CyclesRender
 
 sys.path.append(os.path.dirname(__file__))
-from addon_hands import FOLDER, Steps, button, install, key, play, screenshot, until
+from addon_hands import FOLDER, Steps, button, install, key, play, redraw, until
 
 CELL = 8
 """Pictures are compared in squares of this many pixels, which averages their noise."""
@@ -121,17 +121,13 @@ def move_and_kill_grace() -> Steps:
 def work() -> Steps:
     yield from button(bpy.ops.render_mesh.live)
     yield from until(viewer)
-    yield from screenshot("1-opening.png", area())
     yield from converged()
     facts["machines"] = sorted(viewer().link.status["machines"])
     yield from change("orbit", lambda: key("NUMPAD_6"))
-    yield from screenshot("2-orbited.png", area())
     yield from change("move", lambda: move("Cube", -1, 1, 0.5))
     yield from change("add", lambda: button(bpy.ops.mesh.primitive_monkey_add))
     yield from change("relight", relight)
-    yield from screenshot("3-edited.png", area())
     yield from change("kill", move_and_kill_grace)
-    yield from screenshot("4-node-killed.png", area())
     facts["engine"], facts["is dirty"] = bpy.context.scene.render.engine, bpy.data.is_dirty
 
 
@@ -141,14 +137,13 @@ def compare_with_cycles() -> Steps:
     for name, view_key in VIEWS.items():
         if view_key:
             yield from change(name, lambda view_key=view_key: key(view_key))
-        yield from screenshot(f"5-{name}-farm.png", area())
+        yield from redraw(area())
         farm_pictures[name] = cells()
     yield from ended_by("switching off", button(bpy.ops.render_mesh.live))
     facts["like Cycles"] = {}
     for name, view_key in reversed(VIEWS.items()):
         yield from until(lambda name=name: are_alike(cells(), farm_pictures[name]))
         facts["like Cycles"][name] = [one for one in VIEWS if are_alike(cells(), farm_pictures[one])]
-        yield from screenshot(f"5-{name}-local.png", area())
         if view_key:
             yield from key(view_key)
 
@@ -182,7 +177,10 @@ def steps() -> Steps:
     build_scene()
     saved = (FOLDER / "shot.blend").stat().st_mtime_ns
     area().type = "VIEW_3D"
-    area().spaces.active.region_3d.view_distance = 12
+    space = area().spaces.active
+    space.region_3d.view_distance = 12
+    # The grid takes most of a redraw without a graphics card.
+    space.overlay.show_floor = space.overlay.show_axis_x = space.overlay.show_axis_y = False
     yield from work()
     yield from compare_with_cycles()
     facts["file is untouched"] = (FOLDER / "shot.blend").stat().st_mtime_ns == saved
