@@ -9,7 +9,6 @@ import numpy as np
 from mesh.engines.builtin.settings import RenderSettings
 from mesh.model.units import Grid, Rect
 from mesh.render.layers import ALWAYS
-from mesh.render.sky import sky_map
 from tests.support.render_scenes import (
     WALL,
     Still,
@@ -20,6 +19,7 @@ from tests.support.render_scenes import (
     picture,
     quad,
     render,
+    sky,
     still_life,
 )
 
@@ -36,8 +36,8 @@ def test_where_there_is_no_noise_few_samples_are_taken() -> None:
 def test_who_stops_has_mostly_the_error_that_was_asked_for_or_less() -> None:
     """Three of four pixels within the target and nine of ten within twice that, in a scene that is harder than most:
     the others have rare bright paths, of which no pixel can know before it meets one."""
-    found = render(build(still_life(), ASKED, sky_map()), Rect(0, 0, 24, 20))
-    truth = picture(still_life(), replace(ASKED, noise=0.0, samples=4096, seed=77), sky_map())
+    found = render(build(still_life(), ASKED, sky()), Rect(0, 0, 24, 20))
+    truth = picture(still_life(), replace(ASKED, noise=0.0, samples=4096, seed=77), sky())
 
     taken = found[:, :, SAMPLES]
     assert taken.min() <= 128 < taken.max()
@@ -49,13 +49,13 @@ def test_who_stops_has_mostly_the_error_that_was_asked_for_or_less() -> None:
 
 
 def test_pixels_stop_where_the_sequence_is_complete() -> None:
-    found = render(build(still_life(), ASKED, sky_map()), Rect(0, 0, 24, 20))
+    found = render(build(still_life(), ASKED, sky()), Rect(0, 0, 24, 20))
 
     assert set(found[:, :, SAMPLES].ravel().tolist()) <= {64.0, 128.0, 256.0, 512.0}
 
 
 def test_how_the_frame_is_cut_decides_nothing() -> None:
-    world = build(still_life(), ASKED, sky_map())
+    world = build(still_life(), ASKED, sky())
     whole = render(world, Rect(0, 0, 24, 20))
     grid = Grid(24, 20, 7)
     patched = np.zeros_like(whole)

@@ -12,8 +12,7 @@ from mesh.engines.builtin.settings import RenderSettings
 from mesh.model.units import Grid, Rect, Unit
 from mesh.render.layers import Layer
 from mesh.render.output import assemble, write_frame
-from mesh.render.sky import sky_map
-from tests.support.render_scenes import build, render, still_life
+from tests.support.render_scenes import build, render, sky, still_life
 from tests.support.shared_scenes import shared_scene
 
 SETTINGS = RenderSettings(width=24, height=20, samples=20, max_depth=6, seed=5, layers=tuple(Layer))
@@ -21,7 +20,7 @@ SETTINGS = RenderSettings(width=24, height=20, samples=20, max_depth=6, seed=5, 
 
 @pytest.mark.parametrize("size", [1, 7, 16])
 def test_buckets_of_any_size_make_the_same_picture(size: int) -> None:
-    world = build(still_life(), SETTINGS, sky_map())
+    world = build(still_life(), SETTINGS, sky())
     whole = render(world, Rect(0, 0, 24, 20), SETTINGS.layers)
     grid = Grid(24, 20, size)
 

@@ -22,9 +22,8 @@ from mesh.render.layers import (
     in_order,
 )
 from mesh.render.matte import RANKS, SLOTS, count_id, rank_ids
-from mesh.render.sky import sky_map
 from mesh.scenes.description import Material
-from tests.support.render_scenes import Still, even_light, facing, picture, quad, still_life
+from tests.support.render_scenes import Still, even_light, facing, picture, quad, sky, still_life
 
 LIGHT = (Layer.EMISSION, Layer.BACKGROUND, Layer.DIRECT, Layer.INDIRECT)
 SETTINGS = RenderSettings(width=24, height=20, samples=32, max_depth=6, layers=tuple(Layer))
@@ -48,7 +47,7 @@ def test_layers_are_chosen_in_any_order_and_make_one_list_of_channels() -> None:
 
 
 def test_the_parts_of_the_light_are_the_beauty() -> None:
-    pixels = picture(scenery(), SETTINGS, sky_map())
+    pixels = picture(scenery(), SETTINGS, sky())
     together = sum(part(pixels, layer).astype(np.float64) for layer in LIGHT)
     assert np.allclose(together, pixels[:, :, :3], rtol=1e-5, atol=1e-6)
     for layer in LIGHT:
@@ -56,21 +55,21 @@ def test_the_parts_of_the_light_are_the_beauty() -> None:
 
 
 def test_the_parts_are_the_beauty_where_fireflies_are_clamped_too() -> None:
-    pixels = picture(scenery(), RenderSettings(width=24, height=20, samples=32, clamp=0.05, layers=tuple(Layer)), sky_map())  # fmt: skip
+    pixels = picture(scenery(), RenderSettings(width=24, height=20, samples=32, clamp=0.05, layers=tuple(Layer)), sky())  # fmt: skip
     together = sum(part(pixels, layer).astype(np.float64) for layer in LIGHT)
     assert np.allclose(together, pixels[:, :, :3], rtol=1e-5, atol=1e-6)
 
 
 def test_with_one_bounce_no_light_is_indirect() -> None:
     asked = RenderSettings(width=24, height=20, samples=16, max_depth=1, layers=tuple(Layer))
-    pixels = picture(scenery(), asked, sky_map())
+    pixels = picture(scenery(), asked, sky())
     assert part(pixels, Layer.INDIRECT).max() == 0.0
     assert part(pixels, Layer.DIRECT).max() > 0.0
 
 
 def test_choosing_layers_changes_no_other_channel() -> None:
-    plain = picture(scenery(), RenderSettings(width=24, height=20, samples=32, max_depth=6), sky_map())
-    full = picture(scenery(), SETTINGS, sky_map())
+    plain = picture(scenery(), RenderSettings(width=24, height=20, samples=32, max_depth=6), sky())
+    full = picture(scenery(), SETTINGS, sky())
     assert full[:, :, : len(ALWAYS)].tobytes() == plain.tobytes()
 
 

@@ -12,7 +12,6 @@ from hypothesis import strategies as st
 from mesh.engines.builtin.settings import RenderSettings
 from mesh.model.units import Rect
 from mesh.render.layers import LIGHT, LOBES, Layer
-from mesh.render.sky import sky_map
 from mesh.render.tally import Tally, light_of
 from mesh.scenes.description import AlphaMode, Light, LightKind, Material, Mesh
 from tests.support.render_scenes import (
@@ -24,6 +23,7 @@ from tests.support.render_scenes import (
     facing,
     picture,
     quad,
+    sky,
     still_life,
     sums_of,
 )
@@ -64,7 +64,7 @@ BESIDE = lamp(6.0, 0.0, 3.0)
 
 
 @pytest.mark.parametrize(
-    ("still", "sky", "expected"),
+    ("still", "around", "expected"),
     [
         pytest.param(room(wall(0), of=(MATTE,), lights=(BESIDE,)), NIGHT, {DIFFUSE}, id="matte"),
         pytest.param(
@@ -112,10 +112,10 @@ BESIDE = lamp(6.0, 0.0, 3.0)
     ],
 )  # fmt: skip
 def test_light_is_in_the_pass_where_an_artist_looks_for_it(
-    still: Still, sky: F32, expected: set[Layer]
+    still: Still, around: F32, expected: set[Layer]
 ) -> None:
     asked = RenderSettings(width=6, height=6, samples=64, max_depth=6, layers=LIGHT)
-    tally = sums_of(build(still, asked, sky), Rect(0, 0, 6, 6), LIGHT)
+    tally = sums_of(build(still, asked, around), Rect(0, 0, 6, 6), LIGHT)
     whole = int(tally.sums[:, :3].max())
     assert whole > 0
     assert {layer for layer in LIGHT if light_of(tally, layer).max() > whole / 1000} == expected
@@ -196,14 +196,14 @@ def test_the_passes_are_the_picture_to_the_last_bit(
     asked = RenderSettings(
         width=5, height=4, samples=samples, max_depth=5, clamp=clamp, noise=noise, layers=LIGHT
     )
-    check_sums(sums_of(build(still, asked, sky_map()), Rect(0, 0, 5, 4), LIGHT))
+    check_sums(sums_of(build(still, asked, sky()), Rect(0, 0, 5, 4), LIGHT))
 
 
 def test_asking_for_lobes_changes_no_other_channel() -> None:
     asked = RenderSettings(width=12, height=10, samples=40, max_depth=6, noise=0.2)
     coarse = (Layer.EMISSION, Layer.BACKGROUND, Layer.DIRECT, Layer.INDIRECT)
     still = replace(still_life(), camera=facing(yfov=1.8))
-    world, rect = build(still, asked, sky_map()), Rect(0, 0, 12, 10)
+    world, rect = build(still, asked, sky()), Rect(0, 0, 12, 10)
     plain, some, every = sums_of(world, rect), sums_of(world, rect, coarse), sums_of(world, rect, LIGHT)
     assert np.array_equal(every.sums[:, : some.sums.shape[1]], some.sums)
     assert np.array_equal(some.sums[:, : plain.sums.shape[1]], plain.sums)
@@ -212,6 +212,6 @@ def test_asking_for_lobes_changes_no_other_channel() -> None:
 
 def test_files_hold_the_law_as_closely_as_their_numbers_can() -> None:
     asked = RenderSettings(width=12, height=10, samples=32, max_depth=6, layers=LIGHT)
-    pixels = picture(replace(still_life(), camera=facing(yfov=1.8)), asked, sky_map()).astype(np.float64)
+    pixels = picture(replace(still_life(), camera=facing(yfov=1.8)), asked, sky()).astype(np.float64)
     parts = pixels[:, :, -3 * len(LIGHT) :].reshape(10, 12, len(LIGHT), 3)
     assert np.allclose(parts.sum(axis=2), pixels[:, :, :3], rtol=2.0**-23, atol=1e-12)

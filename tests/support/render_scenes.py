@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cache
 
 import numpy as np
 from numpy.typing import NDArray
@@ -20,6 +21,7 @@ from mesh.render.film import add_samples, resolve
 from mesh.render.filter import make_filter
 from mesh.render.layers import Layer
 from mesh.render.sampler import make_sequence
+from mesh.render.sky import sky_map
 from mesh.render.tally import Tally, columns_of, make_bench, make_tally
 from mesh.render.world import Limits, Shade, Tables, World
 from mesh.scenes.description import (
@@ -91,6 +93,12 @@ def facing(z: float = 4.0, yfov: float = 0.6) -> Camera:
 
 def even_light(value: float) -> F32:
     return np.full((16, 32, 3), value, np.float32)
+
+
+@cache
+def sky() -> F32:
+    """The default sky, which takes longer to paint than most of these scenes take to render."""
+    return sky_map()
 
 
 def build(still: Still, settings: RenderSettings, environment: F32) -> World:
