@@ -13,6 +13,7 @@ import pytest
 from numpy.typing import NDArray
 
 from mesh.render.accel import assemble, build_mesh, inverses, move, world_bounds
+from mesh.render.cachekey import KERNEL_FOLDER, kernel_environment
 from tests.support.ray_reference import F32, World, any_hits, brute_force, closest_hits, cloud, one_mesh
 from tests.support.soak import few
 from tools.scenes.rays import boulder
@@ -255,7 +256,9 @@ def answers_digest() -> str:
 
 def test_a_generic_processor_builds_the_same_trees_and_finds_the_same_hits() -> None:
     command = "from tests.render.test_accel_queries import answers_digest; print(answers_digest())"
-    environment = {**os.environ, "NUMBA_CPU_NAME": "generic"}
+    # These are the settings of tests/system/test_processors.py, so that the two tests share their kernels.
+    environment = os.environ | {"NUMBA_CPU_NAME": "generic", "NUMBA_CPU_FEATURES": ""}
+    environment |= kernel_environment(Path(os.environ[KERNEL_FOLDER]).parent, environment)
 
     other = subprocess.run(
         [sys.executable, "-c", command],
