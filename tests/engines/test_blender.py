@@ -461,6 +461,7 @@ def test_a_file_is_looked_through_by_the_nearest_version_that_cuts_it(
 def test_what_a_blender_can_do_is_found_out_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     program, tried, try_out = write_stand_in(tmp_path), [], builds._try_out
     monkeypatch.setattr(builds, "_try_out", lambda prober: tried.append(prober.program) or try_out(prober))
+    monkeypatch.setattr(builds, "programs", iter)  # or this machine's own Blenders would be probed too
     settings: dict[str, object] = {"programs": [str(program)]}
 
     def mine(found: tuple[Build, ...]) -> list[Build]:
