@@ -35,6 +35,7 @@ from mesh.wire.gossip import EngineBuild
 from tests.support.blender_mirror import running_mirror, tar_of
 
 NOISE = ("top/noise", os.urandom(10_000))
+TLS_CONTEXT = download._tls_context
 
 
 @pytest.fixture
@@ -51,6 +52,8 @@ def mirror(tmp_path, monkeypatch):
         monkeypatch.setattr(pypi, "failure_of", lambda *_: "No matching distribution found for bpy==4")
         monkeypatch.setattr(BlenderProber, "ask", ask)
         monkeypatch.setattr(install, "look", lambda _: ())
+        # Every request would load all certificates, which takes far longer than the download.
+        monkeypatch.setattr(download, "_tls_context", lambda: ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
         monkeypatch.setattr(storage.files, "sync_volume", lambda _: True)
         yield served
 
@@ -193,6 +196,7 @@ def test_only_a_version_number_is_accepted(mirror, version):
 
 
 def test_https_needs_a_trusted_certificate_and_is_never_left(mirror, tmp_path, monkeypatch):
+    monkeypatch.setattr(download, "_tls_context", TLS_CONTEXT)
     key, name = Ed25519PrivateKey.generate(), x509.Name.from_rfc4514_string("CN=mirror")
     valid = datetime.datetime(2020, 1, 1), datetime.datetime(2120, 1, 1)
     address = x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address("127.0.0.1"))])
