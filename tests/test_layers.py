@@ -77,6 +77,14 @@ NO_DEPENDENCY = {
 
 
 @cache
+def nodes(path: Path) -> tuple[ast.AST, ...]:
+    """The nodes of a file that these tests inspect. Opening `os.devnull` works everywhere, so it counts as a plain `open`."""
+    source = path.read_text().replace("os.open(os.devnull", "open(os.devnull")
+    kinds = (ast.Import, ast.ImportFrom, ast.Constant, ast.Attribute, ast.keyword, ast.Call)
+    return tuple(node for node in ast.walk(ast.parse(source, str(path))) if isinstance(node, kinds))
+
+
+@cache
 def imports(path: Path) -> tuple[tuple[int, str], ...]:
     return tuple(_imports(path))
 
@@ -87,7 +95,7 @@ def _imports(path: Path) -> Iterator[tuple[int, str]]:
     A string that is a module's name counts as well, because it is imported later or started with `python -m`.
     """
     package = module_name(path) if path.name == "__init__.py" else module_name(path).rpartition(".")[0]
-    for node in ast.walk(ast.parse(path.read_text(), str(path))):
+    for node in nodes(path):
         if isinstance(node, ast.Import):
             yield from ((node.lineno, alias.name) for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
@@ -287,12 +295,19 @@ MAY_USE_THE_OS = (
 )
 
 
+def dotted(node: ast.AST) -> str:
+    """`os.path.join` for that expression. Anything but names and attributes is left out."""
+    return (
+        f"{dotted(node.value)}.{node.attr}" if isinstance(node, ast.Attribute) else getattr(node, "id", "()")
+    )
+
+
 def os_specific(path: Path) -> list[str]:
-    """Return the platform-specific names that a file uses. Opening `os.devnull` works everywhere."""
+    """Return the platform-specific names that a file uses."""
     names = [name for _, name in imports(path)]
-    for node in ast.walk(ast.parse(path.read_text().replace("os.open(os.devnull", "open(os.devnull"))):
+    for node in nodes(path):
         if isinstance(node, ast.Attribute):
-            names += [ast.unparse(node), f".{node.attr}"]
+            names += [dotted(node), f".{node.attr}"]
         elif isinstance(node, ast.keyword):
             names.append(f"{node.arg}=")
         elif isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute):
@@ -301,7 +316,7 @@ def os_specific(path: Path) -> list[str]:
                 names.append(f"Path.{node.func.attr}")
         elif isinstance(node, ast.Constant) and isinstance(node.value, str) and node.value.startswith("/"):
             names.append(node.value)
-    return sorted({name for name in names if OS_SPECIFIC.fullmatch(name)})
+    return sorted(filter(OS_SPECIFIC.fullmatch, set(names)))
 
 
 def test_only_the_system_package_depends_on_the_operating_system() -> None:
@@ -367,7 +382,7 @@ def test_only_the_node_itself_uses_its_core() -> None:
         module_name(path)
         for path in MODULES
         if any(is_inside(module_name(path), f"mesh.{above}") for above in ("services", "server", "daemon"))
-        for node in ast.walk(ast.parse(path.read_text()))
+        for node in nodes(path)
         if isinstance(node, ast.Attribute) and node.attr == "core"
     }
     assert found == set(), "use node.jobs, node.members, node.order_book or node.hold"
