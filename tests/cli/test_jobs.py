@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import sys
+from functools import cache
 
 import click
 import pytest
@@ -24,6 +25,7 @@ from tests.support.statuses import job_status, mesh_status
 pytest_plugins = ("tests.support.cli_fixtures",)
 
 
+@cache
 def many() -> tuple[JobStatus, ...]:
     """Of 500, newest first: every fifth runs, every fifth has failed, the others are done; two users take turns."""
     states = (JobState.RUNNING, JobState.DONE, JobState.FAILED, JobState.DONE, JobState.DONE)
@@ -67,7 +69,8 @@ def names(mesh: Mesh, *options: str) -> list[str]:
 def test_jobs_are_chosen_by_all_that_is_asked_for(choice: JobChoice, expected: int) -> None:
     found = choose(many(), choice)
     assert len(found) == expected
-    assert list(found) == [job for job in many() if job in found]
+    chosen = {job.name for job in found}
+    assert list(found) == [job for job in many() if job.name in chosen]
 
 
 def test_the_newest_are_taken_of_those_that_fit(mesh: Mesh, farm: FakeService) -> None:
