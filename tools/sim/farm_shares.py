@@ -37,6 +37,7 @@ def shares(seed: int, nodes: int, log: Log | None, check_every: int, stale: floa
     for cast, expected in ORACLES:
         config = SchedConfig(flush_seconds=stale)
         made = farm(seed, nodes, config=config, log=log, check_every=check_every)
+        made.world.steps = 2  # it renders thousands of frames, and each progress report goes to all keepers
         begin(made)
         jobs = []
         for number, (name, priority, category) in enumerate(cast):
