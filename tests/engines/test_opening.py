@@ -20,8 +20,9 @@ from mesh.system.linux.resources import machine_memory
 from mesh.wire.base import Message
 from mesh.wire.effects import Attempt
 from tests.support.engine_lab import hears, sleeping_job
+from tests.support.soak import scaled
 
-HOURS = 3 * 3600.0
+HOURS = scaled(1, 3) * 3600.0
 
 
 @pytest.mark.parametrize(

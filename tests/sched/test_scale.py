@@ -23,7 +23,7 @@ from tests.support.soak import scaled
 from tools.sim.farm import job_id, manifest
 
 A = NodeId(b"a" * 32)
-FEW, MANY = 60, 1200
+FEW, MANY = 60, scaled(600, 1200)
 MORE = 1.15
 """Times as many lines for each frame of the large job: the logarithm's due, and some for looks every second."""
 
@@ -163,7 +163,7 @@ def waiting_jobs(count: int, policy: JobPolicy) -> Bench:
 
 @pytest.mark.parametrize("policy", [JobPolicy(paused=True), JobPolicy()], ids=["paused", "queued"])
 def test_a_node_does_as_much_for_each_of_many_jobs_as_for_each_of_few(policy: JobPolicy) -> None:
-    few, many = 50, scaled(200, 400)
+    few, many = scaled((30, 120), (50, 400))
     benches = [waiting_jobs(count, policy) for count in (few, many)]
     of_few, of_many = (lines_of(lambda bench=bench: bench.wait(2.0)) for bench in benches)  # type: ignore[misc]
     assert of_many / many <= MORE * of_few / few

@@ -18,12 +18,14 @@ from mesh.wire.ledger import Entry, FailureFact, LedgerDelta, ResultFact
 from mesh.wire.stealing import StealGrant, WorkReturned
 from tests.support.audit_bench import PIXELS, Auditor, renders
 from tests.support.sched_bench import A, B, Bench, log_run, request, sent, told
-from tests.support.soak import few
+from tests.support.soak import few, scaled
 from tools.sim.audit_scenarios import ENGINE as EXACT
 from tools.sim.farm import ENGINE, manifest
 from tools.sim.scenarios import play
 
 GB = 10**9
+LONG = scaled(900.0, 3600.0)
+"""Seconds that outlast the timeouts of the scheduler."""
 SMALL = SetCapacity(1, (ENGINE,), memory_bytes=8 * GB)
 REASON = "hall.glb needs at least 20.0 GB of memory, and this machine has 8.0 GB for it."
 
@@ -73,7 +75,7 @@ def test_a_node_alone_opens_a_scene_once_and_says_what_it_takes_and_what_there_i
         "no online node can render it: 1 has 8 GB of memory, and its scene takes 20 GB; start one that can"
     )
     # And nothing is tried again, and nothing given up
-    bench.wait(3600.0)
+    bench.wait(LONG)
     assert len(begun(bench)) == 1
     assert (view_of(bench, job).state, view_of(bench, job).buckets_failed) == (JobState.WAITING, 0)
 
@@ -187,7 +189,7 @@ def test_who_has_no_room_for_its_files_leaves_the_job_to_others_until_somebody_s
     effects = bench.tell(RenderFailed(job, first.unit, first.attempt, "no room", no_room=True))
     assert told(effects, UnitFailed)
     # Then it is not tried again here, and nothing is lost
-    bench.wait(3600.0)
+    bench.wait(LONG)
     assert len(begun(bench)) == 1
     assert (view_of(bench, job).state, view_of(bench, job).buckets_failed) == (JobState.WAITING, 0)
     assert sentence(bench, job).endswith(
