@@ -10,7 +10,7 @@ from typing import Annotated
 
 import cbor2
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from mesh.engines.builtin.settings import Options
@@ -26,6 +26,7 @@ from mesh.wire.base import Message
 from mesh.wire.blocks import BlockData, BlockForm
 from mesh.wire.codec import BadMessage, Codec, Unencodable, UnknownMessage
 from mesh.wire.messages import MESSAGES, decode, encode
+from tests.support.soak import scaled
 from tests.support.wire_strategies import instances
 from tools.sim.farm import manifest
 
@@ -118,6 +119,7 @@ def test_every_kind_of_field_survives_the_round_trip(message: Everything) -> Non
 @pytest.mark.parametrize("cls", MESSAGES.values(), ids=lambda cls: cls.__name__)
 def test_every_registered_message_survives_the_round_trip(cls: type[Message]) -> None:
     @given(instances(cls))
+    @settings(max_examples=scaled(12, 100))
     def round_trip(message: Message) -> None:
         data = encode(message)
         assert decode(data, LIMIT * 4) == message
