@@ -30,6 +30,7 @@ def small_scene() -> Any:
     scene.render.resolution_x, scene.render.resolution_y, scene.frame_end = 32, 18, 2
     scene.render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 1, False
     scene.render_mesh.wait = False
+    scene.render_mesh.nodes = "ada"  # or every node starts a Blender
     BLEND.parent.mkdir(parents=True)
     bpy.ops.wm.save_as_mainfile(filepath=str(BLEND))
     return scene

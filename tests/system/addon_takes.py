@@ -12,6 +12,7 @@ scene = bpy.context.scene
 scene.render.resolution_x, scene.render.resolution_y, scene.frame_end = 32, 18, 1
 scene.render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 1, False
 scene.world.use_nodes, scene.world.color, scene.render.dither_intensity = False, (0, 0, 0), 0
+scene.render_mesh.nodes = "ada"  # or every node starts a Blender
 library = os.path.join(os.path.dirname(sys.argv[-1]), "library.blend")
 bpy.ops.wm.save_as_mainfile(filepath=library)
 bpy.ops.wm.save_as_mainfile(filepath=os.path.join(os.path.dirname(library), "takes.blend"))

@@ -65,6 +65,7 @@ def one_editor(mesh: Any) -> Steps:
     scene.frame_end, scene.render.filepath = 1, f"{FOLDER}/out/"
     scene.objects["Cube"].active_material = None
     bpy.data.images.remove(bpy.data.images["wood"])
+    scene.render_mesh.nodes = "ada"  # or every node starts a Blender
     facts["editors"] = []
     forbid_writes()
     yield from button(bpy.ops.render_mesh.animation)
