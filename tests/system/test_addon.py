@@ -20,7 +20,7 @@ from tests.system.conftest import blender_or_skip
 from tests.system.movies import Decoded
 from tests.system.test_blender_pieces import run as make_still
 from tools.harness.processes import NodeProcess
-from tools.harness.system_blender import NEWEST, blender_mesh
+from tools.harness.system_blender import NEWEST, blender_mesh, configure_blender
 
 HERE = Path(__file__).parent
 
@@ -75,10 +75,9 @@ def test_a_button_starts_a_mesh_and_brings_the_passes_of_f12_to_the_bit(
     tmp_path: Path, blender: Path
 ) -> None:
     home = tmp_path / "home"
-    installed = home / "engines" / "blender" / blender.parents[1].name
-    installed.parent.mkdir(parents=True)
-    installed.symlink_to(blender.parents[1])
-    (home / "mesh.toml").write_text("[listen]\nhost = '127.0.0.1'\nport = 0\n[discovery]\nenabled = false\n")
+    configure_blender(home, blender)
+    with (home / "mesh.toml").open("a") as settings:
+        settings.write("[listen]\nhost = '127.0.0.1'\nport = 0\n[discovery]\nenabled = false\n")
 
     said = press([blender, HERE / "addon_press.py", addon(home, tmp_path), tmp_path], tmp_path, {})
 
