@@ -25,6 +25,7 @@ from mesh.model.status import MeshStatus
 from mesh.model.traits import Picture
 from tests.support.manual_pages import page
 from tests.support.real_nodes import PATIENCE, is_done, job_in, wait_for
+from tools.harness.fork_server import run_mesh
 from tools.harness.jobs import engine_parts
 from tools.harness.processes import NodeProcess, start_node
 from tools.sites.__main__ import find_keeper
@@ -298,10 +299,7 @@ def _submit(client: Client, folder: Path, size: int, options: Options) -> str:
 
 def _mesh(node: NodeProcess, *arguments: str, ends_with: int = 0) -> str:
     """What the command says to that node's user, in one line."""
-    command = [sys.executable, "-m", "mesh.cli", *arguments]
-    done = subprocess.run(
-        command, env=node.environment, capture_output=True, text=True, check=False, timeout=PATIENCE
-    )
+    done = run_mesh(node.environment, *arguments, timeout=PATIENCE)
     assert done.returncode == ends_with, done.stdout + done.stderr
     return " ".join(done.stdout.split())
 
