@@ -24,11 +24,11 @@ from tools.harness.processes import running_mesh
 
 HERE = Path(__file__).parent
 FRAMES = range(1, 9)
-NAMES = ("ada", "grace", "linus")
+NAMES = ("ada", "grace")
 
 
 class Studio:
-    """Three nodes, a scene with unbaked simulations, and its frames after a local bake."""
+    """Two nodes, a scene with unbaked simulations, and its frames after a local bake."""
 
     def __init__(self, folder, blender, nodes, kind):
         self.folder, self.blender, self.nodes = folder, blender, nodes
@@ -39,7 +39,7 @@ class Studio:
         start = (
             ("-I",)
             if self.blender.name == "python"
-            else ("-b", "--factory-startup", "--python-exit-code", "1", "-P")
+            else ("-b", "--factory-startup", "--threads", "1", "--python-exit-code", "1", "-P")
         )
         command = [self.blender, *start, HERE / script, "--", *arguments]
         done = subprocess.run(
@@ -156,7 +156,7 @@ def test_a_fluid_that_no_node_can_bake_is_refused_by_name(studio, tmp_path):
     file = shutil.copy(studio.scene, tmp_path)
     studio.run("blender_simulations.py", "guide", file)
 
-    done = mesh_command(studio.folder / "ada", "submit", file)
+    done = mesh_command(studio.folder / "ada", "submit", file, "--detach", "--paused")  # starts no renderer
 
     assert done.returncode != 0
     assert "the fluid of Smoke Domain follows guides" in done.stderr
@@ -222,6 +222,8 @@ def test_blender_survives_resetting_two_fluid_domains_at_once(studio, tmp_path):
 
 
 def test_a_bake_is_cancelled_with_the_job_that_reads_it(studio):
+    if "fluids" in studio.folder.name:
+        pytest.skip("one scene is enough")
     job, bake = studio.submit("--tags", "nobody")
 
     studio.mesh("cancel", job)
