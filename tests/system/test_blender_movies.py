@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 import subprocess
 from dataclasses import replace
 from fractions import Fraction
@@ -58,6 +59,8 @@ for name, file_format in (("shown.png", "PNG"), ("light.exr", "OPEN_EXR")):
     shot.render.image_settings.file_format = file_format
     image.save_render(os.path.abspath(name), scene=shot)
 bpy.ops.wm.save_as_mainfile(filepath=os.path.abspath("film.blend"))
+bpy.data.sounds[0].filepath = "//click.wav"
+bpy.ops.wm.save_mainfile()
 output = shot.render.image_settings
 output.color_management = "OVERRIDE"
 output.view_settings.view_transform, output.view_settings.exposure = "Filmic", -1.5
@@ -76,11 +79,17 @@ metadata.version = lambda name: version("not-installed" if name == "av" else nam
 """
 
 
+@pytest.fixture(scope="module")
+def project(blender, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("project")
+    write_click(folder / "click.wav", 1, 0.25)
+    subprocess.run([blender, "-c", SCRIPT], cwd=folder, check=True, capture_output=True)
+    return folder
+
+
 @pytest.fixture
-def film(blender, tmp_path):
-    write_click(tmp_path / "click.wav", 1, 0.25)
-    subprocess.run([blender, "-c", SCRIPT], cwd=tmp_path, check=True, capture_output=True)
-    return tmp_path / "film.blend"
+def film(project, tmp_path):
+    return shutil.copytree(project, tmp_path, dirs_exist_ok=True) / "film.blend"
 
 
 @pytest.fixture(scope="module")
