@@ -202,7 +202,7 @@ def test_the_samples_option_wins_against_keyframes_drivers_and_view_layers(case)
 
 @cases("late_start", "blurred", "late_particles", "blurred_particles")
 def test_an_unbaked_simulation_looks_like_its_bake(case):
-    assert "is not baked" in case.submit()
+    assert "is not baked" in case.submit("--max-nodes=1")  # or the node starts a Blender early, in vain
     assert not case.differences()
     assert not same(case.output / "shot.0012.png", case.output / "shot.0014.png")
 
