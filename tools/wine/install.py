@@ -34,7 +34,9 @@ WINE_SETTINGS = {
     "WINEDEBUG": "-all",
     # No installers, menu entries or debugger windows. numpy aborts with Wine's own C runtime.
     # Wine would ask its mount manager in every `stat`, which takes most of a command's time. `st_dev` is 0 without it.
-    "WINEDLLOVERRIDES": "mscoree=;mshtml=;winemenubuilder.exe=d;winedbg.exe=d;ucrtbase=n,b;mountmgr.sys=d",
+    # The drivers for game controllers and USB poll even when the computer is idle.
+    "WINEDLLOVERRIDES": "mscoree=;mshtml=;winemenubuilder.exe=d;winedbg.exe=d;ucrtbase=n,b;mountmgr.sys=d;"
+    "winebus.sys=d;winehid.sys=d;wineusb.sys=d",
 }
 
 _REVISION = 1
@@ -47,8 +49,6 @@ _MARKERS = {
     "python_version": PYTHON_VERSION,
 }
 _FOR_TESTS = ("pytest", "pytest-xdist", "hypothesis")
-_INDIRECT = ("colorama", "tzdata")
-"""Libraries need these only on Windows, and pip evaluates their conditions for the machine that it runs on."""
 
 
 class NoWine(Exception):
@@ -93,7 +93,7 @@ def mesh_environment() -> Path:
 
     def build(folder: Path) -> None:
         site = _create_environment(
-            folder, PYTHON_VERSION, ("--constraint", str(constraints), *wanted, *_FOR_TESTS, *_INDIRECT)
+            folder, PYTHON_VERSION, ("--constraint", str(constraints), *wanted, *_FOR_TESTS)
         )
         (site / "checkout.pth").write_text("M:\\\nC:\\metadata\n", "utf-8")
         # Wine 8 lacks this function too. `shutil` uses it only if it exists.
@@ -102,6 +102,7 @@ def mesh_environment() -> Path:
         # Wine lacks the request with which trio checks for third-party network providers.
         backend = site / "trio/_core/_io_windows.py"
         source = backend.read_text("utf-8")
+        backend.unlink()  # it may be a hard link into uv's cache
         backend.write_text(
             source.replace("WSAIoctls.SIO_BSP_HANDLE_SELECT", "WSAIoctls.SIO_BASE_HANDLE"), "utf-8"
         )
@@ -153,9 +154,9 @@ def _create_environment(folder: Path, version: str, requirements: Iterable[str])
     for name in ("python.exe", "pythonw.exe"):
         shutil.copy(base / "Lib/venv/scripts/nt" / name, folder / "Scripts")
     (folder / "pyvenv.cfg").write_text(f"home = {on_drive_t(base)}\ninclude-system-site-packages = false\n")
-    target = ("--platform", "win_amd64", "--python-version", version, "--only-binary", ":all:")
-    pip = (sys.executable, "-m", "pip", "install", "--quiet", "--no-warn-conflicts", "--no-compile")
-    subprocess.run((*pip, "--target", site, *target, *requirements), check=True)
+    target = ("--python-platform", "windows", "--python-version", version, "--only-binary", ":all:")
+    uv = (sys.executable, "-m", "uv", "--quiet", "pip", "install", "--python", sys.executable)
+    subprocess.run((*uv, "--target", site, *target, *requirements), check=True)
     return site
 
 
