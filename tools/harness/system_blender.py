@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import platformdirs
 
+from mesh.config.paths import Paths
 from tools.harness.processes import START_SECONDS, NodeProcess, running_mesh
 
 USUAL, NEWEST = "4.5", "5.3"
@@ -45,6 +47,13 @@ def set_up(version: str = USUAL) -> Path:
         sys.stderr.write(done.stderr)
         done.check_returncode()
     return python
+
+
+def share_probes(target: Path, source: Path | None = None) -> None:
+    """Copy what an installation knows about its Blenders to another's `Paths.probes`. Probing one takes five starts."""
+    target.mkdir(parents=True, exist_ok=True)
+    with suppress(FileNotFoundError):
+        shutil.copy((source or Paths.locate({}).probes) / "blenders.json", target)
 
 
 @contextmanager
