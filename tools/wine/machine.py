@@ -28,6 +28,10 @@ from tools.harness.processes import START_SECONDS
 from tools.wine import install
 from tools.wine.install import on_drive_t
 
+_SELF_CHECK = "from mesh.engines.builtin.build import this_installation; this_installation().check(3600)"
+_KERNELS = install.CACHE / "var" / "mesh-kernels"
+_RESULTS = "builtin-*.json"
+
 
 @dataclass(frozen=True, slots=True)
 class WindowsMachine:
@@ -96,6 +100,13 @@ def blender_python() -> str:
     return str(on_drive_t(install.blender_environment() / "Scripts/python.exe"))
 
 
+def probe_blender(machine: WindowsMachine) -> Path:
+    """Probe that Blender, unless a node of the shared installation has done so. Return the folder with the result."""
+    script = "import sys; from mesh.engines.blender.builds import look; look({'programs': sys.argv[1:]})"
+    machine.run("python", "-c", script, blender_python(), timeout=900).check_returncode()
+    return _KERNELS
+
+
 @contextmanager
 def windows_machine(folder: Path, within: Sequence[str] = ()) -> Iterator[WindowsMachine]:
     """Boot a computer in a new folder. All its programs end with the block. Raises NoWine.
@@ -134,19 +145,21 @@ def prepare() -> None:
 
 
 def compile_kernels() -> None:
-    """Compile the built-in renderer for Windows, unless a checkout with the same sources has done so."""
-    kernels = install.CACHE / "var" / "mesh-kernels"
-    stamp = kernels / f"{cache_folder(kernels, {}).name}.{install.mesh_environment().name}"
+    """Compile the built-in renderer for Windows, unless a checkout with the same sources has done so.
+
+    The installation's own self-check does that. It records its result, so the tests' nodes do not repeat it.
+    """
+    stamp = _KERNELS / f"{cache_folder(_KERNELS, {}).name}.{install.mesh_environment().name}"
     if stamp.exists():
         return
     print("compiling the built-in renderer for Windows", flush=True)
+    for result in _KERNELS.glob(_RESULTS):
+        result.unlink()
     with tempfile.TemporaryDirectory() as folder, windows_machine(Path(folder, "windows")) as machine:
         machine.run("python", "-m", "tools.harness.dataclass_cache").check_returncode()
-        command = (machine.python, "-m", "mesh.engines.builtin.self_check", machine.path(kernels), "frames")
-        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as check:
-            # Wait before its input is closed, which would end it. The tests report a failure.
-            if check.wait() == 0:
-                stamp.touch()
+        subprocess.run((machine.python, "-c", _SELF_CHECK), stdin=subprocess.DEVNULL, check=False)
+    if any(_KERNELS.glob(_RESULTS)):  # otherwise the tests report the failure
+        stamp.touch()
 
 
 def _copy_prefix(machine: WindowsMachine) -> None:
