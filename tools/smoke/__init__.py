@@ -2,4 +2,5 @@
 
 installing.py   builds the wheel, and installs it with the newest libraries
 journey.py      uses that installation through its commands
+scene.py        writes the scene for the built-in renderer
 """

@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 import os
 import re
-import shutil
 import subprocess
 import time
 import urllib.request
@@ -19,7 +18,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urljoin
 
-from tools.smoke.installing import ROOT, SmokeFailure, run
+from tools.smoke.installing import SmokeFailure, run
+from tools.smoke.scene import write_scene
 
 _WAIT_SECONDS = 180
 _TEXTURES = 40
@@ -62,6 +62,11 @@ class Machine:
     def ask(self, line: str) -> Any:
         return json.loads(self.mesh(f"{line} --json"))
 
+    def check_renderer(self) -> None:
+        """Run the built-in renderer's self-check, if these libraries need one. Otherwise each node would run it."""
+        script = "from mesh.engines.builtin.build import this_installation; this_installation().check(500)"
+        run(self._python, "-I", "-c", script, env=self._environment)
+
     def join(self, stack: ExitStack, options: str, settings: str = "", code: str = "") -> None:
         """Start a node. It ends with `stack` or with this process, when its standard input closes."""
         template = json.dumps([str(self._python), "{scene}", "{output}", "{frame}"], ensure_ascii=False)
@@ -103,6 +108,9 @@ def run_journey(python: Path, folder: Path) -> None:
         _check(is_close, f"{pattern} has the shades {found} instead of {wanted}")
 
     with ExitStack() as stack:
+        _step("checking the built-in renderer, which can take a minute to compile")
+        desk.check_renderer()
+
         _step("joining two nodes")
         watched = json.dumps(str(project), ensure_ascii=False)
         desk.join(
@@ -133,8 +141,8 @@ def run_journey(python: Path, folder: Path) -> None:
         _step("loading the web page")
         _check_page(desk.ask("web"), ("first", "second"))
 
-        _step("rendering with the built-in renderer, which takes a minute to compile")
-        shutil.copy(ROOT / "mesh/engines/builtin/reference/scene.glb", project)
+        _step("rendering with the built-in renderer")
+        write_scene(project)
         desk.mesh("submit scene.glb --resolution 32x32 --samples 4 --environment sky -o traced")
         shade = int(run(python, "-I", "-c", _SHADES, project / "traced/scene.0001.png"))
         _check(0 < shade < 255, "the built-in renderer's picture is blank")
