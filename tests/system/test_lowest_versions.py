@@ -15,19 +15,23 @@ from tests.integration.test_processes import check_every_pixel, submit_naps
 from tests.support.real_nodes import is_done, wait_for
 from tests.support.soak import soak_repeats
 from tests.system.test_blender import same
+from tools.harness.fork_server import run_mesh
 from tools.harness.processes import LOOPBACK, NodeProcess, start_node, wait_for_members
 from tools.releases.install import install_lowest
 
 
 def run(python: Path | str, node: NodeProcess, *arguments: str | Path) -> str:
-    done = subprocess.run(
-        [python, "-m", "mesh.cli", *arguments],
-        env=node.environment,
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        text=True,
-        check=False,
-    )
+    if Path(python) == Path(sys.executable):
+        done = run_mesh(node.environment, *arguments)
+    else:
+        done = subprocess.run(
+            [python, "-m", "mesh.cli", *arguments],
+            env=node.environment,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
     assert done.returncode == 0, done.stderr + node.log()
     return done.stdout
 
