@@ -6,7 +6,6 @@ import json
 import os
 import ssl
 import subprocess
-import sys
 import zipfile
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -24,13 +23,13 @@ from tests.support.fake_service import free_port
 from tests.support.soak import few, soak_repeats
 from tests.support.web_requests import WebUser
 from tests.system.conftest import blender_or_skip
-from tests.system.extensions import LOCAL, as_version, build, until
+from tests.system.extensions import LOCAL, as_version, build, check_archive, linux_extension, until, validate
 from tests.system.movies import Decoded, write_click
 from tests.system.test_addon import HERE, press
 from tools import wheelhouse
 from tools.harness import windowed_blender
 from tools.harness.processes import running_mesh
-from tools.harness.system_blender import NEWEST, USUAL
+from tools.harness.system_blender import NEWEST, USUAL, share_probes
 
 
 @pytest.fixture(scope="module")
@@ -41,8 +40,7 @@ def admin(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def archive(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("build")
-    return build(sys.executable, AddonPlatform.LINUX, folder)
+    return linux_extension(tmp_path_factory)
 
 
 @contextmanager
@@ -71,14 +69,6 @@ def home(tmp_path):
 def second_home(tmp_path):
     with data_folder(tmp_path / "second", "laptop") as paths:
         yield paths
-
-
-def validate(blender, archive):
-    (tool,) = blender.parents[1].glob(
-        "lib/*/site-packages/bpy/*/scripts/addons_core/bl_pkg/cli/blender_ext.py"
-    )
-    done = subprocess.run((blender, tool, "validate", archive), capture_output=True, text=True, check=False)
-    assert done.returncode == 0 and "Success" in done.stdout, done.stdout + done.stderr
 
 
 def in_blender(blender, folder, home, *arguments):
@@ -169,12 +159,10 @@ def test_a_downloaded_encoder_survives_an_upgrade_and_has_all_that_it_needs(arch
 def test_a_runtime_builds_the_same_extension_and_those_of_other_platforms(
     archive, runtime, blender, tmp_path
 ):
-    for platform in AddonPlatform:
-        built = build(runtime, platform, tmp_path)
+    """`windows/test_extension.py` builds and checks the one for Windows."""
+    for platform in (AddonPlatform.MACOS, AddonPlatform.LINUX):
+        check_archive(blender, build(runtime, platform, tmp_path))
 
-        validate(blender, built)
-        assert any("cp314" in name for name in zipfile.ZipFile(built).namelist())
-        assert built.stat().st_size < 45e6
     assert (tmp_path / AddonPlatform.LINUX.file_name).read_bytes() == archive.read_bytes()
 
 
@@ -232,6 +220,8 @@ def test_the_extension_alone_gives_two_machines_a_movie_with_sound_and_a_link(
     def start(folder):
         return "env", f"PATH={folder}", blender, HERE / "addon_journey.py"
 
+    for paths in (home, second_home):
+        share_probes(paths.home / "kernels")
     journey(start, archive, home, second_home, tmp_path / "project")
 
 

@@ -6,17 +6,15 @@ Blender that the tests share.
 
 import json
 import subprocess
-import sys
 import zipfile
 from contextlib import ExitStack
 
 from PIL import Image
 
-from mesh.bundling.platforms import AddonPlatform
 from tests.integration.test_commands import mesh_command
 from tests.support.blender_mirror import running_mirror
 from tests.support.real_nodes import wait_for
-from tests.system.extensions import build
+from tests.system.extensions import linux_extension
 from tools.harness.processes import LOOPBACK, start_node
 from tools.harness.system_blender import blender_mesh
 
@@ -46,15 +44,15 @@ bpy.ops.wm.save_as_mainfile(filepath={file!r})
 """
 
 
-def runtime_python(blender, folder):
+def runtime_python(blender, built, folder):
     extension = folder / "extension"
-    with zipfile.ZipFile(build(sys.executable, AddonPlatform.LINUX, folder)) as archive:
+    with zipfile.ZipFile(built) as archive:
         archive.extractall(extension)
     subprocess.run((blender, "-I", extension / "unpack.py", extension, folder / "runtime"), check=True)
     return folder / "runtime/bin/python"
 
 
-def test_a_machine_without_blender_renders_a_scene_that_needs_an_addon(blender, tmp_path):
+def test_a_machine_without_blender_renders_a_scene_that_needs_an_addon(blender, tmp_path, tmp_path_factory):
     scene, addon, home, bare = (tmp_path / name for name in ("shot.blend", "sky.py", "grace", "bare"))
     subprocess.run((blender, "-c", SAVE.format(file=str(scene))), check=True, capture_output=True)
     addon.write_text(ADDON)
@@ -76,7 +74,7 @@ def test_a_machine_without_blender_renders_a_scene_that_needs_an_addon(blender, 
             *("grace", home, "--auto-install", "--threads=1", *LOOPBACK),
             code=client.invite(1, 1.0),
             environment=dict.fromkeys(("PATH", "HOME", "PYTHONPATH"), str(bare)),
-            python=runtime_python(blender, tmp_path),
+            python=runtime_python(blender, linux_extension(tmp_path_factory), tmp_path),
         )
         stack.callback(grace.end)
         status = wait_for(client, lambda mesh: sum(not node.exploring for node in mesh.nodes) == 2)
