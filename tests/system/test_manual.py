@@ -14,7 +14,6 @@ import subprocess
 import wave
 import zipfile
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -24,6 +23,7 @@ from tests.journeys.computers import CTRL_C, ENTER, Computer, computers
 from tests.packages.samples import DCP, write_sample
 from tests.support.manual_pages import ROOT, page
 from tools import wheelhouse
+from tools.harness.system_blender import share_probes
 
 pytestmark = pytest.mark.needs("pipx", "git", "curl", "jq")
 
@@ -39,7 +39,7 @@ FRAMES = 24
 Machines = tuple[Computer, ...]
 
 
-def make_new(machine: Computer, wheels: Path) -> None:
+def make_new(machine: Computer, wheels: Path, shared: Path) -> None:
     """Give it a home folder of its own, and nothing from the checkout or its environment."""
     home = machine.home
     (home / ".config/mesh").mkdir(parents=True)
@@ -56,6 +56,7 @@ def make_new(machine: Computer, wheels: Path) -> None:
         "PIP_COMPILE": "0",  # compiling all modules would take most of the time
         "PIP_NO_INDEX": "1",
         "PIP_FIND_LINKS": str(wheels),
+        "PIPX_SHARED_LIBS": str(shared),  # pipx's own pip takes ten seconds to set up
     }
 
 
@@ -86,10 +87,11 @@ def installed(tmp_path_factory: pytest.TempPathFactory, blender: Path) -> Iterat
         FROM_GIT.replace("pipx install git+REPOSITORY_URL", FROM_WHEEL).replace(ADD_PYAV, ""),
     ]
     with computers(folder, "first", "second") as machines:
-        for machine in machines:
-            make_new(machine, wheels)
-        with ThreadPoolExecutor() as pool:
-            list(pool.map(install, machines, ([FROM_GIT], from_wheel)))
+        for machine, commands in zip(machines, ([FROM_GIT], from_wheel), strict=True):
+            make_new(machine, wheels, folder / "pipx-shared")
+            install(machine, commands)
+        (environment,) = Path(machines[0].environment["HOME"]).glob(".local/**/pipx/venvs/render-mesh")
+        share_probes(environment / "var/mesh-kernels")  # for Debian's Blender, which is in the path
         save_shot(blender, machines[0].folder, 1)
         first_render = machines[0].starts(FIRST_RENDER)
         first_render.until("Download it")
