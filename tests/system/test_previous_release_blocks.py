@@ -1,4 +1,4 @@
-"""The previous release reads a large `.blend` from stores that this one has written."""
+"""Earlier releases read a large `.blend` from stores that this one has written."""
 
 import subprocess
 
@@ -8,7 +8,7 @@ from mesh.blocks.store import BlockStore
 from tests.blocks.test_whole_files import fetch, imported
 from tests.support.blend_builder import Written, blend
 from tests.support.store_lab import ROOMY, files_under, noise
-from tools.releases.install import PREVIOUS, has_history, install_previous
+from tools.releases.install import BEFORE_CONTROLS, PREVIOUS, has_history, install_previous
 
 PROGRAM = """
 import sys
@@ -23,15 +23,16 @@ for folder in map(Path, sys.argv[2:]):
 """
 
 
-def test_a_kept_copy_and_packs_are_readable_and_have_the_same_root(tmp_path):
-    if not has_history(PREVIOUS):
-        pytest.skip(f"this checkout does not have commit {PREVIOUS}: run `git fetch --unshallow`")
+@pytest.mark.parametrize("release", [BEFORE_CONTROLS, PREVIOUS])
+def test_a_kept_copy_and_packs_are_readable_and_have_the_same_root(tmp_path, release):
+    if not has_history(release):
+        pytest.skip(f"this checkout does not have commit {release}: run `git fetch --unshallow`")
     file, folders = blend([Written(b"DATA", noise(12_000_000))]), (tmp_path / "sender", tmp_path / "receiver")
     with BlockStore(folders[0], ROOMY) as sender, BlockStore(folders[1], ROOMY) as receiver:
         root = imported(sender, {"a.blend": file})
         fetch(receiver, sender, root)
     assert all(files_under(folder / "files") for folder in folders)
 
-    subprocess.run([install_previous(), "-I", "-c", PROGRAM, root.hex(), *folders], check=True)
+    subprocess.run([install_previous(release), "-I", "-c", PROGRAM, root.hex(), *folders], check=True)
 
     assert all((folder.with_suffix(".scene") / "a.blend").read_bytes() == file for folder in folders)

@@ -14,7 +14,7 @@ from tests.support.soak import few
 from tests.system.test_blender import same
 from tests.system.test_blender_upgrade import NEW, Farm
 from tools.harness.processes import wait_for_members
-from tools.releases.install import PREVIOUS, has_history, install_previous
+from tools.releases.install import BEFORE_CONTROLS, PREVIOUS, has_history, install_previous
 
 FRAMES = 26
 """Two segments of a movie."""
@@ -49,7 +49,8 @@ def decoded(*source):
 @pytest.mark.needs("ffmpeg")
 @pytest.mark.skipif(not has_history(PREVIOUS), reason="run `git fetch --unshallow`")
 @pytest.mark.parametrize(("first", "second"), few([("ada", "grace"), ("grace", "ada")], 1))
-def test_everything_that_was_under_way_arrives(blender, tmp_path, first, second):
+@pytest.mark.parametrize("release", few([PREVIOUS, BEFORE_CONTROLS], 1))
+def test_everything_that_was_under_way_arrives(blender, tmp_path, release, first, second):
     inbox, frames, movie = tmp_path / "inbox", tmp_path / "frames", tmp_path / "shot.mov"
     inbox.mkdir()
     subprocess.run((blender, "-c", SCENE), cwd=tmp_path, check=True, capture_output=True)
@@ -69,9 +70,9 @@ def test_everything_that_was_under_way_arrives(blender, tmp_path, first, second)
             wait_for_members(farm.nodes[name], 2)
 
         # given two old machines with a watched job, and a shot that is being baked
-        farm.start("ada", install_previous(), "--create")
+        farm.start("ada", install_previous(release), "--create")
         with farm.nodes["ada"].connect() as client:
-            farm.start("grace", install_previous(), code=client.invite(1, 1.0))
+            farm.start("grace", install_previous(release), code=client.invite(1, 1.0))
         wait_for_members(farm.nodes["ada"], 2)
         (inbox / "job.toml").write_text(
             'file = "cloth.blend"\nname = "watched"\nframes = "1-3"\noutput = "out/####"\npaused = true\n'
