@@ -1,4 +1,4 @@
-"""Weeks of a studio on real nodes: every route and every kind of failure once. `test_virtual_week.py` has their combinations."""
+"""Weeks of a studio on real nodes: every route and every kind of failure once. `tests/week/test_weeks.py` has their combinations."""
 
 from __future__ import annotations
 

@@ -1,12 +1,13 @@
 """A studio's week: generated sequences of job operations on two nodes, compared with a model (docs/design/simulator.md).
 
-__main__.py  the command that generates weeks, or replays one
-machine.py   draws the steps of a week, and replays its text
-steps.py     what people do: each step acts on the farm and on the model
-routes.py    the ways to submit a request
-rules.py     what must hold after every step
-studio.py    one week's files, commands and watched folder
-farm.py      the two nodes, which the weeks share
-model.py     who owns which file, by the manual's rules; it imports nothing of the product
-painter.py   the renderer, whose pixels identify the scene's version and the frame
+__main__.py    the command that generates weeks, or replays one
+test_weeks.py  the weeks that CI runs in one process
+machine.py     draws the steps of a week, and replays its text
+steps.py       what people do: each step acts on the farm and on the model
+routes.py      the ways to submit a request
+rules.py       what must hold after every step
+studio.py      one week's files, commands and watched folder
+farm.py        the two nodes, which the weeks share
+model.py       who owns which file, by the manual's rules; it imports nothing of the product
+painter.py     the renderer, whose pixels identify the scene's version and the frame
 """

@@ -97,9 +97,13 @@ class Farm:
 
 class VirtualFarm(Farm):
     command = "python -m tests.week"
+    looks_at_every_change = False
+    """That also finds a success that is reported a moment too early, but doubles the cost."""
 
     def moments(self) -> Iterator[None]:
         """Time passes only once both nodes are idle, so one look after a pause usually finds the end of the step."""
+        if self.looks_at_every_change:
+            yield from super().moments()
         for attempt in count():
             yield
             time.sleep(0.5 * 2**attempt)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
-_WEEK = "tests/integration/test_virtual_week.py -k"
+_WEEK = "tests/week/test_weeks.py -k"
 
 MUTANTS = (
     Mutant(

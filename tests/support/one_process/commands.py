@@ -19,9 +19,11 @@ from contextlib import ExitStack, contextmanager, nullcontext
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
 from unittest.mock import patch
 
 import click.globals
+import greenlet
 import trio
 
 from mesh.cli.app import _execute
@@ -166,6 +168,11 @@ async def _no_signal(*_arguments: object) -> None:
     await trio.sleep_forever()
 
 
+def _thread() -> tuple[ProcessState, greenlet.greenlet]:
+    """What would be the current thread. All nodes share the loop's greenlet."""
+    return ProcessState.current(), greenlet.getcurrent()
+
+
 def _wait_until_unused(home: Path) -> None:
     """The real one blocks its thread, and keeps the lock until its process ends."""
     with using(home) as use:
@@ -184,8 +191,9 @@ def replaced() -> Iterator[None]:
             "mesh.daemon.main.wait_until_unused": _wait_until_unused,
             "mesh.system.pipes.wait_for_end_of_input": _end_of_input,
             "mesh.daemon.main._leave_on_signal": _no_signal,
+            "mesh.system.sync_guard.threading": SimpleNamespace(get_ident=_thread),
             # These would affect the whole process.
-            "mesh.daemon.main.forbid_syncs": nullcontext,
+            "mesh.system.resources.allow_many_files": lambda: None,
             "mesh.cli.local.join._start_logging": lambda *_: None,
             "mesh.system.processes.interrupt_on_terminate": nullcontext,
             "mesh.system.resources.keep_heap_small": lambda: None,

@@ -92,13 +92,19 @@ def farm(tmp_path_factory):
         yield running
 
 
+@pytest.fixture
+def watched_farm(farm, monkeypatch):
+    monkeypatch.setattr(farm, "looks_at_every_change", True)
+    return farm
+
+
 @pytest.mark.parametrize("name", WEEKS)
-def test_a_second_pass_keeps_the_rules(farm, name):
-    replay(farm, f'start(disk="shared")\n{WEEKS[name]}')
+def test_a_second_pass_keeps_the_rules(watched_farm, name):
+    replay(watched_farm, f'start(disk="shared")\n{WEEKS[name]}')
 
 
-def test_a_movie_is_outdated_if_its_frames_are_replaced_while_its_submitter_is_off(farm):
-    replay(farm, 'start(disk="direct")\nreplace_overnight()')
+def test_a_movie_is_outdated_if_its_frames_are_replaced_while_its_submitter_is_off(watched_farm):
+    replay(watched_farm, 'start(disk="direct")\nreplace_overnight()')
 
 
 @pytest.mark.parametrize("seed", range(1, 7))
