@@ -9,7 +9,7 @@ COSTS   := $(shell command -v python3.11 || echo python3) -m tools.costs
 RUN     := $(COSTS) run
 STEP    := $(COSTS) step
 
-.PHONY: help setup demo gallery reference screenshots windowed-blender check test test-system lint run-test run-test-system lint-ruff lint-linux lint-win32 lint-darwin lint-web format soak soak-newest soak-arm soak-tests soak-simulated soak-real soak-week soak-scenes bench clean
+.PHONY: help setup demo gallery reference screenshots windowed-blender check test test-system lint run-test-system lint-ruff lint-linux lint-win32 lint-darwin lint-web format soak soak-newest soak-arm soak-tests soak-simulated soak-real soak-week soak-scenes bench clean
 help:            ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
 
@@ -41,19 +41,17 @@ windowed-blender: $(READY)
 check: $(READY)  ## lint, and the tests of what the working copy changes: make check SINCE=main~3
 	@$(RUN) "make check" sh -c '$(MAKE) -s lint && $(PYTHON) -m tools.tests changed $(SINCE)'
 
-test:            ## the test suite, with a sample of its seeds
-	@$(RUN) "make test" $(MAKE) -s run-test
-run-test: $(READY)
-	$(PYTHON) -m tools.tests
+test: $(READY)   ## the test suite, with a sample of its seeds
+	@$(RUN) "make test" $(PYTHON) -m tools.tests
 
-test-system:     ## end-to-end tests, and those that need root or Debian packages, which it installs
+test-system: $(READY)  ## end-to-end tests, and those that need root or Debian packages, which it installs
 	@$(RUN) "make test-system" $(MAKE) -s run-test-system
 run-test-system: $(READY)
 	$(STEP) "install Debian's packages" sh tools/system_packages.sh
 	-@$(MAKE) -s $(WEB)  # without npm, the browser tests are skipped
 	$(PYTHON) -m tools.tests system
 
-lint:            ## ruff, mypy for Linux, Windows and macOS, and Biome and TypeScript for the web page
+lint: $(READY) $(WEB) ## ruff, mypy for Linux, Windows and macOS, and Biome and TypeScript for the web page
 	@$(RUN) "make lint" $(MAKE) -s -j4 lint-ruff lint-linux lint-win32 lint-darwin lint-web
 lint-ruff: $(READY)
 	$(STEP) $@ sh -c '$(VENV)/bin/ruff check . && $(VENV)/bin/ruff format --check .'

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import subprocess
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path, PurePosixPath
 
 ROOT = Path(__file__).parents[1]
@@ -14,7 +14,7 @@ _RENAMED = {"system": "system_layer"}
 """The packages of mesh/ whose tests are in a folder of another name."""
 
 
-def changed_files(since: str = "HEAD", root: Path = ROOT) -> list[str]:
+def changed_files(since: str, root: Path = ROOT) -> list[str]:
     """The files that differ from a commit, including new and deleted ones. Exits if git does not know the commit."""
     names: list[str] = []
     for words in (
@@ -32,30 +32,42 @@ def changed_files(since: str = "HEAD", root: Path = ROOT) -> list[str]:
 
 def choose_tests(changed: Iterable[str], root: Path = ROOT) -> list[str]:
     """Paths are relative to `root`."""
-    tests = [PurePosixPath(file.relative_to(root).as_posix()) for file in root.glob("tests/**/test_*.py")]
-    quick = {test: (root / test).read_text("utf-8") for test in tests if test.parts[1] not in _SLOW}
+    sources = {
+        PurePosixPath(file.relative_to(root).as_posix()): file.read_text("utf-8")
+        for folder in ("tests", "tools")
+        for file in (root / folder).rglob("*.py")
+    }
+    tests = {path for path in sources if path.parts[0] == "tests" and path.name.startswith("test_")}
+    quick = {test for test in tests if test.parts[1] not in _SLOW}
     paths = set(map(PurePosixPath, changed))
-    chosen = paths.intersection(tests).union(*(_affected_by(path, quick) for path in paths))
+    chosen, helpers = paths & tests, []
+    for path in paths - tests:
+        folders = {test for test in quick if test.parts[1] in _folders_for(path)}
+        chosen |= folders
+        if path.name == "conftest.py":
+            chosen |= {test for test in quick if test.is_relative_to(path.parent)}
+        elif path.suffix == ".py" and not (folders and path.parts[0] == "mesh"):
+            helpers.append(path)
+        if path.suffix == ".py" and path.parts[0] == "mesh":
+            chosen |= {test for test in quick if len(test.parts) == 2}  # the rules for all packages
+    # Other code has no folder of tests, so its tests are those that import it, directly or through a helper.
+    for helper in helpers:  # the list grows
+        importers = set(_importers(helper, sources))
+        chosen |= importers & quick
+        helpers += importers - tests - set(helpers)
     return sorted(map(str, chosen))
 
 
-def _affected_by(path: PurePosixPath, quick: dict[PurePosixPath, str]) -> Iterator[PurePosixPath]:
-    def in_folder(name: str) -> list[PurePosixPath]:
-        return [test for test in quick if test.parts[1] == name]
-
+def _folders_for(path: PurePosixPath) -> list[str]:
     if path.suffix == ".md":
-        yield from in_folder("docs")
-    if path.suffix != ".py":
-        return
-    if path.name == "conftest.py":
-        yield from (test for test in quick if test.is_relative_to(path.parent))
+        return ["docs"]
     if path.parts[0] == "mesh":
-        yield from (test for test in quick if len(test.parts) == 2)  # the rules for all packages
-        if own := in_folder(_RENAMED.get(path.parts[1], path.parts[1])):
-            yield from own
-            return
-    # Other code has no folder of tests, so its tests are those that import it.
-    module = path.parent if path.stem == "__init__" else path.with_suffix("")
-    package, name = re.escape(".".join(module.parent.parts)), re.escape(module.name)
-    pattern = re.compile(rf"(from|import) {package}\.{name}\b|from {package} import (\([^)]*|.*)\b{name}\b")
-    yield from (test for test, source in quick.items() if pattern.search(source))
+        return [_RENAMED.get(name, name) for name in path.parts[1:-1]]
+    return list(path.parts[1:2]) if path.parts[0] == "tests" and len(path.parts) > 2 else []
+
+
+def _importers(path: PurePosixPath, sources: Mapping[PurePosixPath, str]) -> Iterator[PurePosixPath]:
+    module = (path.parent if path.stem == "__init__" else path.with_suffix("")).parts
+    whole, package, name = (re.escape(".".join(parts)) for parts in (module, module[:-1], module[-1:]))
+    pattern = re.compile(rf"(from|import) {whole}\s|from {package} import (\([^)]*|.*)\b{name}\b")
+    return (file for file, source in sources.items() if module[-1] in source and pattern.search(source))

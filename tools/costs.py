@@ -27,7 +27,7 @@ SHOWN_FILES = 20
 
 _PERF_EVENT_OPEN = {"x86_64": 298, "aarch64": 241}
 _TASK_CLOCK = struct.pack("IIQ24xQ", 1, 64, 1, 0b1100010).ljust(64, b"\0")
-"""A `perf_event_attr` for the software task clock. Children inherit it, and it needs no privileges."""
+"""A `perf_event_attr` for the software task clock. Children inherit it. Some kernels allow it only to root."""
 _CLOSE_ON_EXEC = 8
 
 

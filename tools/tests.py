@@ -22,6 +22,8 @@ from contextlib import suppress
 from pathlib import Path
 
 from mesh.config.paths import Paths
+from mesh.engines.builtin.compile_lock import is_compiled
+from mesh.render.cachekey import cache_folder
 from tools import affected, costs, wheelhouse
 from tools.harness import container, kubernetes
 from tools.harness.system_blender import BETWEEN, NEWEST, USUAL, NoPythonForBlender, set_up
@@ -49,6 +51,7 @@ END_TO_END = ("journeys", "integration", "security")
 """These run with the system tests. They start hundreds of real processes, and some need root."""
 WITH_SYSTEM = (
     "tests/releases/test_scripts.py",
+    "tests/week/test_weeks.py",
     "tests/migration/test_farm.py",
     "tests/sim/test_hostile.py",
     "tests/sim/test_live.py",
@@ -125,8 +128,11 @@ def system_files() -> list[str]:
 
 def compile_kernels() -> None:
     """Compiles the built-in renderer once. Otherwise every worker that renders would compile it at the same time."""
-    print("compiling the built-in renderer, unless that is cached", flush=True)
-    command = (sys.executable, "-m", "mesh.engines.builtin.self_check", Paths.locate({}).kernels, "frames")
+    kernels = Paths.locate({}).kernels
+    if is_compiled(cache_folder(kernels)):
+        return
+    print("compiling the built-in renderer", flush=True)
+    command = (sys.executable, "-m", "mesh.engines.builtin.self_check", kernels, "frames")
     with (
         costs.step("compile the kernels"),
         subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as check,
@@ -146,7 +152,7 @@ def prepare_system() -> None:
         with suppress(NoWine):  # as above
             prepare_windows()
 
-    installations = {
+    installations: dict[str, Callable[[], object]] = {
         "Blender": install_blenders,
         "earlier releases": install_all,
         "the manual's wheels": wheelhouse.prepare,
@@ -217,9 +223,11 @@ def main(arguments: Sequence[str]) -> int:
         smoke += ("--imitate", "--python", str(newest_python() or sys.executable))
         return side_by_side(system, smoke, prepare_system)
     if list(arguments[:1]) == ["changed"]:
-        files = affected.choose_tests(affected.changed_files(*arguments[1:2]))
+        files = affected.choose_tests(affected.changed_files(arguments[1] if arguments[1:] else "HEAD"))
         print(f"{len(files)} test files are affected", flush=True)
-        workers = _separate_workers(3) if apart() else _workers(3)
+        if has_system := any(name.startswith("tests/system/") for name in files):
+            prepare_system()
+        workers = _separate_workers(3) if apart() else () if has_system else _workers(3)
         return subprocess.run([*run, *workers, *files], check=False).returncode if files else 0
     if list(arguments) == ["newest"]:
         prepare_system()  # past releases and the lowest versions do not install on the newest Python

@@ -9,7 +9,8 @@ from tools.affected import changed_files, choose_tests
 
 SOURCES = {
     "test_layers.py": "",
-    "docs/test_readme.py": "",
+    "docs/test_readme.py": "from mesh import __version__",
+    "support/bench.py": "from tools.sim.farm import Farm",
     "sched/test_thief.py": "from tests.support import bench, soak",
     "sched/test_victim.py": "from mesh.errors import MeshError",
     "system_layer/test_locks.py": "from tests.support.benches import Bench",
@@ -24,9 +25,12 @@ SOURCES = {
         ("mesh/system/linux/locks.py", "system_layer/test_locks.py test_layers.py"),
         ("mesh/errors.py", "sched/test_victim.py test_layers.py"),
         ("tests/support/bench.py", "sched/test_thief.py"),
+        ("tools/sim/farm.py", "sched/test_thief.py"),
+        ("mesh/__init__.py", "docs/test_readme.py test_layers.py"),
+        ("tests/docs/recorded/page.json", "docs/test_readme.py"),
         ("tests/sched/conftest.py", "sched/test_thief.py sched/test_victim.py"),
         ("tests/system/test_blender.py", "system/test_blender.py"),
-        ("tests/sched/test_deleted.py", ""),
+        ("tests/system/test_deleted.py", ""),
         ("docs/jobs.md", "docs/test_readme.py"),
         ("mesh/web/app.css", ""),
     ],
@@ -54,6 +58,6 @@ def test_edited_moved_and_new_files_count_and_ignored_ones_do_not(tmp_path):
     for name in ("edited", "ignored", "größe neu"):
         (tmp_path / name).write_text("new")
 
-    assert sorted(changed_files(root=tmp_path)) == ["edited", "größe neu", "moved", "there"]
+    assert sorted(changed_files("HEAD", tmp_path)) == ["edited", "größe neu", "moved", "there"]
     with pytest.raises(SystemExit, match="since nowhere cannot be listed"):
         changed_files("nowhere", tmp_path)
