@@ -18,7 +18,7 @@ IS_SOAK = os.environ.get("MESH_TEST_SOAK") == "1"
 
 
 def soak_repeats(test: str) -> pytest.MarkDecorator:
-    """Mark a test that only repeats `test` with another version or size. `tests/tools/test_soak_rules.py` checks that CI runs that one."""
+    """Mark a test that only repeats `test` with another version or size, or with new processes. `tests/tools/test_soak_rules.py` checks that CI runs that one."""
     return pytest.mark.skipif(not IS_SOAK, reason=f"repeats {test} in `make soak`, or with MESH_TEST_SOAK=1")
 
 

@@ -124,24 +124,27 @@ class Pages:
     def end_test(self) -> list[str]:
         """Return the test's console errors, uncaught exceptions, violations of the content security policy, and requests
         to any other origin than the page's own."""
-        while self._visited:
-            page = self._visited.pop()
-            page.unroute_all()
-            page.evaluate(_LEAVE_VIEW)
-            expect(page.locator("main h1, dialog")).to_have_text(["There is no such page"])
-            page.evaluate("() => delete document.documentElement.dataset.notices")
-        problems = [
-            error for error in self._errors if not any(re.search(one, error) for one in self._allowed)
-        ]
-        while self._contexts:
-            self._contexts.pop().close()
-        self._errors.clear()
-        self._allowed.clear()
-        return problems
+        try:
+            for page in self._visited:
+                page.unroute_all()
+                page.evaluate(_LEAVE_VIEW)
+                expect(page.locator("main h1, dialog")).to_have_text(["There is no such page"])
+                page.evaluate("() => delete document.documentElement.dataset.notices")
+            return [
+                error for error in self._errors if not any(re.search(one, error) for one in self._allowed)
+            ]
+        except BaseException:
+            self.close()  # or a broken page would fail the next tests too
+            raise
+        finally:
+            while self._contexts:
+                self._contexts.pop().close()
+            for notes in (self._visited, self._errors, self._allowed):
+                notes.clear()
 
     def close(self) -> None:
-        for page in self._kept.values():
-            page.context.close()
+        while self._kept:
+            self._kept.popitem()[1].context.close()
 
 
 def _viewport(width: int) -> ViewportSize:

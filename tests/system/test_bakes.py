@@ -24,11 +24,11 @@ from tools.harness.processes import running_mesh
 
 HERE = Path(__file__).parent
 FRAMES = range(1, 9)
-NAMES = ("ada", "grace")
+NAMES = ("ada", "grace", "linus")
 
 
 class Studio:
-    """Two nodes, a scene with unbaked simulations, and its frames after a local bake."""
+    """Three nodes, a scene with unbaked simulations, and its frames after a local bake."""
 
     def __init__(self, folder, blender, nodes, kind):
         self.folder, self.blender, self.nodes = folder, blender, nodes

@@ -15,12 +15,10 @@ import mesh
 from mesh.engines.builtin.self_check import SCENE
 from mesh.model.status import JobState, JobStatus, MeshStatus, NodeState
 from tests.support.real_nodes import PATIENCE, job_in, wait_for
-from tests.support.soak import scaled
 from tests.system.test_addon import addon, channels, press
 from tests.system.test_blender import same
 from tests.system.test_lowest_versions import run
 from tools.harness.processes import LOOPBACK, NodeProcess, start_node, wait_for_members
-from tools.smoke.scene import write_scene
 
 NEW = Path(sys.executable)
 FRAMES, SAMPLES, SIZE = 8, "3", "48x32"
@@ -136,8 +134,7 @@ def test_a_farm_is_upgraded_one_machine_at_a_time_and_loses_nothing(
     subprocess.run([blender, script, str(FRAMES), SAMPLES, SIZE, tmp_path], check=True, capture_output=True)
     expected = sorted((tmp_path / "expected").iterdir())
     shot = (tmp_path / "shot.blend", "--blender", "4.5", "--samples", SAMPLES, "--resolution", SIZE)
-    scene = scaled(write_scene(tmp_path), SCENE)
-    gltf = (scene, "--frames", "1-2", "--samples", "4", "--resolution", "32x32", "--aov", "all")
+    gltf = (SCENE, "--frames", "1-2", "--samples", "4", "--resolution", "32x32", "--aov", "all")
 
     # Given two unfinished jobs of the old release. Frame limits keep them unfinished on a machine of any speed.
     blender_job = farm.submit("ada", *shot, "--paused")

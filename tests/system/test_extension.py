@@ -159,8 +159,7 @@ def test_a_downloaded_encoder_survives_an_upgrade_and_has_all_that_it_needs(arch
 def test_a_runtime_builds_the_same_extension_and_those_of_other_platforms(
     archive, runtime, blender, tmp_path
 ):
-    """`windows/test_extension.py` builds and checks the one for Windows."""
-    for platform in (AddonPlatform.MACOS, AddonPlatform.LINUX):
+    for platform in AddonPlatform:
         check_archive(blender, build(runtime, platform, tmp_path))
 
     assert (tmp_path / AddonPlatform.LINUX.file_name).read_bytes() == archive.read_bytes()

@@ -1,7 +1,7 @@
 """Starts `mesh` commands for tests by forking a process that has already imported them.
 
 Imports are most of the processor time of a short-lived node. A forked command has its own process id, session, environment and
-streams, but the command line in the process list is the server's. Journeys, benchmarks and tests of starting do not fork.
+streams, but the command line in the process list is the server's. Terminals, benchmarks and tests of starting do not fork.
 """
 
 from __future__ import annotations

@@ -49,11 +49,11 @@ def set_up(version: str = USUAL) -> Path:
     return python
 
 
-def share_probes(target: Path, source: Path | None = None) -> None:
-    """Copy what an installation knows about its Blenders to another's `Paths.probes`. Probing one takes five starts."""
+def share_probes(target: Path) -> None:
+    """Copy what this installation knows about its Blenders to another's `Paths.probes`. Probing one takes five starts."""
     target.mkdir(parents=True, exist_ok=True)
     with suppress(FileNotFoundError):
-        shutil.copy((source or Paths.locate({}).probes) / "blenders.json", target)
+        shutil.copy(Paths.locate({}).probes / "blenders.json", target)
 
 
 @contextmanager

@@ -39,7 +39,7 @@ WINE_SETTINGS = {
     "winebus.sys=d;winehid.sys=d;wineusb.sys=d",
 }
 
-_REVISION = 1
+_REVISION = 2
 """Increase this after changing how a part is built."""
 _PROGRAMS = {"wine": "Debian's wine and wine64", "ld": "Debian's binutils", "micromamba": "micromamba"}
 _MARKERS = {

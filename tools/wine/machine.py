@@ -100,13 +100,6 @@ def blender_python() -> str:
     return str(on_drive_t(install.blender_environment() / "Scripts/python.exe"))
 
 
-def probe_blender(machine: WindowsMachine) -> Path:
-    """Probe that Blender, unless a node of the shared installation has done so. Return the folder with the result."""
-    script = "import sys; from mesh.engines.blender.builds import look; look({'programs': sys.argv[1:]})"
-    machine.run("python", "-c", script, blender_python(), timeout=900).check_returncode()
-    return _KERNELS
-
-
 @contextmanager
 def windows_machine(folder: Path, within: Sequence[str] = ()) -> Iterator[WindowsMachine]:
     """Boot a computer in a new folder. All its programs end with the block. Raises NoWine.

@@ -8,26 +8,22 @@ import OpenImageIO
 
 from mesh.bundling.platforms import AddonPlatform
 from mesh.config.paths import Paths
-from tests.system.extensions import LOCAL, as_version, build, check_archive, for_wine, until
+from tests.system.extensions import LOCAL, as_version, build, for_wine, until
 from tests.system.test_addon import printed_json
 from tools.harness.processes import running_mesh
-from tools.harness.system_blender import share_probes
-from tools.wine.machine import blender_python, probe_blender
+from tools.wine.machine import blender_python
 from tools.wine.nodes import WindowsClient
 
 SCRIPT = Path(__file__).parents[1] / "addon_extension.py"
 
 
-def test_an_artist_agrees_renders_and_upgrades(windows, blender, tmp_path):
-    built = build(sys.executable, AddonPlatform.WINDOWS, tmp_path)
-    check_archive(blender, built)
-    archive = for_wine(built, tmp_path / "wine.zip")
+def test_an_artist_agrees_renders_and_upgrades(windows, tmp_path):
+    archive = for_wine(build(sys.executable, AddonPlatform.WINDOWS, tmp_path), tmp_path / "wine.zip")
     (user,) = windows.drive_c.glob("users/*/AppData/Local")
     home, project = user / "mesh", windows.drive_c / "Änne's shots"
     for folder in (home, project):
         folder.mkdir(mode=0o700)  # Wine derives access lists from the mode
     (home / "mesh.toml").write_text(LOCAL)
-    share_probes(home / "kernels", probe_blender(windows))
 
     def in_blender(*arguments):
         done = windows.run(blender_python(), SCRIPT, *arguments, environment={"MESH_HOME": ""}, timeout=900)
