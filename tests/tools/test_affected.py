@@ -7,40 +7,43 @@ import pytest
 
 from tools.affected import changed_files, choose_tests
 
+LAYERS, README = "tests/test_layers.py", "tests/docs/test_readme.py"
+PATHS, PINS = "tests/render/test_paths.py", "tests/render/test_pins.py"
+CHILD, BLENDER = "tests/system_layer/test_child.py", "tests/system/test_blender.py"
 SOURCES = {
-    "test_layers.py": "",
-    "docs/test_readme.py": "from mesh import __version__",
-    "support/bench.py": "from tools.sim.farm import Farm",
-    "sched/test_thief.py": "from tests.support import bench, soak",
-    "sched/test_victim.py": "from mesh.errors import MeshError",
-    "system_layer/test_locks.py": "from tests.support.benches import Bench",
-    "system/test_blender.py": "from mesh.errors import MeshError",
+    LAYERS: "",
+    README: "from mesh import __version__",
+    "tests/support/desk.py": "from tools.sim.farm import Farm",
+    PATHS: "from tests.support import desk, soak",
+    PINS: "from mesh.errors import MeshError",
+    CHILD: "from tests.support.desktops import Desktop",
+    BLENDER: "from mesh.errors import MeshError",
 }
 
 
 @pytest.mark.parametrize(
     ("changed", "expected"),
     [
-        ("mesh/sched/stealing/thief.py", "sched/test_thief.py sched/test_victim.py test_layers.py"),
-        ("mesh/system/linux/locks.py", "system_layer/test_locks.py test_layers.py"),
-        ("mesh/errors.py", "sched/test_victim.py test_layers.py"),
-        ("tests/support/bench.py", "sched/test_thief.py"),
-        ("tools/sim/farm.py", "sched/test_thief.py"),
-        ("mesh/__init__.py", "docs/test_readme.py test_layers.py"),
-        ("tests/docs/recorded/page.json", "docs/test_readme.py"),
-        ("tests/sched/conftest.py", "sched/test_thief.py sched/test_victim.py"),
-        ("tests/system/test_blender.py", "system/test_blender.py"),
-        ("tests/system/test_deleted.py", ""),
-        ("docs/jobs.md", "docs/test_readme.py"),
-        ("mesh/web/app.css", ""),
+        ("mesh/render/film.py", [PATHS, PINS, LAYERS]),
+        ("mesh/system/posix/locks.py", [CHILD, LAYERS]),
+        ("mesh/errors.py", [PINS, LAYERS]),
+        ("mesh/__init__.py", [README, LAYERS]),
+        ("tests/support/desk.py", [PATHS]),
+        ("tools/sim/farm.py", [PATHS]),
+        ("tests/docs/recorded/page.json", [README]),
+        ("tests/conftest.py", [README, PATHS, PINS, CHILD, LAYERS]),
+        (BLENDER, [BLENDER]),
+        ("tests/system/test_bakes.py", []),  # deleted
+        ("docs/jobs.md", [README]),
+        ("mesh/web/app.css", []),
     ],
 )
 def test_a_change_selects_its_packages_tests_or_else_those_that_import_it(tmp_path, changed, expected):
     for name, source in SOURCES.items():
-        (tmp_path / "tests" / name).parent.mkdir(parents=True, exist_ok=True)
-        (tmp_path / "tests" / name).write_text(source)
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(source)
 
-    assert choose_tests([changed], tmp_path) == [f"tests/{name}" for name in expected.split()]
+    assert choose_tests([changed], tmp_path) == expected
 
 
 @pytest.mark.skipif(not shutil.which("git"), reason="git is missing")

@@ -8,6 +8,7 @@ answered with EngineFailed carrying the last lines of its log. What waited behin
 
 from __future__ import annotations
 
+import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -375,7 +376,7 @@ class EngineHost:
                     self._fail(task, reason, retryable or needs > 0, scene_needs=needs)
                 self._open.end(job)
             case Opened(warnings=warnings):
-                job.opened, job.load_seconds = True, trio.current_time() - job.began
+                job.opened, job.load_seconds = True, time.monotonic() - job.began
                 for task in self._given(job.renderer)[:1]:
                     self._news.extend(EngineWarned(task.attempt, sentence) for sentence in warnings)
             case _:

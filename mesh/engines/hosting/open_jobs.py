@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 import sys
+import time
 from collections.abc import Callable, Mapping
 from dataclasses import field, replace
 from pathlib import Path
@@ -46,7 +47,7 @@ class OpenJob:
     """The folders of the jobs that this process had before."""
     opened: bool = False
     compiling: bool = False
-    began: float = field(default_factory=trio.current_time)
+    began: float = field(default_factory=time.monotonic)
     load_seconds: float = 0.0
     """How long it took to open, until a finished unit has reported that."""
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import math
 import os
+import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from functools import partial
@@ -148,6 +149,8 @@ def replaced(engines: Sequence[type[Engine]], scripts: Mapping[str, Callable[...
             "subprocess.Popen._execute_child": _refuse,
             "mesh.engines.registry._points": lambda: points,
             "mesh.engines.hosting.open_jobs.Renderer": FiberRenderer,
+            # `OpenJob` has kept the real clock since its import.
+            "mesh.engines.hosting.host.time": SimpleNamespace(monotonic=time.monotonic),
             "mesh.engines.command.session.run": partial(_run_script, scripts),
             "mesh.engines.output.writer_client._start": _WriterProcess,
             "mesh.node.previews.background.ThumbnailQueue.hear": nothing,
