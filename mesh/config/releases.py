@@ -5,8 +5,9 @@ from __future__ import annotations
 import re
 
 
-def is_at_least(release: str, oldest: str) -> bool:
-    def numbers(text: str) -> list[int]:
-        return [*map(int, re.findall(r"\d+", text)), 0, 0][:3]
+def release_numbers(release: str) -> list[int]:
+    return [*map(int, re.findall(r"\d+", release)), 0, 0][:3]
 
-    return numbers(release) >= numbers(oldest)
+
+def is_at_least(release: str, oldest: str) -> bool:
+    return release_numbers(release) >= release_numbers(oldest)

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 
+from mesh.config.releases import release_numbers
 from mesh.config.values import write_endpoint
 from mesh.engines.registry import engines
 from mesh.gossip.events import Member
@@ -51,7 +51,7 @@ def _release(member: Member) -> str:
 
 
 def _release_order(member: Member) -> list[int]:
-    return [*map(int, re.findall(r"\d+", _release(member))[:3])]
+    return release_numbers(_release(member))
 
 
 class FarmComparison:
