@@ -56,11 +56,9 @@ def json_fields(kind: Hashable) -> tuple[str, ...]:
 
 
 def _legacy_fields(kind: Any) -> dict[str, Any]:
-    """The types of the properties that a record lists in `LEGACY_FIELDS`.
-
-    An earlier release had them as fields, so they are written to JSON like fields. They are ignored when JSON is read.
-    """
-    names = getattr(kind, "LEGACY_FIELDS", ())
+    """The types of the properties that a record lists in `LEGACY_FIELDS`, which an earlier release had as fields, or in
+    `DERIVED_FIELDS`. They are written to JSON like fields, and are ignored when JSON is read."""
+    names = (*getattr(kind, "LEGACY_FIELDS", ()), *getattr(kind, "DERIVED_FIELDS", ()))
     return {name: get_type_hints(getattr(kind, name).fget)["return"] for name in names}
 
 

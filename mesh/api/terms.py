@@ -52,6 +52,8 @@ class JobTerms:
     """The most machines that render the job at once, or 0."""
     start_at: str = ""
     """A time of day, or a date and time in ISO 8601. Without an offset, it is in the node's time zone."""
+    recipe: str = ""
+    """Names the record of the job's files and options that the planner has saved in the node's data folder."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cache
@@ -32,10 +33,23 @@ NODE_ENTRIES = (
         "commands",
         "logs",
     ),
-    *("pending", "deliveries", "owners", "sources", "blocks", "engines", "kernels", "runtimes", "extension"),
+    *(
+        "pending",
+        "deliveries",
+        "owners",
+        "recipes",
+        "sources",
+        "blocks",
+        "engines",
+        "kernels",
+        "runtimes",
+        "extension",
+    ),
     *(*_databases("records", "journal"), "records.sqlite.mesh", *_WITH_PROJECTS),
 )
 """What a node keeps in its data folder. People may keep files there too, so the folder does not count as a whole."""
+_IN_OUTPUTS = re.compile(r"\.mesh-(owners|[0-9a-f]{8}|[0-9a-f]{32}|[0-9a-f]{4}-[0-9a-f]{4})")
+"""The records and work folders that a node keeps in output folders."""
 _STORE_ENTRIES = ("blocks", "files", "partial", *_databases("index", "index-files"))
 
 
@@ -59,7 +73,8 @@ def node_file_test(*projects: str | Path) -> Callable[[str | Path], bool]:
 
     @cache
     def is_below(folder: str) -> bool:
-        return any(str(one).replace(ENDING, "") in own for one in Path(folder, "file").parents)
+        parents = Path(folder, "file").parents
+        return any(str(one).replace(ENDING, "") in own or _IN_OUTPUTS.fullmatch(one.name) for one in parents)
 
     def is_node_file(file: str | Path) -> bool:
         folder, name = os.path.split(file)

@@ -96,8 +96,13 @@ class Paths:
 
     @property
     def owners(self) -> Path:
-        """Folder that records which job owns each output file that this machine writes."""
+        """Folder that records which job owns each output file that this machine writes, and what the file holds."""
         return self.home / "owners"
+
+    @property
+    def recipes(self) -> Path:
+        """Folder that records the files and options of the jobs that were submitted here."""
+        return self.home / "recipes"
 
     @property
     def sources(self) -> Path:

@@ -24,6 +24,7 @@ from mesh.api.bodies.core import (
     SubmitReceipt,
     SubmitRequest,
 )
+from mesh.api.bodies.plans import ShotPlan
 from mesh.api.bodies.uploads import UploadPurpose
 from mesh.api.terms import JobChange
 from mesh.config.extension import builds_folder
@@ -55,7 +56,7 @@ from mesh.services.administration import Administration
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.place import check_destination
 from mesh.services.delivery.service import Deliveries
-from mesh.services.exports.packages import ShotPackages
+from mesh.services.exports.packages import PackageWorkers, ShotPackages
 from mesh.services.exports.service import Exports
 from mesh.services.extension import ExtensionBuilds
 from mesh.services.jobs import actions
@@ -93,9 +94,11 @@ class NodeService:
     def __init__(self, node: Node, folder: Path) -> None:
         self._node = node
         self._steering = self._new_steering(reading=True)  # a new job only refers to other jobs and machines
-        self.deliveries = Deliveries(node.paths.deliveries, DeliveryHost.of(node, self._understood))
-        self.packages = ShotPackages(node)
-        self.supplier: Supplier = Supplier(node, self._view)
+        self.deliveries = Deliveries(
+            node.paths.deliveries, DeliveryHost.of(node, self._understood, PackageWorkers(node).write)
+        )
+        self.packages = ShotPackages(node, self.deliveries)
+        self.supplier: Supplier = Supplier(node, self._view, self.deliveries.verdicts.add_inputs)
         self._opening = Opening(node, self._steering, self.deliveries, self.supplier.remember)
         self._payloads = Payloads(node)
         self.uploads = Uploads(node.disk, self._recipients)
@@ -152,7 +155,7 @@ class NodeService:
         return replace(status, jobs=jobs, live=self.live.sessions())
 
     def _describe(self, status: JobStatus) -> JobStatus:
-        return self.previews.describe(self.packages.describe(self.deliveries.describe(status)))
+        return self.previews.describe(self.deliveries.describe(status))
 
     def sites(self) -> SitesStatus:
         return sites_status(self._node)
@@ -170,9 +173,9 @@ class NodeService:
         """By name, short id or hex prefix. Raises UnknownNode, AmbiguousNode."""
         return find_node(self._node, text)
 
-    def find_job(self, text: str, *, reading: bool = False) -> JobId:
+    def find_job(self, text: str, *, reading: bool = False, newest: bool = False) -> JobId:
         """By short id, hex prefix or exact name. Raises UnknownJob, AmbiguousJob."""
-        return find_job(self._node, self.pending, text, reading=reading)
+        return find_job(self._node, self.pending, text, reading=reading, newest=newest)
 
     def _new_steering(self, *, reading: bool) -> Steering:
         node = self._node
@@ -182,7 +185,7 @@ class NodeService:
     def _find_begun(self, text: str, *, reading: bool) -> JobId:
         """As `find_job`, for a job to come after. Raises NothingToFollow for one that waits for its files, which other
         nodes know nothing of, and JobHasEnded where it is cancelled."""
-        job = self.find_job(text, reading=reading)
+        job = self.find_job(text, reading=reading, newest=True)
         try:
             self.pending.check_begun(job)
         except NotBegun as error:
@@ -322,6 +325,9 @@ class NodeService:
             terms=replace(request.terms, after=after, start_at=absolute_start(request.terms.start_at)),
         )
         return SubmitReceipt(await self.pending.add(kept), ())
+
+    def update_outcome(self, update: str) -> ShotPlan:
+        return self.pending.outcome(update)
 
     async def act(self, job: JobId, action: JobAction) -> None:
         """Raises NotYourJob, JobHasEnded where it is too late, and NotBegun where it is too early."""

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, Protocol, TypeVar
 
 from mesh.engines.grants import NO_GRANTS, Grants
+from mesh.engines.options import chosen_options
 from mesh.engines.playback import Playback as Playback  # noqa: PLC0414 - part of the contract
 from mesh.engines.scene_access import SceneAccess
 from mesh.engines.scene_movie import MovieExport
@@ -174,6 +175,9 @@ class Plan(Generic[Options]):
     """Files that are not uploaded, but that `generated` depends on. If one changes, the scene has changed."""
     output_notes: tuple[str, ...] = ()
     """Further `notes`, which apply only if `output` is used."""
+    patterns: tuple[str, ...] | None = field(default=None, kw_only=True)
+    """Where the engine has looked for files, so that a new one there may change the plan. Each is an absolute path, or a pattern
+    for `glob`, and a folder stands for all files below it. None means unknown, and `--update` then always inspects the scene."""
 
 
 # --- in the renderer process ------------------------------------------------------------------------------
@@ -450,6 +454,10 @@ class Engine(ABC, Generic[Options]):
     def check(self, wish: Wish[Options]) -> tuple[MeshError, ...]:  # noqa: ARG002 - most have nothing to say
         """Errors in the request itself, regardless of the scene, which may not exist yet."""
         return ()
+
+    def result_options(self, options: Options) -> Mapping[str, object]:
+        """The planned options that can change a frame, by their flags. If one differs, `--update` renders the shot again."""
+        return chosen_options(options)
 
     def variables(self, environment: Mapping[str, str]) -> dict[str, str]:  # noqa: ARG002 - most read none
         """The variables of `environment` that `plan` depends on. A job that waits for its files is planned with these."""

@@ -83,6 +83,15 @@ def is_for_people(field: dataclasses.Field[Any]) -> bool:
     return _HOW in field.metadata
 
 
+def chosen_options(options: Any) -> dict[str, object]:
+    """The options that users can set and that differ from their defaults, by their flags."""
+    return {
+        how_of(field).flag or field.name.replace("_", "-"): getattr(options, field.name)
+        for field in dataclasses.fields(options)
+        if is_for_people(field) and getattr(options, field.name) != field.default
+    }
+
+
 def pack(options: object) -> bytes:
     """As they stand in a manifest: equal options are equal bytes."""
     return encode_record(options)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import socket
+import time
 from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -31,7 +32,7 @@ from mesh.engines.registry import engine_for
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs import progressive as stills
 from mesh.jobs.behind_bake import why_not_behind_bake
-from mesh.jobs.files.extra import find_extra, with_extra
+from mesh.jobs.files.extra import extra_patterns, find_extra, with_extra
 from mesh.jobs.files.outside import check_outside
 from mesh.jobs.files.restrictions import confine_plan
 from mesh.jobs.files.sending import Progress, StoredScene, store_scene
@@ -88,6 +89,8 @@ class JobWish:
     """If set, every file must be in this folder or in `libraries`, whatever `allow_outside` says."""
     look: Look = field(default_factory=Look, kw_only=True)
     """How previews show results that are pixels, unless the job has a destination with a look of its own."""
+    may_lack_files: bool = field(default=False, kw_only=True)
+    """Return the errors about missing files in `Prepared.lacking`, because another job may still write those."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,6 +106,14 @@ class Prepared:
     source: Source | None = None
     versions: FileVersions = field(default_factory=FileVersions, compare=False, kw_only=True)
     """What the files were like when the scene was inspected."""
+    scanned_ns: int = field(default=0, compare=False, kw_only=True)
+    """When that began."""
+    lacking: tuple[MeshError, ...] = field(default=(), compare=False, kw_only=True)
+    """If there are any, it cannot be submitted. `wanted` returns the files of each."""
+
+    @property
+    def patterns(self) -> tuple[str, ...] | None:
+        return self.plan.patterns
 
     def purpose(self, build: str) -> UploadPurpose:
         return UploadPurpose(self.engine.name, build, self.plan.needs, self.terms)
@@ -198,11 +209,17 @@ def prepare(job: JobWish) -> Prepared:
 
     Raises every validation error together: NoSceneFile, SceneIsFolder, BadJobName, MissingFiles and the engine's own.
     """
-    wish = job.wish
+    wish, began = job.wish, time.time_ns()
     prepared, versions = scan_unchanged(
         lambda: _prepare(job), wish.snapshot or wish.scene, lambda found: [file.local for file in found.files]
     )
-    return replace(prepared, versions=versions)
+    return replace(prepared, versions=versions, scanned_ns=began)
+
+
+def wanted(error: MeshError) -> Sequence[str]:
+    """The missing files that an error is about, as in `Plan.patterns`. With the detail `any_one`, one of them would be enough."""
+    paths = error.details.get("wanted")
+    return paths if isinstance(paths, list | tuple) else ()
 
 
 def _prepare(job: JobWish) -> Prepared:
@@ -250,8 +267,16 @@ def _prepare(job: JobWish) -> Prepared:
             by_scene = [file for file in files if file.tree_path not in extras or file is files[0]]
             check_outside(by_scene, plan.project, job.libraries)
         plan = job.engine.examine(wish, plan, {file.tree_path: file.local for file in files})
-    mistakes.tell()
+    lacking: tuple[MeshError, ...] = ()
+    try:
+        mistakes.tell()
+    except MeshError as error:
+        if not (job.may_lack_files and files and all(map(wanted, error.each))):
+            raise
+        lacking = error.each
     assert plan is not None, "there would be a mistake"
+    if plan.patterns is not None:
+        plan = replace(plan, patterns=(*plan.patterns, *extra_patterns(job.extra, wish)))
     name = job.name or plan.name or name
     notes, terms = (*plan.notes, *left_out), job.terms
     if plan.memory > terms.memory_bytes:
@@ -265,11 +290,11 @@ def _prepare(job: JobWish) -> Prepared:
         files = (replace(files[0], local=wish.snapshot, size=wish.snapshot.stat().st_size), *files[1:])
     files = (*files, *_generated_files(job, plan, files))
     if plan.file_map is None:
-        return Prepared(name, job.engine, plan, files, notes, terms)
+        return Prepared(name, job.engine, plan, files, notes, terms, lacking=lacking)
     written = as_file(plan.file_map)
     files = (*files, LocalFile(MAP_FILE, written, written.stat().st_size))
     source = Source(system_paths.native(plan.file_map.project), job.allow_outside)
-    return Prepared(name, job.engine, plan, files, notes, terms, source)
+    return Prepared(name, job.engine, plan, files, notes, terms, source, lacking=lacking)
 
 
 def _generated_files(job: JobWish, plan: Plan[Any], own: Sequence[LocalFile]) -> list[LocalFile]:

@@ -42,6 +42,7 @@ PARTS: Mapping[str, Part] = {
     "consent": Part(2, ("consent.json", "installs.json")),
     "pending": Part(2, ("pending/**/*",)),
     "deliveries": Part(2, ("deliveries/**/*", "owners/**/*")),
+    "recipes": Part(2, ("recipes/*",)),
     "sources": Part(2, ("sources/*",)),
     "checkouts": Part(2, ("checkouts/**/*",)),
     "records": Part(2, ("records.sqlite*",)),

@@ -51,6 +51,8 @@ class Destination:
     """If set, nothing is written while a symbolic link in the output leads out of this folder."""
     beside: tuple[str, ...] = ()
     """The further files without which a frame is not complete, as in `Plan.beside`."""
+    update: bool = False
+    """Replace only the files that a version of the same shot has written, and that nobody has changed since."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -89,6 +89,8 @@ class Feature(IntEnum):
     """The node obeys a job's scout frames, frame timeout, machine limit and start time."""
     EARLY_TRANSFER = 1 << 26
     """The node fetches files while their scene is still being stored (docs/design/blocks.md). No job needs this."""
+    VERDICTS = 1 << 36
+    """The node publishes and reads what receipts say about a job (docs/design/receipts.md). No job needs this."""
 
 
 SUPPORTED: int = sum(Feature)

@@ -10,7 +10,7 @@ from enum import IntEnum, StrEnum
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.controls import ScoutStatus
-from mesh.model.delivery import DeliveryState
+from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import parse_ranges
 from mesh.model.job_machines import BuildFrames, JobMachines
 from mesh.model.kinds import Kind
@@ -19,6 +19,7 @@ from mesh.model.previews import LatestFrame
 from mesh.model.progressive import ProgressiveStatus
 from mesh.model.provenance import SourceRevision
 from mesh.model.transfer import TransferStatus
+from mesh.model.verdict import Verdict, judge
 from mesh.model.words import duration
 
 
@@ -346,6 +347,31 @@ class JobStatus:
     max_nodes: int = 0
     start_ms: int = 0
     """The time before which no frame starts, or 0."""
+    lost_files: bool = False
+    """The submitting machine has reported that another job has taken over files that this one had written."""
+    outdated_source: str = ""
+    """If the job is outdated only because one that it depends on is, that job's name. Rendering it again would not help."""
+    newer_version: str = ""
+    """The ID of the shot's newest version, unless that is this job."""
+    superseded: bool = False
+    """A newer version has some of the same frames."""
+    verdict_ms: int = 0
+    """If the submitting machine is off, when it last reported on the job. Otherwise 0."""
+
+    DERIVED_FIELDS = ("verdict", "verdict_reason", "folded")
+
+    @property
+    def verdict(self) -> Verdict:
+        return judge((self.movie or self).state, self)[0]
+
+    @property
+    def verdict_reason(self) -> str:
+        return judge((self.movie or self).state, self)[1]
+
+    @property
+    def folded(self) -> bool:
+        """Whether lists for people leave the job out in favour of a newer version."""
+        return self.superseded and (self.movie or self).state in ENDED and self.delivery not in UNDER_WAY
 
     @property
     def sample_rows(self) -> list[tuple[str, ...]]:

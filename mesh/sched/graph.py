@@ -6,27 +6,18 @@ Everything here is derived from manifests and edits, which all nodes have. So ev
 from __future__ import annotations
 
 from collections.abc import Iterator
-from enum import Enum, auto
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId
 from mesh.model.kinds import Kind, Succession, kind_of, rules_of
 from mesh.sched.fairness.ranking import is_done
+from mesh.sched.ledger.verdict import Cause, findings_in
 from mesh.sched.state.constraints import after_of, jobs_in
 from mesh.sched.state.core import Core
 from mesh.sched.state.dependencies import dependencies, lineage_of
 from mesh.sched.state.job import Job
 from mesh.sched.sync.durations import ended_ms
 from mesh.wire.jobs import EditName
-
-
-class Cause(Enum):
-    REPLACED = auto()
-    """The job whose results it reads was resubmitted."""
-    CHANGED = auto()
-    """A job that it comes after was rendered again."""
-    INHERITED = auto()
-    """A job that it reads or comes after is outdated."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,6 +100,29 @@ class JobGraph:
             return self.owner(movie)
         return source.id if (source := self._source(segments)) else None
 
+    def shown(self, job: JobId) -> JobId | None:
+        """The job whose frames a movie or a package shows."""
+        known = self.core.jobs.get(job)
+        source = known and kind_of(known.manifest) is Kind.PACKAGE and self._source(known)
+        return source.id if source else self.shot(job)
+
+    # --- versions -------------------------------------------------------------------------------------
+
+    def newer_versions(self, job: JobId) -> list[JobId]:
+        """The later versions of a shot, as its submitter has reported them. The newest comes last."""
+        found = {job: None}
+        while (known := self.core.jobs.get(job)) and (
+            later := findings_in(known.edits, known.submitter).newer
+        ):
+            if (
+                later in found
+                or later not in self.core.jobs
+                or self.core.jobs[later].submitter != known.submitter
+            ):
+                break
+            found[job := later] = None
+        return list(found)[1:]
+
     # --- outdated jobs --------------------------------------------------------------------------------
 
     def downstream(self, job: JobId) -> tuple[JobId, ...]:
@@ -153,13 +167,16 @@ class JobGraph:
         kind, source = kind_of(job.manifest), self._source(job)
         if kind is Kind.BAKE:
             return  # it is found by its content
+        reported = findings_in(job.edits, job.submitter)
+        if reported.cause is Cause.CHANGED:
+            yield Outdated(Cause.CHANGED, reported.name)
         repeats = rules_of(job.manifest).successor is Succession.SAME_INPUTS
         versions = (job.id, *self.predecessors(job.id)) if repeats else (job.id,)
         for version in versions:
             yield from self._changes(
                 self.core.jobs[version], None if version == job.id else self.opened_ms(job.id)
             )
-        if shown := self.shot(job.id):
+        if shown := self.shown(job.id):
             shot = self.core.jobs[shown]
             if shot.edits.written_since((EditName.OVERWRITTEN,), self.opened_ms(job.id)):
                 yield Outdated(Cause.CHANGED, shot.manifest.name)
@@ -175,6 +192,8 @@ class JobGraph:
         for one in self._upstream(job):
             if self._outdated.get(one.id):
                 yield Outdated(Cause.INHERITED, one.manifest.name)
+        if reported.cause is Cause.INHERITED:
+            yield Outdated(Cause.INHERITED, reported.name)
 
     def _changes(self, job: Job, until: int | None) -> Iterator[Outdated]:
         """The changes to the jobs that `job` comes after, from the time when its files were read."""

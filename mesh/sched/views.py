@@ -23,6 +23,7 @@ from mesh.sched.frame_views import frame_views
 from mesh.sched.graph import JobGraph
 from mesh.sched.ledger.chains import is_broken
 from mesh.sched.ledger.phases import NodePhases
+from mesh.sched.ledger.verdict import Findings, findings_in
 from mesh.sched.notifications import JobResult
 from mesh.sched.progressive.figures import with_figures
 from mesh.sched.reuse import twins_of_replaced
@@ -145,6 +146,17 @@ class Views:
         job = self._core.jobs.get(job_id)
         return None if job is None else job.manifest
 
+    def submitter(self, job_id: JobId) -> NodeId:
+        """This and the next two need a known job."""
+        return self._core.jobs[job_id].submitter
+
+    def is_unlisted(self, job_id: JobId) -> bool:
+        return self._core.jobs[job_id].edits.number(EditName.UNLISTED) == 1
+
+    def findings(self, job_id: JobId) -> Findings:
+        job = self._core.jobs[job_id]
+        return findings_in(job.edits, job.submitter)
+
     def node_groups(self, job_id: JobId) -> list[NodeGroup]:
         """The online render nodes, with what keeps each from rendering the job."""
         job = self._core.jobs.get(job_id)
@@ -213,7 +225,7 @@ class Views:
             for node, fact in job.facts.waiting_for_files()
         )
 
-    def tombstones(self) -> Mapping[JobId, Tombstone]:
+    def tombstones(self) -> dict[JobId, Tombstone]:
         """What this node remembers of deleted jobs."""
         return self._core.tombstones
 

@@ -35,6 +35,7 @@ from mesh.api.bodies.core import (
     SubmitReceipt,
     Withdrawn,
 )
+from mesh.api.bodies.plans import ShotPlan
 from mesh.api.choosing import JobChoice, choose
 from mesh.config.extension import runtime_name
 from mesh.lazy.dataclasses import dataclass
@@ -61,9 +62,11 @@ class Call:
     reading: bool = False
     """Whether the request changes nothing."""
 
-    def job(self) -> JobId:
+    def job(self, *, newest: bool = False) -> JobId:
         """Return the job that the path or the query names. Raises UnknownJob, AmbiguousJob."""
-        return self.service.find_job(self.path.get("id") or self.query["job"], reading=self.reading)
+        return self.service.find_job(
+            self.path.get("id") or self.query["job"], reading=self.reading, newest=newest
+        )
 
 
 async def program(call: Call) -> ProgramInfo:
@@ -99,7 +102,9 @@ async def jobs(call: Call) -> JobList:
 
 
 async def job(call: Call) -> JobDetail:
-    found = call.service.find_job(call.path["id"], reading=not call.query["changing"])
+    found = call.service.find_job(
+        call.path["id"], reading=not call.query["changing"], newest=bool(call.query["newest"])
+    )
     return await with_frames(call.service, found)
 
 
@@ -168,9 +173,14 @@ async def submit_pending(call: Call) -> SubmitReceipt:
     return await call.service.submit_pending(call.body)
 
 
+async def update_outcome(call: Call) -> ShotPlan:
+    return call.service.update_outcome(call.path["update"])
+
+
 async def act(call: Call) -> JobStatus:
-    job = call.job()
-    await call.service.act(job, JobAction(call.path["action"]))
+    action = JobAction(call.path["action"])
+    job = call.job(newest=action is not JobAction.CANCEL)
+    await call.service.act(job, action)
     return call.service.job(job).status
 
 

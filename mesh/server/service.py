@@ -30,6 +30,7 @@ from mesh.api.bodies.jobs import (
 )
 from mesh.api.bodies.live import LiveControl
 from mesh.api.bodies.missing import FileDecision, FilesDecided, MissingList
+from mesh.api.bodies.plans import ShotPlan
 from mesh.api.bodies.uploads import UploadService
 from mesh.api.terms import JobChange
 from mesh.identity.roles import Role
@@ -146,10 +147,11 @@ class MeshService(Farm, Protocol):
         """By name, short id or hex prefix. Raises UnknownNode, AmbiguousNode."""
         ...
 
-    def find_job(self, text: str, *, reading: bool = False) -> JobId:
+    def find_job(self, text: str, *, reading: bool = False, newest: bool = False) -> JobId:
         """By short id, hex prefix or exact name. Raises UnknownJob, AmbiguousJob.
 
-        If the request is only `reading`, a name wins over the start of another job's id.
+        If the request is only `reading`, a name wins over the start of another job's id. Then, and with `newest`,
+        it means the newest version of its shot.
         """
         ...
 
@@ -180,6 +182,10 @@ class MeshService(Farm, Protocol):
 
     async def submit_pending(self, request: PendingRequest) -> SubmitReceipt:
         """Submit it once all files of its scene are there."""
+        ...
+
+    def update_outcome(self, update: str) -> ShotPlan:
+        """What an update that had to wait has done. Raises UnknownJob."""
         ...
 
     async def act(self, job: JobId, action: JobAction) -> None: ...

@@ -4,23 +4,22 @@ from __future__ import annotations
 
 from mesh.model.delivery import DeliveryState
 from mesh.model.status import JobStatus
-from mesh.ui.job_rows import is_stale
+from mesh.model.verdict import Verdict
 
-_MARKS = {DeliveryState.DELIVERED: " ✓", DeliveryState.HELD: " held", DeliveryState.REPLACED: " replaced"}
-STYLES = {DeliveryState.DELIVERED: "green", DeliveryState.HELD: "red"}
+_MARKS = {Verdict.CURRENT: " ✓", Verdict.REPLACED: " replaced"}
 
 
 def delivered_cell(job: JobStatus) -> str:
     """`3/24` or `24/24 ✓`, and `-` if no frame was written and none is going to be."""
     if job.delivery is DeliveryState.NONE:
         return "-"
-    mark = _MARKS.get(job.delivery, "")
-    if is_stale(job) and job.delivery is DeliveryState.DELIVERED:
-        mark = ""
-    if job.overwritten and not job.successor:
-        mark = _MARKS[DeliveryState.REPLACED]
+    mark = " held" if job.delivery is DeliveryState.HELD else _MARKS.get(job.verdict, "")
     if job.movie and job.delivery is DeliveryState.REPLACED and not job.frames_delivered:
         return f"not written,{mark}"
     if job.movie:
         return f"{'written' if job.frames_delivered else 'not yet'}{mark}"
     return f"{job.frames_delivered}/{job.frames_total}{mark}"
+
+
+def delivered_style(job: JobStatus) -> str:
+    return "red" if job.delivery is DeliveryState.HELD else "green" if job.verdict is Verdict.CURRENT else ""

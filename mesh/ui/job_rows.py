@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterable
 from dataclasses import replace
 
-from mesh.model.status import JobState, JobStatus
-from mesh.model.words import harmless
+from mesh.model.status import JobStatus
+from mesh.model.verdict import Verdict
+from mesh.model.words import duration, harmless
 
 
 def as_shown(job: JobStatus) -> JobStatus:
@@ -38,14 +40,19 @@ def name_cells(rows: Iterable[JobStatus]) -> list[str]:
 
 
 def state_word(job: JobStatus) -> str:
-    if job.state is JobState.DONE and is_stale(job):
-        return "outdated" if job.outdated else "resubmitted"
-    return job.state.value
+    """The column for the delivery has the other verdicts."""
+    return job.verdict if job.verdict in (Verdict.OUTDATED, Verdict.RESUBMITTED) else job.state.value
 
 
-def is_stale(job: JobStatus) -> bool:
-    """Whether the job's results are no longer the current ones, so that it gets no check mark."""
-    return bool(job.outdated or job.successor)
+def why_outdated(job: JobStatus) -> str:
+    """Empty also if that no longer matters, because the job was replaced or cancelled."""
+    return job.outdated if job.verdict_reason == job.outdated else ""
+
+
+def verdict_age(job: JobStatus) -> str:
+    return (
+        f"{duration(max(0.0, time.time() - job.verdict_ms / 1000))} ago; the machine that submitted it is off"
+    )
 
 
 def machines_cell(job: JobStatus) -> str:

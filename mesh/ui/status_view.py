@@ -24,16 +24,16 @@ from mesh.model.status import (
     NodeStatus,
 )
 from mesh.model.words import duration, engine_words, percent, picture, plural, size
-from mesh.ui.delivered import STYLES, delivered_cell
+from mesh.ui.delivered import delivered_cell, delivered_style
 from mesh.ui.job_rows import (
     as_shown,
     below_their_shots,
     frames_cell,
-    is_stale,
     machines_cell,
     machines_note,
     name_cells,
     state_word,
+    why_outdated,
 )
 from mesh.ui.live_lines import live_lines
 from mesh.ui.pieces import (
@@ -145,7 +145,7 @@ def rows_of(status: MeshStatus) -> list[NodeStatus | JobStatus]:
 
 
 def _listed_jobs(status: MeshStatus) -> list[JobStatus]:
-    jobs = [as_shown(job) for job in status.jobs if not job.hidden]
+    jobs = [as_shown(job) for job in status.jobs if not (job.hidden or job.folded)]
     active = [job for job in jobs if job.state not in ENDED or job.delivery in UNDER_WAY]
     first = {job.job for job in active} | {job.movie.shot for job in active if job.movie}
     return below_their_shots(sorted(jobs, key=lambda job: job.job not in first))
@@ -175,7 +175,7 @@ def _reason(job: JobStatus) -> str:
         return ". ".join(filter(None, (f"{job.name} is waiting: {job.waiting}", machines_note(job))))
     if job.delivery_waiting:
         return f"{job.name} is not delivered yet: {job.delivery_waiting}"
-    if job.outdated:
+    if why_outdated(job):
         return f"{job.name} is outdated: {job.outdated}"
     notes = ". ".join(filter(None, (job.reuse_summary, machines_note(job))))
     return notes and f"{job.name}: {notes}"
@@ -319,7 +319,7 @@ def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0, selected:
             table.add_column("delivered", no_wrap=True)
         table.add_column("left", justify="right", no_wrap=True)
     for job, name in zip(jobs, name_cells(jobs), strict=True):
-        style = "yellow" if job.outdated else JOB_STYLES[job.state]
+        style = "yellow" if why_outdated(job) else JOB_STYLES[job.state]
         frames = Text(frames_cell(job))
         if job.frames_failed:
             frames.append(f" {job.frames_failed} failed", "red")
@@ -339,11 +339,7 @@ def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0, selected:
             done = Text.assemble(
                 bar(job.fraction, 20 if wide else 6 if delivers else 12, style), " ", percent(job.fraction)
             )
-            delivered = (
-                [Text(delivered_cell(job), "" if is_stale(job) else STYLES.get(job.delivery, ""))]
-                if delivers
-                else []
-            )
+            delivered = [Text(delivered_cell(job), delivered_style(job))] if delivers else []
             cells += [done, frames, *delivered, duration(job.eta_seconds)]
         table.add_row(*cells, style="reverse" if job.job == selected else None)
     return _with_rest(widened(table, width), hidden, "job")

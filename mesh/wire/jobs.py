@@ -62,6 +62,7 @@ class EditName(OpenEnum):
     UNAFFECTED = "unaffected", Feature.JOB_GRAPH  # words: dependents that had not used its frames yet, in hex
     OUTDATED = "outdated", Feature.JOB_GRAPH  # words: the name of a job that changed, and was then deleted
     OVERWRITTEN = "overwritten", Feature.JOB_GRAPH  # number: 1 if it was done when its files were replaced
+    VERDICT = "verdict", Feature.VERDICTS  # see `mesh/sched/ledger/verdict.py`
     # These four replace the fields of `JobControls`.
     SCOUT = "scout", Feature.JOB_CONTROLS  # number
     FRAME_TIMEOUT = "frame-timeout", Feature.JOB_CONTROLS  # number
@@ -86,6 +87,7 @@ BOOKKEEPING = frozenset(
         EditName.UNAFFECTED,
         EditName.OUTDATED,
         EditName.OVERWRITTEN,
+        EditName.VERDICT,
     }
 )
 """The registers that nodes write by themselves. They are not part of a job's history."""

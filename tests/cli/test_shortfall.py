@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import os
 import shlex
-import time
 from dataclasses import replace
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
@@ -18,6 +16,7 @@ from mesh.errors import ExitCode
 from mesh.jobs.results import shortfall
 from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.ownership import Owners
+from mesh.jobs.results.receipts import Receipt, Receipts
 from mesh.model.delivery import DeliveryState
 from mesh.model.rerenders import Rerender
 from tests.support.joining_writer import JoiningWriter
@@ -56,15 +55,16 @@ def test_a_kept_file_from_before_a_rerender_is_no_success(mesh, node, rerendered
     assert mesh(*RESUME).code == ExitCode.DONE
 
 
-@pytest.mark.parametrize("lag", [-7200, 7200])
-def test_the_clock_of_a_file_server_does_not_decide_which_files_are_obsolete(tmp_path, monkeypatch, lag):
-    monkeypatch.setattr(shortfall, "time", SimpleNamespace(time=lambda: time.time() + lag))
-    for frame, written in ((1, 1e9 - 600), (2, 1e9 + 600)):
-        (tmp_path / f"{frame}.png").touch()
-        os.utime(tmp_path / f"{frame}.png", (written - lag,) * 2)
+@pytest.mark.parametrize("modified", [1e9, 2e9])
+def test_the_clock_of_a_file_server_does_not_decide_which_files_are_obsolete(tmp_path, modified):
+    request, receipts = Rerender("1-2", 15 * 10**11), Receipts(tmp_path / "owners")
+    for frame, epoch in ((1, 0), (2, request.epoch)):
+        (file := tmp_path / f"{frame}.png").touch()
+        os.utime(file, (modified, modified))
+        receipts.add(tmp_path, [(file, Receipt("ab" * 32, frame, "digest", epoch=epoch))])
 
     pattern = OutputPattern(tmp_path, "#", (".png",))
-    assert shortfall.obsolete_frames(pattern, (1, 2), [Rerender("1-2", 10**12)]) == {1}
+    assert shortfall.obsolete_frames(receipts, pattern, (1, 2), [request]) == {1}
 
 
 def test_the_node_is_not_asked_to_keep_such_a_file(mesh, rerendered) -> None:

@@ -31,7 +31,7 @@ from mesh.node.storage.transfers import Transfers
 from mesh.node.storage.volumes import reader
 from mesh.node.storage.volumes.proofs import Proofs
 from mesh.services.delivery.direct import DirectFrame, has_frame_files, write_frame
-from mesh.services.delivery.receipts import FrameReceipt, Receipts
+from mesh.services.delivery.slots import FrameSlot, FrameSlots
 from tests.support.engine_lab import sleeping_job
 from tests.support.store_lab import ROOMY, noise
 
@@ -143,55 +143,55 @@ def rendered(studio):
 
 def invited(studio):
     (studio.mount / "out").mkdir()
-    receipts = Receipts(studio.mount / "out", JOB)
-    receipts.create()
-    return receipts
+    slots = FrameSlots(studio.mount / "out", JOB)
+    slots.create()
+    return slots
 
 
 def write(studio, frame):
     write_frame(frame, str(studio.mount), studio.store, studio.mount.parent)
 
 
-def test_a_rendering_node_writes_a_frame_and_its_receipt(studio) -> None:
-    frame, receipts = rendered(studio), invited(studio)
+def test_a_rendering_node_writes_a_frame_and_its_slot(studio) -> None:
+    frame, slots = rendered(studio), invited(studio)
 
     write(studio, frame)
 
-    receipt = receipts.take(7)
-    assert receipt.pixels == frame.pixels
-    assert {Path(file).name: Path(file).read_bytes() for file, _ in receipt.files} == {
+    slot = slots.take(7)
+    assert slot.pixels == frame.pixels
+    assert {Path(file).name: Path(file).read_bytes() for file, _ in slot.files} == {
         "shot.07.png": b"frame",
         "7.png": b"mask",
     }
 
 
 def test_it_leaves_a_frame_that_the_submitter_has_taken_or_whose_file_exists(studio) -> None:
-    frame, receipts, out = rendered(studio), invited(studio), studio.mount / "out"
-    assert receipts.take(7) is None
+    frame, slots, out = rendered(studio), invited(studio), studio.mount / "out"
+    assert slots.take(7) is None
     (out / "shot.08.png").write_bytes(b"mine")
 
     write(studio, frame)
     write(studio, replace(frame, frame=8))
 
     assert {file.name: file.read_bytes() for file in out.glob("[!.]*")} == {"shot.08.png": b"mine"}
-    assert receipts.take(8) is None
+    assert slots.take(8) is None
 
 
 def test_it_leaves_a_frame_whose_name_another_job_has_taken_over(studio) -> None:
-    frame, receipts, out = rendered(studio), invited(studio), studio.mount / "out"
+    frame, slots, out = rendered(studio), invited(studio), studio.mount / "out"
     Owners(None).take("ab" * 32, OutputPattern(out, "shot.##", (".png",)), (7,), Existing.OVERWRITE)
 
     write(studio, frame)
 
-    assert (list(out.glob("[!.]*")), receipts.take(7)) == ([], None)
+    assert (list(out.glob("[!.]*")), slots.take(7)) == ([], None)
 
 
 @pytest.mark.parametrize(
     "change", [{"folder": "maps"}, {"folder": ".."}, {"stem": "../shot.#"}, {"stem": ".shot.#"}, {"stem": ""}]
 )
-def test_it_writes_only_into_the_folder_of_the_submitter_s_receipts(studio, change) -> None:
+def test_it_writes_only_into_the_folder_of_the_submitter_s_slots(studio, change) -> None:
     invited(studio)
-    Receipts(studio.mount.parent, JOB).create()
+    FrameSlots(studio.mount.parent, JOB).create()
 
     with pytest.raises(OSError, match=r"outside|not valid|No such file"):
         write(studio, replace(rendered(studio), **change))
@@ -199,11 +199,11 @@ def test_it_writes_only_into_the_folder_of_the_submitter_s_receipts(studio, chan
     assert not list(studio.mount.parent.rglob("*.png"))
 
 
-def test_a_receipt_cannot_name_files_outside_the_destination(studio) -> None:
-    receipts = invited(studio)
-    receipts.complete(7, rendered(studio).pixels, {"../maps/wood": ""})
+def test_a_slot_cannot_name_files_outside_the_destination(studio) -> None:
+    slots = invited(studio)
+    slots.complete(7, rendered(studio).pixels, {"../maps/wood": ""})
 
-    assert receipts.take(7) == FrameReceipt()
+    assert slots.take(7) == FrameSlot()
 
 
 def test_only_the_finished_frame_of_a_progressive_still_is_written_directly():

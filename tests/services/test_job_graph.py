@@ -29,7 +29,6 @@ from mesh.node.status.report import reasons
 from mesh.sched.events import ActOnJob, DeleteJob, ReplaceScene, SubmitJob
 from mesh.sched.ledger.delivery import delivery_words
 from mesh.sched.sync.tombstones import send_tombstone
-from mesh.services.delivery.takeover import Takeovers
 from mesh.services.jobs import actions, resubmitting
 from mesh.services.jobs.operations import JobIsNeeded, NodeJobOperations
 from mesh.services.jobs.resubmitting import BakeIsReused
@@ -561,9 +560,8 @@ def test_a_shot_whose_files_are_replaced_outdates_the_jobs_of_other_users(studio
     shot = studio.add("shot")
     comp, (movie, _) = studio.add("comp", after=[shot], by=A), studio.add_movie(shot, attached=False, by=A)
     studio.finish(shot)
-    host = Mock(views=studio.views, feed=studio.feed, steers=studio.node.rights.steers)
 
-    Takeovers(host, {}).outdate_dependents(shot)
+    studio.feed(ActOnJob(shot, EditName.OVERWRITTEN, number=1))
 
     later = studio.add("later", after=[shot], by=A)
     assert [bool(studio.outdated(job)) for job in (movie, comp, later)] == [True, True, False]

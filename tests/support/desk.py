@@ -44,9 +44,22 @@ class Desk:
             self.warnings.append(text)
 
         host = DeliveryHost(
-            ME, self.views, self.views.job, self.bench.tell, Revision(), lambda: self, warn, self.writer
+            ME,
+            self.views,
+            self.views.job,
+            self.bench.tell,
+            Revision(),
+            lambda: self,
+            warn,
+            self._status,
+            None,
+            self.writer,
         )
         self.deliveries = Deliveries(self.home, replace(host, **self._settings))
+
+    def _status(self, job: JobId):
+        view = self.views.job(job)
+        return job_status(job=job.hex(), state=view.state, delivery=view.delivery.state)
 
     def call(self, function, *arguments) -> None:
         trio.run(function, *arguments, clock=self._clock)

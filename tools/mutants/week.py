@@ -45,7 +45,7 @@ MUTANTS = (
     Mutant(
         "test-frame-replaces-the-movie",
         "jobs/inputs/job_files/specs",
-        "if spec.movie is None or not spec.overwrite:",
+        "if spec.movie is None or not (spec.overwrite or spec.update):",
         "if True:",
         f"{_WEEK} trial_frame",
     ),

@@ -37,6 +37,20 @@ class DeliveryDetail:
 
 
 @dataclass(frozen=True, slots=True)
+class FilesOnDisk:
+    """What has happened to a job's files outside the farm. It does not change the job's verdict."""
+
+    checked: bool = False
+    """False on other machines than the submitter, and if the disk did not answer in time."""
+    missing: str = ""
+    """The written frames that lack a file, or have a truncated one, as a frame set."""
+    edited: str = ""
+    """The frames with a file that somebody has changed."""
+    scene_changes: tuple[str, ...] = ()
+    """The first few inputs that differ from what the job has read, such as `tex/wall.png changed`."""
+
+
+@dataclass(frozen=True, slots=True)
 class WrittenFrames:
     """The frames that a client has written itself."""
 

@@ -70,7 +70,10 @@ class ShotPackageRequest:
     within: str = ""
     """As in `Destination`."""
     ticket: str = ""
-    """As in `JobTerms`."""
+    """This and the next field are as in `JobTerms`."""
+    recipe: str = ""
+    update: bool = False
+    """As in `Destination`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -55,9 +55,43 @@ class PlanStep:
     """Its scene is inspected later, so a bake or a movie that the scene asks for is not listed."""
 
 
+class UpdateAction(StrEnum):
+    NONE = "none"
+    SUBMIT = "submit"
+    """New jobs are submitted for the shot, and identical ones may continue."""
+    CONTINUE = "continue"
+    """Identical jobs render or write what is missing."""
+    WAIT = "wait"
+    """The node updates the shot once other jobs have written their files."""
+    FAILED = "failed"
+    """It has waited, and was then refused."""
+
+
+@dataclass(frozen=True, slots=True)
+class ShotPlan:
+    """What `--update` does for one shot."""
+
+    name: str
+    action: UpdateAction
+    reason: str
+    """Such as `lib/chair.blend changed`, `waits for sh020` or `up to date`."""
+    frames: str = ""
+    """The frames that are rendered or written, as a frame set."""
+    left: tuple[str, ...] = ()
+    """A sentence for each group of files that stay as they are, although they are not current."""
+    stays_stale: bool = False
+    """Whether any of those was requested."""
+    jobs: tuple[str, ...] = ()
+    """The IDs of the jobs that write its files. A dry run has only those that continue."""
+    deferred: str = ""
+    """The provisional ID under which it waits. `GET /v1/updates/{update}` takes it."""
+
+
 @dataclass(frozen=True, slots=True)
 class PlanSummary:
     steps: tuple[PlanStep, ...]
     notes: tuple[PlanNote, ...]
     jobs: tuple[JobStatus, ...] = ()
     """The render, movie and package jobs that were submitted, in the order of the steps. A dry run has none."""
+    shots: tuple[ShotPlan, ...] = ()
+    """With `update`, one for each shot, in the order of their dependencies."""

@@ -40,6 +40,7 @@ from mesh.api.bodies.core import (
     Withdrawal,
     Withdrawn,
 )
+from mesh.api.bodies.plans import ShotPlan
 from mesh.api.choosing import EVERY_JOB, JobChoice
 from mesh.api.client.base import TIMEOUT, BaseClient, job_path, node_path
 from mesh.api.client.consent import ConsentClient
@@ -140,6 +141,19 @@ class ApiClient(
         if named and found.status.name != text and not is_id(text):
             raise AmbiguousJob(text=text, candidates=", ".join([*named, found.status.short]))
         return found
+
+    def newest_version(self, text: str) -> JobDetail:
+        """As `job` with `changing`, but a name means its shot's newest version."""
+        try:
+            return self._get(JobDetail, job_path(text), changing=1, newest=1)
+        except errors.RefusedByNode as error:
+            if error.details["kind"] != "BadRequest":  # a node before 0.4.0 knows no versions
+                raise
+        return self.job(text, changing=True)
+
+    def update(self, deferred: str) -> ShotPlan:
+        """What an update that had to wait has done. The argument is its `ShotPlan.deferred`."""
+        return self._get(ShotPlan, f"/v1/updates/{deferred}")
 
     def frames(self, text: str) -> Iterator[FrameStatus]:
         """How all frames of a job stand, ascending."""

@@ -2,15 +2,10 @@
 
 from __future__ import annotations
 
-import os
-from pathlib import Path
-
-from mesh.api.bodies.delivery import DeliveryDetail
+from mesh.api.bodies.delivery import DeliveryDetail, FilesOnDisk
 from mesh.api.errors import RefusedByNode
 from mesh.control.client import Client
-from mesh.jobs.results.outputs import OutputPattern
 from mesh.model.delivery import UNDER_WAY, DeliveryState
-from mesh.model.frames import parse_frames
 from mesh.model.status import JobStatus
 
 
@@ -22,16 +17,12 @@ def remembered(client: Client, job: str) -> DeliveryDetail:
         return DeliveryDetail()
 
 
-def deleted_frames(detail: DeliveryDetail) -> list[int]:
-    """The frames that were delivered, and whose files are no longer there."""
-    others = detail.destination.beside if detail.destination else ()
-    patterns = OutputPattern(Path(detail.folder), detail.stem, detail.extensions, others).with_others()
-    written = parse_frames(detail.written) if detail.written else ()
-    return [
-        frame
-        for frame in written
-        if not all(os.path.exists(file) for one in patterns for file in one.files(frame))
-    ]
+def on_disk(client: Client, job: str) -> FilesOnDisk:
+    """A node that still runs an older release does not check."""
+    try:
+        return client.files_on_disk(job)
+    except RefusedByNode:
+        return FilesOnDisk()
 
 
 def where_frames_go(job: JobStatus, collect: str) -> str:

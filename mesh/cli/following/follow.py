@@ -22,6 +22,7 @@ from mesh.cli.following.following import (
     with_advice,
 )
 from mesh.cli.following.interrupting import continues
+from mesh.cli.following.node_writing import has_stopped_writing
 from mesh.cli.following.remarks import remark_sentence, unreachable_sites
 from mesh.cli.following.report import Closing
 from mesh.cli.following.stuck import newest, stopped_by
@@ -35,7 +36,7 @@ from mesh.jobs.results.destination import destination_of
 from mesh.jobs.results.outputs import work_folder
 from mesh.jobs.results.polling import MAX_PAUSE, Pause, Poller
 from mesh.lazy.dataclasses import dataclass
-from mesh.model.delivery import UNDER_WAY, DeliveryState
+from mesh.model.delivery import DeliveryState
 from mesh.model.ids import short
 from mesh.model.look import Remark
 from mesh.model.status import ENDED, JobState, JobStatus
@@ -224,7 +225,7 @@ def _await_successor(
                 f"{old.name} was resubmitted as {job.short}; this machine's node writes its frames"
             )
         following.report.update(Looked(job, poller.snapshot, job.frames_delivered, job.delivery_waiting))
-        if (job.state in ENDED and job.delivery not in UNDER_WAY) or stopped_by(client, job):
+        if has_stopped_writing(job) or stopped_by(client, job):
             return job
         yield Pause(MAX_PAUSE)
 

@@ -77,6 +77,17 @@ class JsonReport(QuietReport):
             progressive=to_json(job.progressive),
         )
 
+    def of_node(self, stage: str, job: JobStatus) -> None:
+        """Report on a job whose frames the node writes. `stage` is `submitted`, `written`, or anything in between."""
+        if stage == "submitted":
+            self.delivering(job)
+        elif stage == "written":
+            self.close(Closing(job, job.frames_delivered, job.destination, job.elapsed_seconds))
+        else:
+            self._print(
+                "progress", written=job.frames_delivered, held_up=job.delivery_waiting, job=to_json(job)
+            )
+
     def delivering(self, job: JobStatus) -> None:
         """Report that the node has taken over the writing."""
         self._print("delivering", **_named(job), output=job.destination)
@@ -96,6 +107,7 @@ def _named(job: JobStatus) -> dict[str, object]:
         "short": job.short,
         "name": job.name,
         "state": job.state.value,
+        "verdict": job.verdict.value,
         "frames_done": job.frames_done,
         "frames_failed": job.frames_failed,
         "frames_reused": job.frames_reused,

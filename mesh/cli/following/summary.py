@@ -9,6 +9,7 @@ from mesh.cli.following.report import (
 )
 from mesh.cli.shared.printed import steering_command
 from mesh.model.status import JobState
+from mesh.model.verdict import Verdict
 from mesh.model.words import duration, plural
 
 if TYPE_CHECKING:
@@ -22,7 +23,9 @@ def print_closing(console: Console, closing: Closing) -> None:
     from mesh.ui.progress_view import samples_table, shares_table
 
     job = closing.job
-    ended = _ENDINGS.get(job.state, "is not finished yet")
+    ended = (
+        "is outdated" if job.verdict is Verdict.OUTDATED else _ENDINGS.get(job.state, "is not finished yet")
+    )
     failed = f", {job.frames_failed} failed" if job.frames_failed else ""
     what = f"{plural(closing.written, 'frame')} written to {closing.output}"
     console.print(

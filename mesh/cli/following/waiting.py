@@ -9,8 +9,7 @@ import click
 
 from mesh.api.bodies.core import SubmitReceipt
 from mesh.api.bodies.movies import MovieJobs
-from mesh.cli.following.movies import wait_for_movie
-from mesh.cli.following.packages import wait_for_package
+from mesh.cli.following.node_writing import NodeWriting
 from mesh.cli.shared.printed import collect_command
 from mesh.control.client import Client
 from mesh.engines.protocol import Existing
@@ -84,13 +83,14 @@ def wait_for_jobs(
 
 def wait_for_parts(client: Client, jobs: Sequence[Awaited], code: ExitCode, *, as_json: bool) -> ExitCode:
     """Wait until the node has written the movies and packages. `code` is the exit code so far."""
-    for one in jobs:
-        for movie in one.movies:
-            if code is not ExitCode.INTERRUPTED:
-                code = max(code, wait_for_movie(client, movie, one.receipt.job.hex(), as_json=as_json))
-        if one.package is not None and code is not ExitCode.INTERRUPTED:
-            code = max(code, wait_for_package(client, one.package.hex(), as_json=as_json))
-    return code
+    parts = [movie.movie.hex() for one in jobs for movie in one.movies] + [
+        one.package.hex() for one in jobs if one.package
+    ]
+    if code is ExitCode.INTERRUPTED or not parts:
+        return code
+    writing = NodeWriting(client, as_json=as_json)
+    writing.add(parts, [client.job(one.receipt.job.hex()).status.job for one in jobs])
+    return max(code, writing.wait())
 
 
 def report_left(jobs: Sequence[Awaited]) -> None:

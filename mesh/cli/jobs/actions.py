@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import time
 from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime
@@ -10,9 +9,9 @@ from datetime import datetime
 import click
 
 from mesh.api.bodies.core import JobAction, JobDetail
-from mesh.api.bodies.delivery import DeliveryDetail
+from mesh.api.bodies.delivery import DeliveryDetail, FilesOnDisk
 from mesh.api.convert import to_json
-from mesh.cli.following.delivering import deleted_frames, remembered
+from mesh.cli.following.delivering import on_disk, remembered
 from mesh.cli.jobs.edit import treatment
 from mesh.cli.shared.common import connect, json_option, print_facts, print_json, print_table
 from mesh.cli.shared.completers import complete_jobs
@@ -26,9 +25,10 @@ from mesh.model.ids import JobId, short
 from mesh.model.kinds import Kind
 from mesh.model.progressive import SAMPLE_COLUMNS
 from mesh.model.status import ENDED, ActivityStatus, FrameStatus, JobState, JobStatus, NodeStatus
+from mesh.model.verdict import Verdict
 from mesh.model.words import duration, harmless, listed, percent, picture, plural
 from mesh.ui.delivered import delivered_cell
-from mesh.ui.job_rows import as_shown, is_stale, state_word
+from mesh.ui.job_rows import as_shown, state_word, verdict_age, why_outdated
 
 _NEXT_LINE = "\n" + " " * 12
 """Continues a fact below its first line."""
@@ -60,15 +60,16 @@ def show(job: str, each: bool, as_json: bool) -> None:
         frames = tuple(client.frames(detail.status.job)) if each or as_json else ()
         nodes = () if as_json else client.nodes()
         delivery = remembered(client, detail.status.job) if detail.status.destination else DeliveryDetail()
+        disk = on_disk(client, detail.status.job)
     if as_json:
-        print_json({**to_json(detail), "frames": detail.frames or frames})
+        print_json({**to_json(detail), "frames": detail.frames or frames, "on_disk": disk})
     elif each:
         rows = frame_rows(detail.status.job, frames, nodes)
         print_table(("frames", "state", "done", "by"), rows, right=("frames", "done"))
         if detail.status.delivery is not DeliveryState.NONE:
-            click.echo(f"Delivered: {_delivered(detail.status, delivery)}")
+            click.echo(f"Delivered: {_delivered(detail.status, delivery, disk)}")
     else:
-        _print_job(detail, nodes, delivery)
+        _print_job(detail, nodes, delivery, disk)
 
 
 def frame_rows(job: str, frames: Iterable[FrameStatus], nodes: Sequence[NodeStatus]) -> list[tuple[str, ...]]:
@@ -97,7 +98,9 @@ def _frame_row(frame: FrameStatus, doing: list[tuple[str, ActivityStatus]]) -> t
     return number, state, percent(min(0.99, frame.fraction + under_way)), listed(names)
 
 
-def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: DeliveryDetail) -> None:
+def _print_job(
+    detail: JobDetail, nodes: Sequence[NodeStatus], delivery: DeliveryDetail, disk: FilesOnDisk
+) -> None:
     job = as_shown(detail.status)
     submitted = datetime.fromtimestamp(job.submitted_ms / 1000).strftime("%Y-%m-%d %H:%M:%S")
     facts = {
@@ -109,7 +112,7 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: Deliver
         ),
         "frames": f"{job.frames} ({job.frames_done} of {job.frames_total} rendered)",
         "rendered": detail.done or "none",
-        "delivered": _delivered(job, delivery),
+        "delivered": _delivered(job, delivery, disk),
         "failed": detail.failed or "none",
         "time": f"{duration(job.elapsed_seconds)}, {_left(job)}",
         "policy": treatment(job),
@@ -117,7 +120,7 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: Deliver
     }
     if movie := job.movie:
         facts["frames"] = f"{movie.frames} ({movie.frames_encoded} of {movie.frames_total} encoded)"
-        facts["delivered"] = _movie_delivered(job, delivery)
+        facts["delivered"] = _movie_delivered(job, disk)
         del facts["rendered"], facts["failed"]
         if movie.shot:
             facts["movie of"] = _short(movie.shot)
@@ -125,8 +128,20 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: Deliver
         facts["movie"] = "; ".join(map(_movie_summary, movies))
     if job.successor:
         facts["replaced"] = f"by {_short(job.successor)}"
-    if job.outdated:
-        facts["outdated"] = job.outdated
+    elif job.newer_version:
+        facts["newer"] = f"the shot's newest version is {_short(job.newer_version)}"
+    if reason := why_outdated(job):
+        facts["outdated"] = reason
+    if job.verdict_ms:
+        facts["as of"] = verdict_age(job)
+    if disk.edited:
+        facts["edited"] = (
+            "the file was changed"
+            if job.kind is not Kind.RENDER
+            else f"the files of {frames_in_words(parse_frames(disk.edited))} were changed"
+        )
+    if disk.scene_changes:
+        facts["scene"] = harmless(f"changed since: {', '.join(disk.scene_changes)}")
     if still := job.progressive:
         more = f"; add more with: {steering_command('continue', job)}" if still.can_continue else ""
         facts["samples"] = still.summary + more
@@ -186,28 +201,30 @@ def _print_job(detail: JobDetail, nodes: Sequence[NodeStatus], delivery: Deliver
             click.echo(f"  {failure}")
 
 
-def _delivered(job: JobStatus, delivery: DeliveryDetail) -> str:
+def _delivered(job: JobStatus, delivery: DeliveryDetail, disk: FilesOnDisk) -> str:
     """How many frames were written. The submitting machine also knows which, and checks that they are still there."""
     if job.delivery is DeliveryState.NONE:
         return f"none; fetch the frames with: mesh collect {job.short}" if job.frames_done else "none"
     count = f"{job.frames_delivered} of {job.frames_total}"
     text = f"{delivery.written} ({count})" if delivery.written else count
-    if deleted := deleted_frames(delivery):
-        return f"{text}, but {frames_in_words(deleted)} can no longer be found; restore with: mesh collect {job.short} --deliver"
-    is_written_package = job.kind is Kind.PACKAGE and job.delivery is DeliveryState.DELIVERED
-    if is_written_package and job.destination and not os.path.exists(job.destination):
-        return f"written, but it can no longer be found; restore with: mesh collect {job.short} --deliver"
+    if disk.missing:
+        lost = (
+            "written, but it"
+            if job.kind is Kind.PACKAGE
+            else f"{text}, but {frames_in_words(parse_frames(disk.missing))}"
+        )
+        return f"{lost} can no longer be found; restore with: mesh collect {job.short} --deliver"
     if job.overwritten and not job.successor:
         return f"{text}, but another job has taken over the files of {frames_in_words(parse_frames(job.overwritten))}"
     if job.delivery is DeliveryState.REPLACED:
         return f"{text}; another job writes the other frames to the same files"
-    return f"{text} ✓" if job.delivery is DeliveryState.DELIVERED and not is_stale(job) else text
+    return f"{text} ✓" if job.verdict is Verdict.CURRENT else text
 
 
-def _movie_delivered(job: JobStatus, delivery: DeliveryDetail) -> str:
+def _movie_delivered(job: JobStatus, disk: FilesOnDisk) -> str:
     if job.delivery is DeliveryState.NONE:
         return f"no; fetch it with: mesh collect {job.short}" if job.frames_done else "no"
-    if deleted_frames(delivery):
+    if disk.missing:
         return f"written, but it can no longer be found; restore with: mesh collect {job.short} --deliver"
     return delivered_cell(job)
 
@@ -241,7 +258,8 @@ def _action(action: JobAction, about: str, done: Callable[[JobStatus], str]) -> 
         with connect() as client:
             for name in jobs:
                 with mistakes:
-                    detail = client.job(name, changing=True)
+                    is_cancel = action is JobAction.CANCEL
+                    detail = client.job(name, changing=True) if is_cancel else client.newest_version(name)
                     found[detail.status.job] = detail
             mistakes.tell()
             for job, before in found.items():

@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Sequence
 from dataclasses import replace
+from enum import StrEnum
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -16,6 +17,7 @@ from mesh.cli.shared.numbers import Whole
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.kinds import RULES
 from mesh.model.status import ENDED, JobState, JobStatus
+from mesh.model.verdict import Verdict
 from mesh.model.words import duration, listed, percent, plural
 from mesh.ui.delivered import delivered_cell
 from mesh.ui.job_rows import (
@@ -26,6 +28,8 @@ from mesh.ui.job_rows import (
     machines_note,
     name_cells,
     state_word,
+    verdict_age,
+    why_outdated,
 )
 
 if TYPE_CHECKING:
@@ -37,20 +41,24 @@ _NAMED = 3
 """The maximum number of jobs named in one line about a shared reason for waiting."""
 
 
-class States(click.ParamType[tuple[JobState, ...]]):
+class States(click.ParamType[tuple[StrEnum, ...]]):
     """`running,waiting`."""
 
     name = "STATE,..."
 
+    def __init__(self, kind: type[StrEnum]) -> None:
+        self._kind = kind
+
     def convert(
         self, value: Any, param: click.Parameter | None, ctx: click.Context | None
-    ) -> tuple[JobState, ...]:
+    ) -> tuple[StrEnum, ...]:
         if isinstance(value, tuple):
             return value
         try:
-            return tuple(dict.fromkeys(JobState(part.strip().lower()) for part in value.split(",")))
+            return tuple(dict.fromkeys(self._kind(part.strip().lower()) for part in value.split(",")))
         except ValueError:
-            self.fail(f"{value!r} is not a list of states; choose from {', '.join(JobState)}", param, ctx)
+            what = "states" if self._kind is JobState else "verdicts"
+            self.fail(f"{value!r} is not a list of {what}; choose from {', '.join(self._kind)}", param, ctx)
 
     def shell_complete(
         self, _ctx: click.Context, _param: click.Parameter, incomplete: str
@@ -58,17 +66,25 @@ class States(click.ParamType[tuple[JobState, ...]]):
         from click.shell_completion import CompletionItem
 
         before, comma, begun = incomplete.rpartition(",")
-        return [CompletionItem(f"{before}{comma}{state}") for state in JobState if state.startswith(begun)]
+        return [CompletionItem(f"{before}{comma}{state}") for state in self._kind if state.startswith(begun)]
 
 
 @click.command(cls=MeshCommand, checks=True)
 @click.option(
     "--state",
     "states",
-    type=States(),
+    type=States(JobState),
     metavar=States.name,
     default=(),
     help=f"List only jobs in one of these states: {', '.join(JobState)}.",
+)
+@click.option(
+    "--verdict",
+    "verdicts",
+    type=States(Verdict),
+    metavar="VERDICT,...",
+    default=(),
+    help=f"List only jobs with one of these verdicts: {', '.join(Verdict)}.",
 )
 @click.option("--mine", is_flag=True, help="List only jobs that you submitted, from any machine.")
 @click.option(
@@ -81,11 +97,12 @@ class States(click.ParamType[tuple[JobState, ...]]):
     "--all",
     "everything",
     is_flag=True,
-    help="Also list finished single frames from the Blender add-on, finished bakes, and the segments of movies.",
+    help="Also list older versions of shots, finished single frames from the Blender add-on, finished bakes, and the segments of movies.",
 )
 @json_option
 def jobs(
     states: tuple[JobState, ...],
+    verdicts: tuple[Verdict, ...],
     mine: bool,
     user: str | None,
     last: int | None,
@@ -97,8 +114,8 @@ def jobs(
     The newest job comes first. Other commands accept a job's name, its ID or a prefix of its ID.
 
     A terminal shows at most 40 jobs unless --last asks for more, and unfinished jobs take precedence over finished ones.
-    Piped output has no such limit. Single frames from the Blender add-on are left out once they are done or cancelled, unless
-    you add --all. --json always includes them.
+    Piped output has no such limit. Older versions of a shot, and single frames from the Blender add-on, are left out once they
+    have ended, unless you add --all. --json always includes them.
 
     `rendered` counts the frames that the mesh has. `delivered` counts those that were written on the submitting machine, and
     has a check mark once all are. A movie is listed below its shot. A job is `outdated` if frames that it depends on have
@@ -108,6 +125,7 @@ def jobs(
     Examples:
       mesh jobs --state running,waiting
       mesh jobs --mine --last 10
+      mesh jobs --verdict outdated
       mesh jobs --state failed --json | jq -r '.[].short'
     """
     mistakes = slips()
@@ -117,13 +135,22 @@ def jobs(
     mistakes.tell()
     choice = JobChoice(states, this_user() if mine else user or "", last or 0)
     with connect() as client:
-        found = client.jobs(choice if as_json else replace(choice, states=(), last=0))
+        found = client.jobs(
+            choice
+            if as_json and not verdicts
+            else replace(choice, last=0)
+            if as_json
+            else replace(choice, states=(), last=0)
+        )
     if not as_json:
         found = choose(map(as_shown, found), JobChoice(states))
-    hidden = 0
+    if verdicts:
+        found = tuple(job for job in found if job.verdict in verdicts)
+    hidden = older = 0
     if not (as_json or everything):
         hidden = sum(job.hidden and not RULES[job.kind].is_intermediate for job in found)
-        found = tuple(job for job in found if not job.hidden)
+        older = sum(job.folded and not (job.hidden or verdicts) for job in found)
+        found = tuple(job for job in found if not (job.hidden or (job.folded and not verdicts)))
     found = found[:last]
     if as_json:
         print_json(found)
@@ -134,12 +161,12 @@ def jobs(
             click.echo(
                 f"{plural(len(found) - len(shown), 'more job')} not shown. Use --last {len(found)} to list all."
             )
-    elif choice != JobChoice():
+    elif choice != JobChoice() or verdicts:
         click.echo("No job matches. `mesh jobs` lists all jobs.")
     elif not hidden:
         click.echo("No jobs yet. Submit one: mesh submit shot.blend")
-    if hidden:
-        click.echo(f"{plural(hidden, 'single frame')} not shown. Use --all to list everything.", err=True)
+    if left_out := [plural(n, what) for n, what in ((older, "older version"), (hidden, "single frame")) if n]:
+        click.echo(f"{listed(left_out)} not shown. Use --all to list everything.", err=True)
 
 
 def _most_wanted(found: Sequence[JobStatus]) -> Sequence[JobStatus]:
@@ -193,10 +220,13 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
     for job in shown:
         if job.delivery_waiting:
             click.echo(f"{_names([job])} is not delivered yet: {job.delivery_waiting}")
-        if job.outdated:
+        if why_outdated(job):
             click.echo(f"{_names([job])} is outdated: {job.outdated}")
-        if job.reuse_summary and not (job.successor or job.overwritten):
+        if job.reuse_summary and job.verdict not in (Verdict.RESUBMITTED, Verdict.REPLACED):
             click.echo(f"{_names([job])}: {job.reuse_summary}")
+    for reported in {job.submitter_node: job for job in shown[::-1] if job.verdict_ms}.values():
+        alike = [job for job in shown if job.verdict_ms and job.submitter_node == reported.submitter_node]
+        click.echo(f"{_names(alike)}: as of {verdict_age(max(alike, key=lambda job: job.verdict_ms))}.")
 
 
 def _print_machines(shown: Sequence[JobStatus]) -> None:

@@ -104,7 +104,7 @@ def rerender(job: str, frames: str, exclude: tuple[str, ...], as_json: bool) -> 
       mesh rerender 7f3a-91c2 --frames all --exclude render2
     """
     with connect() as client:
-        before = client.job(job, changing=True).status
+        before = client.newest_version(job).status
         receipt = client.rerender(before.job, frames, exclude)
     status, chosen = receipt.status, set(parse_frames(receipt.frames))
     note_if_stale(status)

@@ -11,7 +11,7 @@ from typing import Any
 import click
 
 from mesh.api.errors import RefusedByNode
-from mesh.cli.following.movies import report_submitted, wait_for_movie
+from mesh.cli.following.node_writing import NodeWriting
 from mesh.cli.options.spec import spec_options, typed_spec, view_options
 from mesh.cli.rendering.source import report_source, warn_if_not_final
 from mesh.cli.shared.common import telling
@@ -120,7 +120,7 @@ def encode(
     with farm_node(() if images else (source,)) as (client, temporary):
         found = images or _with_options(_from_job(client, source, frames), wish, given["view"])
         wish = checked_movie(found, wish)
-        warn_if_not_final(client, found)
+        is_old = warn_if_not_final(client, found)
         if frames and (asked := len(parse_frames(frames))) > len(found.frames):
             text = f"{source} has only {len(found.frames)} of the {asked} frames that --frames names"
             click.echo(f"Warning: {text}, so the movie is shorter.", err=True)
@@ -130,15 +130,17 @@ def encode(
         with storing_progress() as progress:
             jobs = submit_movie(client, found, wish, progress)
         if detach:
-            report_submitted(client, jobs, as_json=as_json)
+            NodeWriting(client, as_json=as_json).report_submitted(jobs.movie.hex())
             if temporary:
                 click.echo("Note: no node is running here. Run `mesh join` to get the movie.", err=True)
             return
         shot = client.job(found.job.hex()).status if found.job else None
         # A job that has ended was found to have all the frames, so its state no longer matters.
         rendering = shot.job if shot and shot.state not in ENDED else None
-        is_old = bool(shot and not rendering and (shot.outdated or shot.successor))
-        code = wait_for_movie(client, jobs, rendering, as_json=as_json, is_old=is_old)
+        is_old |= bool(shot and not rendering and (shot.outdated or shot.successor))
+        writing = NodeWriting(client, as_json=as_json, accepts_old=is_old)
+        writing.add([jobs.movie.hex()], [rendering] if rendering else ())
+        code = writing.wait()
     sys.exit(code)
 
 

@@ -14,9 +14,12 @@ from mesh.jobs.kinds.movie.looks import takes_look
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.jobs.kinds.movie.subtitles import SubtitlePlan
 from mesh.jobs.kinds.package.sounds import SoundSource
+from mesh.jobs.results.freshness import trace, versions_among
+from mesh.jobs.results.recipes import Records
 from mesh.media.sound.plans import SoundPlan
 from mesh.model import words
 from mesh.model.delivery import UNDER_WAY
+from mesh.model.frames import frames_in_words
 
 _MAX_DESCRIPTIONS = 3
 
@@ -37,14 +40,18 @@ def report_source(source: FrameSource, tracks: Sequence[SoundPlan | SoundSource 
         click.echo(words.harmless(f"Warning: {warning}."), err=True)
 
 
-def warn_if_not_final(client: ApiClient, source: FrameSource) -> None:
-    """A folder takes precedence over the job of the same name, which may have written only some of its frames there."""
+def warn_if_not_final(client: ApiClient, source: FrameSource) -> bool:
+    """A folder takes precedence over the job of the same name, which may have written only some of its frames there.
+
+    Returns whether the folder has frames that are known to be outdated.
+    """
     if source.job:
         note_if_stale(client.job(source.job.hex()).status)
     if not source.pattern:
-        return
+        return False
     folder = os.path.realpath(source.files[0].local.parent)
-    for job in client.status().jobs:
+    jobs = {job.job: job for job in client.status().jobs}
+    for job in jobs.values():
         is_here = job.destination and os.path.realpath(os.path.dirname(job.destination)) == folder
         if is_here and job.delivery in UNDER_WAY and "#" in job.destination:
             text = (
@@ -52,6 +59,26 @@ def warn_if_not_final(client: ApiClient, source: FrameSource) -> None:
                 f"to this folder so far. To use all of them, name the job {job.short} in place of the folder."
             )
             click.echo(words.harmless(text), err=True)
+    records, is_old = Records.of(client.paths), False
+    files = zip(source.frames, (str(file.local) for file in source.files), strict=False)
+    versions = versions_among(records, files)
+    for index, (receipt, frames) in enumerate(versions):
+        recipe, writer = records.recipe(receipt.job), jobs.get(receipt.job)
+        name = recipe.name if recipe else "another job"
+        if index:
+            text = f"Warning: this folder mixes versions. An earlier job of {name} has written {frames_in_words(frames)}."
+            click.echo(words.harmless(text), err=True)
+        if (writer and writer.outdated) or (
+            (found := trace(records, receipt.job, jobs.__contains__)).replaced_by or found.outdated_source
+        ):
+            is_old = True
+            click.echo(
+                words.harmless(
+                    f"Warning: this folder has {frames_in_words(frames)} of {name}, which is outdated."
+                ),
+                err=True,
+            )
+    return is_old
 
 
 def _unread(source: FrameSource) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -15,9 +16,11 @@ from mesh.cli.options.spec import typed_spec
 from mesh.cli.shared.misuse import slips
 from mesh.cli.shared.volume_paths import VolumePath
 from mesh.cli.submitting.command import SubmitCommand
-from mesh.cli.submitting.planning import command_caller, print_notes, print_plan
+from mesh.cli.submitting.farm import farm_node
+from mesh.cli.submitting.planning import NodeIsNeeded, command_caller, print_notes, print_plan, require_node
 from mesh.cli.submitting.sending import submit_jobs
-from mesh.jobs.planning.clashes import check_together
+from mesh.errors import ExitCode
+from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.planner import Planner
 
 
@@ -51,6 +54,9 @@ def submit(
     SCENE can also be a job file (.toml), which holds these options for one job or many. Options on the command line replace
     those in the file. A .zip that `mesh archive` has written is rendered again as it was.
 
+    With --update, only what is missing or stale is rendered, so the same command brings a film up to date after any change.
+    Add --dry-run to see the reason for each shot.
+
     Each renderer has its own options. To list them, name a scene: `mesh submit shot.blend --help`.
 
     With --wait-for-files, you can submit a job before its scene exists. The node on this machine watches for the missing
@@ -61,23 +67,37 @@ def submit(
     Examples:
       {examples}
     """
-    context, mistakes, notes = click.get_current_context(), slips(), list[PlanNote]()
-    with Planner(command_caller(notes, is_dry_run=dry_run, install_blender=install_blender)) as planner:
+    caller = command_caller(notes := list[PlanNote](), is_dry_run=dry_run, install_blender=install_blender)
+    with suppress(NodeIsNeeded):
+        sys.exit(_submit(scene, job_options, caller, notes))
+    with farm_node():
+        sys.exit(_submit(scene, job_options, caller, notes))
+
+
+def _submit(
+    scenes: tuple[Path, ...], job_options: list[str] | None, caller: Caller, notes: list[PlanNote]
+) -> ExitCode:
+    context, mistakes = click.get_current_context(), slips()
+    with Planner(caller) as planner:
         if job_options is None:
-            jobs = planner.plan(typed_spec(*scene), mistakes)
-            check_together(jobs, mistakes)
+            jobs = planner.together(planner.plan(typed_spec(*scenes), mistakes), mistakes)
         else:
             from mesh.jobs.planning.job_files import plan_job_files
 
             assert isinstance(context.command, SubmitCommand)
             jobs = plan_job_files(
-                planner, scene, partial(context.command.overrides, context, job_options), mistakes
+                planner, scenes, partial(context.command.overrides, context, job_options), mistakes
             )
         mistakes.tell()
-        print_notes((note for job in jobs for note in job.notes), names_jobs=len(jobs) > 1)
-        if dry_run:
+        needed = [job for job in jobs if job.update is None or job.has_work]
+        for job in jobs if not caller.is_dry_run else ():
+            if job.update and (job.has_work or job.update.stays_stale):
+                require_node(job.spec)
+                break
+        print_notes((note for job in needed for note in job.notes), names_jobs=len(jobs) > 1)
+        if caller.is_dry_run:
             print_plan(jobs, notes)
-            return
-        for name in dict.fromkeys(job.scene.engine.name for job in jobs if job.scene.engine.runs_programs):
+            return ExitCode.DONE
+        for name in dict.fromkeys(job.scene.engine.name for job in needed if job.scene.engine.runs_programs):
             before_submitting(name)
-        sys.exit(submit_jobs(planner, jobs))
+        return submit_jobs(planner, jobs)

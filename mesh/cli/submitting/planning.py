@@ -11,11 +11,12 @@ from mesh.api.bodies.plans import PlanNote, PlanStep, PlanSummary, StepKind
 from mesh.api.errors import NoNode
 from mesh.cli.shared.common import connect, print_json, print_table, telling
 from mesh.cli.shared.solo import is_farm_member
+from mesh.cli.submitting.updating import report_shots
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.planning.caller import Caller
-from mesh.jobs.planning.plan import PlannedJob, steps_of
+from mesh.jobs.planning.plan import PlannedJob, shots_of, steps_of
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.submission import JobWish
 from mesh.migration.formats import check_formats
@@ -34,16 +35,23 @@ def detach_flag(spec: JobSpec) -> str:
     return "--deliver" if spec.deliver else "--detach"
 
 
+class NodeIsNeeded(Exception):
+    """An update has work to do, and can continue the farm's jobs only if it is planned with a node."""
+
+
 def command_caller(notes: list[PlanNote], *, is_dry_run: bool, install_blender: bool) -> Caller:
-    """The notes about the whole request are printed, and added to `notes`."""
+    """The notes about the whole request are printed, and added to `notes`. The planner may raise NodeIsNeeded."""
 
     def note(one: PlanNote) -> None:
-        notes.append(one)
-        print_notes([one])
+        if one not in notes:  # an update may be planned twice
+            notes.append(one)
+            print_notes([one])
 
     offered: set[str] = set()
 
     def before_scan(spec: JobSpec, job: JobWish) -> None:
+        if not is_dry_run:
+            require_node(spec)
         if job.engine.name == "blender" and (install_blender or not (is_dry_run or spec.as_json)):
             from mesh.cli.submitting.blender_download import offer_blender
 
@@ -58,6 +66,14 @@ def command_caller(notes: list[PlanNote], *, is_dry_run: bool, install_blender: 
         is_dry_run=is_dry_run,
         before_scan=before_scan,
     )
+
+
+def require_node(spec: JobSpec) -> None:
+    """Raises NodeIsNeeded, and what `_running_node` raises."""
+    if spec.update:
+        with _running_node(spec) as client:
+            if client is None:
+                raise NodeIsNeeded
 
 
 @contextmanager
@@ -82,12 +98,14 @@ def print_notes(notes: Iterable[PlanNote], *, names_jobs: bool = False) -> None:
 
 
 def print_plan(jobs: Sequence[PlannedJob], notes: Sequence[PlanNote]) -> None:
-    steps = steps_of(jobs)
+    steps, shots = steps_of(jobs), shots_of(jobs)
     if any(job.spec.as_json for job in jobs):
-        print_json(PlanSummary(steps, (*notes, *(note for job in jobs for note in job.notes))))
+        print_json(PlanSummary(steps, (*notes, *(note for job in jobs for note in job.notes)), shots=shots))
         return
     rows = [[harmless(cell) for cell in _row(number, step)] for number, step in enumerate(steps, 1)]
-    print_table(("Step", "Kind", "Name", "Frames", "After", "Upload", "Output"), rows, right=("Step",))
+    report_shots(shots, as_json=False)
+    if len(shots) < len(jobs):
+        print_table(("Step", "Kind", "Name", "Frames", "After", "Upload", "Output"), rows, right=("Step",))
     click.echo("This was a dry run. Nothing was submitted.")
 
 

@@ -9,8 +9,7 @@ import click
 
 from mesh.api.convert import to_json
 from mesh.cli.following.delivering import where_frames_go
-from mesh.cli.following.movies import report_submitted
-from mesh.cli.following.packages import report_package_submitted
+from mesh.cli.following.node_writing import NodeWriting
 from mesh.cli.following.waiting import Awaited, report_left, wait_for_jobs, wait_for_parts
 from mesh.cli.jobs.collect import nothing_to_write
 from mesh.cli.shared.printed import collect_command
@@ -18,10 +17,11 @@ from mesh.cli.shared.solo import any_node, for_commands, is_farm_member
 from mesh.cli.submitting.farm import NO_ANSWER, find_farm, hand_over
 from mesh.cli.submitting.planning import detach_flag, print_notes
 from mesh.cli.submitting.storing import storing_progress
+from mesh.cli.submitting.updating import AwaitedFilm, report_shots
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.errors import ExitCode, MeshError
-from mesh.jobs.planning.plan import PlannedJob
+from mesh.jobs.planning.plan import PlannedJob, shots_of
 from mesh.jobs.planning.planner import Planner
 from mesh.jobs.planning.submitting import PlanSubmission, SubmittedJob, with_late_parts
 from mesh.jobs.spec.job_spec import SHARED
@@ -74,11 +74,11 @@ def end_line_of_ctrl_c() -> None:
 def submit_jobs(planner: Planner, jobs: Sequence[PlannedJob]) -> ExitCode:
     """Submit the frames that are needed. Once the jobs are being followed, `wait_for_jobs` handles Ctrl-C."""
     for job in jobs:
-        if not job.frames:
+        if not (job.frames or job.update):
             nothing_to_write(None, job.pattern, job.spec.as_json)
-    jobs = [job for job in jobs if job.frames]
-    if not jobs:
-        return ExitCode.DONE
+    jobs = [job for job in jobs if job.frames or job.update]
+    if not any(job.has_work or (job.update and job.update.superseded) for job in jobs):
+        return report_shots(shots_of(jobs), as_json=any(job.spec.as_json for job in jobs))
     with any_node(Paths.locate()) as (client, temporary):
         farm = temporary and is_farm_member(Paths.locate())
         if farm:
@@ -86,7 +86,7 @@ def submit_jobs(planner: Planner, jobs: Sequence[PlannedJob]) -> ExitCode:
         submission = PlanSubmission(client, storing=storing_progress, keep_folders=planner.keep_folders)
         try:
             _submit(planner, submission, jobs)
-            return _finish(client, submission.jobs, temporary=temporary, farm=farm)
+            return _finish(client, submission, temporary=temporary, farm=farm)
         except KeyboardInterrupt:
             end_line_of_ctrl_c()
             raise (PerhapsSubmitted if submission.may_exist else NothingSubmitted)() from None
@@ -96,20 +96,24 @@ def _submit(planner: Planner, submission: PlanSubmission, jobs: Sequence[Planned
     try:
         submission.submit(jobs)
     except BaseException:
-        report_left([_awaited(one) for one in submission.jobs])
+        report_left([_awaited(one) for one in submission.jobs if not one.planned.update])
         raise
     finally:
         planner.close()  # other commands may be waiting for the working copies
     print_notes(note for one in submission.jobs for note in one.notes)
 
 
-def _finish(client: Client, jobs: Sequence[SubmittedJob], *, temporary: bool, farm: bool) -> ExitCode:
+def _finish(client: Client, submission: PlanSubmission, *, temporary: bool, farm: bool) -> ExitCode:
+    jobs, shots = submission.jobs, submission.shots
+    as_json = any(job.spec.as_json for job in (*(one.planned for one in jobs), *shots))
+    updated = report_shots(shots.values(), as_json=as_json)
     for one in jobs:
         if one.planned.spec.detaches:
             stranded = temporary and not (farm and hand_over(client, one.receipt.job.hex()))
             _report_detached(client, one, stranded=stranded)
-    followed = [one for one in jobs if not one.planned.spec.detaches]
-    as_json = any(one.planned.spec.as_json for one in jobs)
+    if temporary and any(job.spec.detaches and job.has_work for job in shots):
+        click.echo("Note: no node is running here. Run `mesh join` to finish the update.", err=True)
+    followed = [one for one in jobs if not (one.planned.spec.detaches or one.planned.update)]
     code = wait_for_jobs(
         client, [_awaited(one) for one in followed], as_json=as_json, own_node=temporary, in_farm=farm
     )
@@ -118,9 +122,13 @@ def _finish(client: Client, jobs: Sequence[SubmittedJob], *, temporary: bool, fa
         code = wait_for_parts(client, [_awaited(one) for one in late], code, as_json=as_json)
         for one in late:
             _check_parts_exist(one)
-    if farm and not all([hand_over(client, one.receipt.job.hex()) for one in followed]):  # noqa: C419 - each must run
+    awaited = [shot for job, shot in shots.items() if not job.spec.detaches]
+    if awaited and code is not ExitCode.INTERRUPTED:
+        code = max(code, AwaitedFilm(client, awaited, as_json=as_json).wait())
+    attached = (one for one in jobs if not one.planned.spec.detaches)
+    if farm and not all([hand_over(client, one.receipt.job.hex()) for one in attached]):  # noqa: C419 - each must run
         click.echo("Note: no other machine has the scene yet. Run `mesh join` to continue.", err=True)
-    return code
+    return max(code, updated)
 
 
 def _check_parts_exist(job: SubmittedJob) -> None:
@@ -200,8 +208,6 @@ def _report_detached(client: Client, job: SubmittedJob, *, stranded: bool) -> No
                 "The other machines render it. This machine needs `mesh join` before it can fetch anything. "
             )
         click.echo(f"{planned.name} is submitted as {name}{safe}. {ends}{where_frames_go(status, command)}")
-    for movie, wish in zip(job.movies, planned.movies, strict=False):
-        if wish.deliver:
-            report_submitted(client, movie, as_json=spec.as_json)
-    if job.package is not None:
-        report_package_submitted(client, job.package.hex(), as_json=spec.as_json)
+    movies = [movie.movie for movie, wish in zip(job.movies, planned.movies, strict=False) if wish.deliver]
+    for part in filter(None, (*movies, job.package)):
+        NodeWriting(client, as_json=spec.as_json).report_submitted(part.hex())

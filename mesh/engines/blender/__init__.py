@@ -103,6 +103,9 @@ class Blender(Engine[Options]):
 
         return plan(wish)
 
+    def result_options(self, options: Options) -> Mapping[str, object]:
+        return super().result_options(replace(options, reuse=None, play_simulations=False))
+
     def variables(self, environment: Mapping[str, str]) -> dict[str, str]:
         from mesh.engines.blender.addons.finding import SEARCH_VARIABLES
         from mesh.engines.blender.colors import color_variables

@@ -122,7 +122,8 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         notes.append(f"this frame is rendered by a single node because of {listed(whole)}")
     if wish.to_bake:  # which needs neither a camera nor a renderer
         facts |= {"problems": [], "foreign": {}}
-    problems = [*_problems(facts, options), *sent.problems]
+    problems = [NotAsItIs(file=scene.name, reason=problem) for problem in _problems(facts, options)]
+    problems += [NotAsItIs(file=scene.name, reason=problem, wanted=sent.missing) for problem in sent.problems]
     planned = Plan(
         files=(*sent.files, *colors.tables),
         frames=frames,
@@ -130,7 +131,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         options=options,
         project=project,
         notes=tuple(notes),
-        problems=tuple(NotAsItIs(file=scene.name, reason=problem) for problem in problems),
+        problems=tuple(problems),
         needs=(*_needs(facts, options), *addons.needs),
         beside=tuple(facts["beside"]),
         name=name,
@@ -139,6 +140,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         file_map=sent.file_map,
         generated=facts["generated"] | sent.generated | colors.generated | addons.generated,
         consulted=(*colors.sources, *addons.sources),
+        patterns=sent.patterns,
         movie=MovieExport(
             partial(scene_movie, scanner, wish, frames) if facts["movie"] else None,
             next((note for note in notes if note.startswith(IS_MOVIE)), ""),

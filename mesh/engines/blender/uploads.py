@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import glob
 import os
 import posixpath
 from collections.abc import Iterator, Sequence
@@ -32,6 +33,9 @@ class ChosenFiles:
     options: Options
     notes: tuple[str, ...]
     problems: tuple[str, ...]
+    missing: tuple[str, ...]
+    """The files that the problems are about. These and the next are as in `Plan.patterns`."""
+    patterns: tuple[str, ...]
     generated: dict[str, bytes]
     """The list of the frames that read each file, if the scene is worth splitting."""
 
@@ -92,10 +96,18 @@ def uploads(
         options,
         tuple(_notes(scan, list(missing), shown)),
         () if wish.allow_missing or not missing else (_missing_problem(list(missing)),),
+        tuple(map(glob.escape, missing)),
+        tuple(map(_pattern, dict.fromkeys((*missing, *scan["absent"], *scan["probed"])))),
         {FRAMES_FILE: encode_frame_list({names[file]: read for file, read in ranges.items()})}
         if is_split
         else {},
     )
+
+
+def _pattern(path: str) -> str:
+    """In the scan, `#` in a file's name can stand for a number."""
+    folder, name = os.path.split(glob.escape(path))
+    return os.path.join(folder, name.replace("#", "[0-9#]*"))
 
 
 def _as_written(scan: Any, file: str) -> str:

@@ -5,6 +5,8 @@ Runs in the command's process, and leaves the reading to another (`mesh/engines/
 
 from __future__ import annotations
 
+import glob
+import os
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -51,7 +53,10 @@ def examine(wish: Wish[Options], plan: Plan[Options], files: Mapping[str, Path])
     if lacking:
         count, names = counted(lacking, "image"), listed([f"{one.name} {one.reason}" for one in lacking])
         if not wish.allow_missing:
-            raise UnreadableImages(file=entry, count=count, names=names)
+            missing = [
+                glob.escape(os.path.abspath(file.local)) for file in plan.files if file.name not in files
+            ]
+            raise UnreadableImages(file=entry, count=count, names=names, wanted=missing)
         told.append(f"it is rendered without {count}: {names}")
     notes = (*findings.warnings, *told, *plan.notes)  # some of which are the first again
     options = replace(plan.options, without=tuple(one.place for one in lacking))

@@ -5,6 +5,8 @@ Runs in the command's process: reads the scene's JSON, and no pixels or vertices
 
 from __future__ import annotations
 
+import glob
+import os
 from dataclasses import replace
 
 from mesh.engines.builtin.advice import advice, framed_size
@@ -60,6 +62,9 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         problems=(*_problems(options, info), *(_too_large_to_sum(picture) if wish.progressive else ())),
         memory=info.least_memory if info.least_memory > _EVERYBODY_HAS else 0,
         name=default_job_name(wish.scene.stem, options.scene, info.scenes) if wish.name_after_scene else "",
+        patterns=tuple(
+            glob.escape(os.path.abspath(names.local[name])) for name in (*names.images, *names.extras)
+        ),
     )
 
 
@@ -83,7 +88,9 @@ def slips(wish: Wish[Options]) -> tuple[MeshError, ...]:
         image = wish.folder / options.environment
         try:
             if not image.is_file():
-                raise NoEnvironmentFile(file=options.environment)
+                raise NoEnvironmentFile(
+                    file=options.environment, wanted=[glob.escape(os.path.abspath(image))]
+                )
             check_panorama(image)
         except MeshError as error:
             found.append(error)

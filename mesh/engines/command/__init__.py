@@ -6,6 +6,7 @@ member can make a machine run anything else.
 
 from __future__ import annotations
 
+import glob
 import os
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -85,6 +86,7 @@ class Command(Engine[Options]):
             replace(options, extra=()),
             notes=tuple(left_out_notes(skipped, [str(one.local) for one in files.values()])),
             problems=tuple(problems),
+            patterns=tuple(_place(wish.scene, pattern) for pattern in options.extra),
         )
 
     def choose(self, options: Options, builds: Sequence[str]) -> str:
@@ -106,6 +108,13 @@ class Command(Engine[Options]):
         return CommandSession(scene)
 
 
+def _place(scene: Path, pattern: str) -> str:
+    """See `Plan.patterns`."""
+    folder = os.path.dirname(os.path.abspath(scene))
+    is_folder = os.path.isdir(os.path.join(folder, pattern))
+    return os.path.normpath(os.path.join(glob.escape(folder), glob.escape(pattern) if is_folder else pattern))
+
+
 def _like(scene: Path, pattern: str, skipped: list[str]) -> list[Needed]:
     """Adds the folders that it leaves out to `skipped`. Raises NothingLikeIt."""
     folder, inside = scene.absolute().parent, PurePath(pattern)
@@ -122,5 +131,5 @@ def _like(scene: Path, pattern: str, skipped: list[str]) -> list[Needed]:
     is_node_file = node_file_test(scene)
     names = [name for name in names if not is_node_file(f"{folder}/{name}")]
     if not names:
-        raise NothingLikeIt(scene=scene.name, pattern=pattern)
+        raise NothingLikeIt(scene=scene.name, pattern=pattern, wanted=[_place(scene, pattern)])
     return [Needed(name, folder / name) for name in names]

@@ -45,7 +45,14 @@ def find_extra(
             pattern, wish.scene.parent, wish.scene, left_out
         )
         if not files:
-            mistakes.add(NoExtraFile(pattern=pattern or "''", scene=wish.scene.name))
+            mistakes.add(
+                NoExtraFile(
+                    pattern=pattern or "''",
+                    scene=wish.scene.name,
+                    wanted=extra_patterns([pattern], wish),
+                    any_one=True,
+                )
+            )
         elif len(files) > FILES_MAX:
             mistakes.add(TooManyExtraFiles(pattern=pattern, limit=FILES_MAX))
         found.update(dict.fromkeys(files))
@@ -53,6 +60,20 @@ def find_extra(
     for text in left_out_notes(left_out, found):
         note(text)
     return tuple(map(Path, found))
+
+
+def extra_patterns(patterns: Iterable[str], wish: Wish[Any]) -> tuple[str, ...]:
+    """Return where `find_extra` looks, as in `Plan.patterns`."""
+    places = []
+    for pattern in map(os.path.expanduser, filter(None, patterns)):
+        for folder in map(os.path.abspath, (wish.folder, wish.scene.parent)):
+            is_literal = os.path.exists(os.path.join(folder, pattern))
+            places.append(
+                os.path.normpath(
+                    os.path.join(glob.escape(folder), glob.escape(pattern) if is_literal else pattern)
+                )
+            )
+    return tuple(dict.fromkeys(places))
 
 
 def with_extra(plan: Plan[Any], extra: tuple[Path, ...]) -> Plan[Any]:

@@ -11,6 +11,12 @@ movies         the movie that the spec or the scene asks for
 packages       the DCP or IMF package that the spec asks for
 clashes        jobs that write the same files, or read what another is about to write
 kept_frames    stale files that a job leaves in place
+shot_recipes   today's recipes of a shot, its movies and its package
+file_states    compares the files in a destination with those
+recognising    gives receipts to files whose content proves their origin
+updating       `--update`: decides what one shot needs
+update_order   has shots wait for those whose files they read
+update_submitting   continues identical jobs, and defers shots
 job_files      plans the entries of job files, in the order of their dependencies
 submitting     uploads and submits a plan, whole or not at all
 whole          plans and submits in one call

@@ -40,6 +40,10 @@ class Caller:
     environment: Mapping[str, str] | None = None
     """The variables that scenes and their colour configurations can see. The default is those of this process."""
     is_dry_run: bool = False
+    is_upload: bool = False
+    """Whether the scenes are deleted once the request is submitted."""
+    resumes: str = ""
+    """The provisional ID of the waiting update that this request carries out."""
     prepare: Callable[[JobWish], Prepared] | None = None
     """Replaces `mesh.jobs.submission.prepare`, for scenes that must be opened in a sandbox."""
     check_sound: SoundCheck = check_sound_here

@@ -34,7 +34,7 @@ class SameFileNames(MeshError):
 
 class ReadsOldFrames(MeshError):
     """{name} reads {file}, which {other} has yet to write, so it would get the old file. To wait for the new one, submit
-    {name} with --after {other}, --wait-for-files and --frames."""
+    {name} with --update, or with --after {other}, --wait-for-files and --frames."""
 
     kind = "ReadsOldFrames"
     exit_code = ExitCode.USAGE
@@ -61,6 +61,7 @@ def check_together(jobs: Sequence[PlannedJob], mistakes: Mistakes) -> None:
                     job.scene, other.name, [(one, other.frames) for one in other.pattern.with_others()]
                 )
     movies = [movie.output for job in jobs for movie in job.movies if movie.deliver]
+    movies += [output for job in jobs if job.update for output in job.update.parts if output not in job.parts]
     if len(set(map(_folded, movies))) < len(movies):
         mistakes.add(BadMovie(file=movies[0], reason="several jobs would write it. Submit them one by one"))
     packages = [job.package.output for job in jobs if job.package is not None]
@@ -96,7 +97,7 @@ def _check_inputs_are_not_outputs(jobs: Sequence[PlannedJob]) -> None:
         _real(pattern.folder) for job in writers if job.is_written for pattern in job.pattern.with_others()
     }
     movies = {_real(movie.output): job for job in writers for movie in job.movies if movie.deliver}
-    for reader in jobs:
+    for reader in (job for job in jobs if job.update is None):
         for file, real in _inputs(reader.scene, folders | {os.path.dirname(movie) for movie in movies}):
             found = (
                 job
@@ -276,9 +277,8 @@ def _writes(pattern: OutputPattern, frames: Sequence[int], real: str) -> bool:
 
 
 def _names(pattern: OutputPattern, frames: Sequence[int], name: str) -> bool:
-    stem = r"(-?\d+)".join(map(re.escape, re.split("#+", fold(pattern.stem))))
-    match = re.fullmatch(f"{stem}(?:{'|'.join(map(re.escape, pattern.endings))})", fold(name), re.IGNORECASE)
-    return bool(match and all(int(number) in frames for number in match.groups()))
+    frame = pattern.frame_of(name)
+    return frame is not None and ("#" not in pattern.stem or frame in frames)
 
 
 def _real(path: Path) -> str:

@@ -12,7 +12,6 @@ from mesh.api.bodies.plans import NoteKind, PlanNote
 from mesh.errors import MeshError, Mistakes
 from mesh.jobs.inputs.job_files.reading import BadJobFile, JobEntry, parse_job_file, read_job_file
 from mesh.jobs.inputs.job_files.specs import Overrides, engine_of_entry, entry_spec, no_overrides
-from mesh.jobs.planning.clashes import check_together
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.planning.planner import Planner
 from mesh.jobs.planning.wishes import renderer_of
@@ -59,20 +58,22 @@ def plan_entries(
             spec = replace(spec, after=(*spec.after, *(name for name in _after(entry) if name not in named)))
             after = tuple(job for other in waits_for[entry] for job in jobs.get(other, ()))
             jobs[entry] = [replace(job, after=after) for job in plan(entry, spec, waits_for[entry], found)]
-            versioned.update([entry] * spec.new_version)
+            versioned.update([entry] if spec.new_version and any(job.frames for job in jobs[entry]) else [])
             for other in filter(versioned.__contains__, waits_for[entry]):
                 _note(
                     planner,
                     f"{_names(other)[0]} writes to a new version folder, but {_names(entry)[0]} reads the paths that are "
                     "saved in its scene. To use the new frames, change those paths and submit it again",
                 )
-            if any(job.scene.is_late for job in after) and not all(job.scene.is_late for job in jobs[entry]):
+            if any(job.scene.is_late for job in after) and not all(
+                job.scene.is_late or job.update for job in jobs[entry]
+            ):
                 reason = "This job comes after one that waits for its files, so it needs wait-for-files = true too."
                 raise BadJobFile(entry.keys["after"].place, reason)
     ordered = [job for planned in jobs.values() for job in planned]
     with _at(entries[0].place.partition(", ")[0] if entries else "", mistakes) as found:
-        check_together(ordered, found)
-    return ordered
+        ordered = planner.together(ordered, found)
+    return ordered  # noqa: RET504 - `_at` swallows errors
 
 
 def _note(planner: Planner, text: str) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
@@ -10,29 +11,59 @@ from dataclasses import replace
 from mesh.api.bodies.plans import NoteKind, PlanNote
 from mesh.api.client import ApiClient
 from mesh.api.errors import RefusedByNode
+from mesh.jobs.planning.file_states import Comparison
 from mesh.jobs.planning.plan import PlannedJob
+from mesh.jobs.planning.shot_recipes import shot_recipe
+from mesh.jobs.results.freshness import frame_files
 from mesh.jobs.results.ownership import Owners
+from mesh.jobs.results.recipes import Records
 from mesh.jobs.results.shortfall import obsolete_frames
 from mesh.model.frames import frames_in_words
 
 
-def kept_frame_notes(job: PlannedJob, client: ApiClient, owners: Owners) -> Iterator[PlanNote]:
-    """Yield a note for each earlier job whose kept frames are outdated, or older than a rerender."""
-    writers: dict[str, set[int]] = {}
-    if kept := set(job.scene.frames).difference(job.frames):
-        with suppress(OSError):
-            writers = owners.of("", job.pattern, kept, strict=False).others
+def kept_frame_notes(
+    job: PlannedJob, client: ApiClient | None, owners: Owners, records: Records
+) -> Iterator[PlanNote]:
+    """Yield a note for each other version whose frames stay in the destination, because they are skipped or not requested."""
+    if job.scene.prepared is None or not job.is_written:
+        return
+    wanted, written = (
+        set(job.scene.frames),
+        records.written_by(os.path.realpath(job.pattern.folder), job.name),
+    )
+    skipped, tail = wanted.difference(job.frames), {one.frame for one in written.values()} - wanted
+    if not (skipped or tail):
+        return
+    shot = Comparison(records, {}, shot_recipe(job, records))
+    writers: dict[str, set[int]] = defaultdict(set)
+    for frame, path in frame_files(job.pattern, skipped | tail):
+        if (receipt := records.receipts.newest(path)) and os.path.exists(path):
+            writers[receipt.job].add(frame)
+    with suppress(OSError):  # an earlier release has left no receipts
+        for writer, frames in owners.of(
+            "", job.pattern, skipped.difference(*writers.values()), strict=False
+        ).others.items():
+            writers[writer] |= frames
     for writer, frames in writers.items():
-        try:
-            status, rerenders = client.job(writer).status, client.results(writer, 0).rerenders
-        except RefusedByNode:
-            continue  # the job was deleted
-        if stale := frames if status.outdated else obsolete_frames(job.pattern, frames, rerenders):
-            reason = status.outdated or "they were written before a rerender"
-            text = (
-                f"--skip-existing keeps outdated files of {status.name} ({frames_in_words(stale)}): {reason}. "
-                "Use --overwrite instead to replace them"
-            )
+        recipe = records.recipe(writer)
+        name, reason, stale = recipe.name if recipe else "", shot.why_stale(writer) if recipe else "", frames
+        with suppress(RefusedByNode):  # the job was deleted
+            if client is not None and not reason:
+                status, requests = client.job(writer).status, client.results(writer, 0).rerenders
+                stale = (
+                    frames
+                    if status.outdated
+                    else obsolete_frames(records.receipts, job.pattern, frames, requests)
+                )
+                name, reason = (
+                    status.name,
+                    status.outdated.partition(";")[0] or "they were written before a rerender",
+                )
+        if reason and (kept := stale & skipped):
+            text = f"--skip-existing keeps outdated files of {name} ({frames_in_words(kept)}): {reason}. Use --update instead to replace them"
+            yield PlanNote(NoteKind.OUTPUT, text, job.name)
+        if reason and (kept := stale & tail):
+            text = f"{job.pattern.folder} also has {frames_in_words(kept)} of an earlier version, which this job does not replace"
             yield PlanNote(NoteKind.OUTPUT, text, job.name)
 
 

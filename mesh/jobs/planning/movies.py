@@ -54,6 +54,7 @@ def movie_wish(spec: JobSpec, output: Path, look: Look) -> MovieWish:
         sound,
         spec.burn_in,
         spec.overwrite,
+        update=spec.update,
         look=look,
         overrides=overrides_of(spec),
         timed_text=subtitles_of(spec),
@@ -95,6 +96,18 @@ def plan_movie(job: PlannedJob, caller: Caller, scratch_folder: Callable[[], Pat
     return replace(job, movies=movies, notes=notes)
 
 
+def known_movies(job: PlannedJob) -> PlannedJob:
+    """Return a job whose scene was not scanned with the places of its movies. Nothing is checked."""
+    outputs = (
+        [Path(job.spec.movie)]
+        if job.spec.movie
+        else [job.pattern.folder / one for one in job.scene.scanned("movies")]
+    )
+    return replace(
+        job, movies=tuple(MovieWish(output, deliver=not job.spec.keep_movie) for output in outputs)
+    )
+
+
 def _with_frame_names(job: PlannedJob, export: MovieExport) -> PlannedJob:
     """Make the proposed ffmpeg command read this job's frames. The engine does not know their names."""
     name, _, padding = job.pattern.stem.rpartition(".")
@@ -129,7 +142,7 @@ def _check_encoder(job: PlannedJob, file: str, caller: Caller) -> None:
 def _named_movie(job: PlannedJob, output: str, caller: Caller) -> PlannedJob:
     scene, prepared = job.scene, job.scene.prepared
     if job.frames != scene.frames:
-        reason = "--skip-existing leaves out some of its frames. Render without --movie, then run `mesh encode` on the folder"
+        reason = "--skip-existing leaves out some of its frames. Use --update instead, or render without --movie and run `mesh encode` on the folder"
         raise BadMovie(file=output, reason=reason)
     wish = replace(movie_wish(job.spec, Path(output), scene.look), deliver=not job.spec.keep_movie)
     if prepared is None:
@@ -192,6 +205,7 @@ def _scene_movie(
             folder / output.name,
             sound=movie_sound(movie.sound),
             overwrite=overwrite,
+            update=job.spec.update,
             deliver=job.is_written,
             settings=movie.settings,
             overrides=overrides_of(job.spec),

@@ -28,7 +28,8 @@ def with_package(job: PlannedJob, caller: Caller) -> PlannedJob:
         return job
     from mesh.jobs.spec.package_values import options_of, request_of
 
-    request = ShotPackageRequest(options_of(spec), job.scene.look, str(caller.writable or ""))
+    options = options_of(replace(spec, overwrite=spec.overwrite or spec.update))
+    request = ShotPackageRequest(options, job.scene.look, str(caller.writable or ""), update=spec.update)
     read = request_of(job.name, request)
     return replace(job, package=PlannedPackage(request, read.output, read.frames))
 
@@ -38,7 +39,7 @@ def checked_package(job: PlannedJob) -> PlannedJob:
 
     If the scene does not exist yet, the node checks the rest when it does.
     """
-    if job.package is None:
+    if job.package is None or job.scene.known:
         return job
     from mesh.jobs.kinds.package.checking import check_package
     from mesh.jobs.kinds.package.sounds import SoundSource
@@ -50,7 +51,7 @@ def checked_package(job: PlannedJob) -> PlannedJob:
         check_within(request.output, job.package.request.within)
     if job.frames != job.scene.frames:
         raise BadPackageRequest(
-            reason="--skip-existing leaves out some of its frames. Render without it, or run `mesh package` on the folder"
+            reason="--skip-existing leaves out some of its frames. Use --update instead, or run `mesh package` on the folder"
         )
     others = (job.pattern.folder, *(movie.output for movie in job.movies))
     if any(Path(os.path.realpath(one)).is_relative_to(os.path.realpath(request.output)) for one in others):

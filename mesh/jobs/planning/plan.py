@@ -5,11 +5,12 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import lru_cache
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from mesh.api.bodies.exports import ShotPackageRequest
-from mesh.api.bodies.plans import NoteKind, PlanNote, PlanStep, StepKind
+from mesh.api.bodies.plans import NoteKind, PlanNote, PlanStep, ShotPlan, StepKind, UpdateAction
 from mesh.api.terms import JobTerms
 from mesh.engines.contract import Engine
 from mesh.engines.movie_options import ENGINE as MOVIE_ENGINE
@@ -17,14 +18,17 @@ from mesh.engines.protocol import Existing
 from mesh.jobs.kinds.movie.wish import MovieWish
 from mesh.jobs.planning.targets import SceneTarget
 from mesh.jobs.results.outputs import OutputPattern
+from mesh.jobs.results.recipes import Recipe
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.submission import JobWish, Prepared
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.delivery import Destination
-from mesh.model.frames import format_frames
+from mesh.model.frames import format_frames, parse_frames
 from mesh.model.ids import JobId
 from mesh.model.kinds import PACKAGE_ENGINE
 from mesh.model.look import Look
+from mesh.model.status import JobStatus
+from mesh.model.words import listed
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,30 +48,48 @@ class InspectedScene:
     prepared: Prepared | None = None
     is_late: bool = False
     """The node inspects the scene, once its files exist."""
+    known: Recipe | None = None
+    """It stands in for `prepared` if nothing has changed since an earlier job's scan."""
+    is_upload: bool = False
+
+    @property
+    def can_wait(self) -> bool:
+        """Whether the scene can be read again later. That of an upload, an archive or a checkout is gone by then."""
+        return self.wish is not None and not (self.spec.snapshot or self.spec.checks_out or self.is_upload)
 
     @property
     def is_valid(self) -> bool:
-        return self.prepared is not None or self.is_late
+        return self.prepared is not None or self.known is not None or self.is_late
 
     @property
     def name(self) -> str:
-        if self.prepared is not None:
-            return self.prepared.name
+        if (scanned := self.prepared or self.known) is not None:
+            return scanned.name
         return (self.wish and self.wish.name) or self.target.name or self.target.file.stem
 
     @property
     def frames(self) -> tuple[int, ...]:
+        if self.known:
+            return parse_frames(self.known.scan["frames"])
         return self.prepared.frames if self.prepared else self.chosen_frames or (1,)
 
     @property
     def files(self) -> tuple[str, ...]:
         """See `Picture.files`."""
-        return self.prepared.plan.picture.files if self.prepared else ()
+        return self.prepared.plan.picture.files if self.prepared else self.scanned("files")
 
     @property
     def beside(self) -> tuple[str, ...]:
         """See `Plan.beside`."""
-        return self.prepared.plan.beside if self.prepared else ()
+        return self.prepared.plan.beside if self.prepared else self.scanned("beside")
+
+    @property
+    def own_output(self) -> str:
+        """See `Plan.output`."""
+        return self.prepared.plan.output if self.prepared else self.known.scan["output"] if self.known else ""
+
+    def scanned(self, what: str) -> tuple[str, ...]:
+        return tuple(self.known.scan[what]) if self.known else ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,6 +98,41 @@ class PlannedPackage:
     output: Path
     frames: str
     """Empty means all frames."""
+
+
+class Continued(NamedTuple):
+    job: JobStatus
+    frames: str
+    """Empty for a movie or a package."""
+    is_due: bool
+    """Whether its node is going to write them anyway."""
+
+
+@dataclass(frozen=True, slots=True)
+class ShotUpdate:
+    """What `--update` has decided for a shot, besides the frames, movies and package that it submits."""
+
+    recipe: Recipe
+    parts: tuple[Path, ...]
+    """All its movies and its package, including the current ones."""
+    reason: str = ""
+    is_stale: bool = False
+    """Whether any frame is replaced, and not just missing."""
+    continued: tuple[Continued, ...] = ()
+    superseded: tuple[str, ...] = ()
+    """The unfinished jobs of older versions."""
+    source: str = ""
+    """An identical job that has all frames, for new movies and packages."""
+    writer: str = ""
+    """A job that has written current frames."""
+    left: tuple[str, ...] = ()
+    stays_stale: bool = False
+    other_build: str = ""
+    """The build that has rendered the current frames, if the farm no longer has it."""
+    waits_for: tuple[PlannedJob, ...] = ()
+    waits_on_farm: tuple[JobStatus, ...] = ()
+    is_deferred: bool = False
+    """Nothing else applies then. The node decides again later."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -97,6 +154,7 @@ class PlannedJob:
     submitted_as: JobId | None = None
     """It is on the farm already, and is listed only for the jobs that come after it."""
     package: PlannedPackage | None = None
+    update: ShotUpdate | None = None
 
     @property
     def spec(self) -> JobSpec:
@@ -117,6 +175,60 @@ class PlannedJob:
         """Whether the caller or the node writes its frames."""
         return self.destination.deliver if self.destination else not self.spec.detaches
 
+    @property
+    def parts(self) -> list[Path]:
+        """Where its movies and its package are written."""
+        movies = [movie.output for movie in self.movies if movie.deliver]
+        return [*movies, self.package.output] if self.package else movies
+
+    @property
+    def has_work(self) -> bool:
+        """Whether anything is going to be written for it."""
+        is_continued = self.update is not None and bool(self.update.continued or self.update.is_deferred)
+        return bool(self.frames or self.movies or self.package) or is_continued
+
+    def writes(self, path: str) -> bool:
+        """Whether a real path is one of its outputs, of any frame."""
+        folder, name = os.path.split(path)
+        patterns, parts = _real_outputs(self)
+        is_frame = any(folder == real and pattern.frame_of(name) is not None for real, pattern in patterns)
+        return is_frame or path in parts or folder in parts
+
+
+@lru_cache(maxsize=1)
+def _real_outputs(job: PlannedJob) -> tuple[list[tuple[str, OutputPattern]], set[str]]:
+    patterns = [(os.path.realpath(one.folder), one) for one in job.pattern.with_others()]
+    return patterns, set(map(os.path.realpath, job.parts))
+
+
+def shot_plan(job: PlannedJob, update: ShotUpdate) -> ShotPlan:
+    if update.is_deferred:
+        names = listed(
+            dict.fromkeys([one.name for one in update.waits_for] + [one.name for one in update.waits_on_farm])
+        )
+        return ShotPlan(job.name, UpdateAction.WAIT, f"waits for {names or 'its files'}")
+    jobs = {one.job.job: one.job for one in update.continued}
+    frames = {
+        *job.frames,
+        *(frame for one in update.continued if one.frames for frame in parse_frames(one.frames)),
+    }
+    is_new = bool(job.frames or job.movies or job.package)
+    action = UpdateAction.SUBMIT if is_new else UpdateAction.CONTINUE if jobs else UpdateAction.NONE
+    reasons = [update.reason] if update.reason and (is_new or jobs) else []
+    reasons += [f"continues {listed(one.short for one in jobs.values())}"] if jobs else []
+    reason = "; ".join(reasons) or ("stays stale" if update.stays_stale else "up to date")
+    if update.other_build and not job.frames:
+        reason += (
+            f" (rendered with {job.scene.engine.name} {update.other_build}, which the farm no longer has)"
+        )
+    return ShotPlan(
+        job.name, action, reason, format_frames(frames), update.left, update.stays_stale, tuple(jobs)
+    )
+
+
+def shots_of(jobs: Sequence[PlannedJob]) -> tuple[ShotPlan, ...]:
+    return tuple(shot_plan(job, job.update) for job in jobs if job.update)
+
 
 def scene_notes(scene: InspectedScene) -> tuple[PlanNote, ...]:
     warnings = scene.prepared.warnings if scene.prepared else ()
@@ -128,13 +240,15 @@ def steps_of(jobs: Sequence[PlannedJob]) -> tuple[PlanStep, ...]:
     steps: list[PlanStep] = []
     places: dict[PlannedJob, int] = {}
     for job in jobs:
-        steps += _steps(job, len(steps), tuple(places[other] for other in job.after))
+        earlier = dict.fromkeys((*job.after, *(job.update.waits_for if job.update else ())))
+        steps += _steps(job, len(steps), tuple(places[other] for other in earlier))
         places[job] = max(place for place, step in enumerate(steps) if step.kind is StepKind.RENDER)
     return tuple(steps)
 
 
 def _steps(job: PlannedJob, place: int, needs: tuple[int, ...]) -> Iterator[PlanStep]:
-    scene, frames = job.scene, format_frames(job.frames)
+    is_deferred = job.update is not None and job.update.is_deferred
+    scene, frames = job.scene, format_frames(job.scene.frames if is_deferred else job.frames)
     files = scene.prepared.files if scene.prepared else ()
     options = scene.prepared.plan.options if scene.prepared else None
     if options is not None and job.frames and scene.engine.without_bake(options) != options:
@@ -157,8 +271,9 @@ def _steps(job: PlannedJob, place: int, needs: tuple[int, ...]) -> Iterator[Plan
         scene.terms.after,
         len(files),
         sum(file.size for file in files),
-        scene.is_late,
+        scene.is_late or is_deferred,
     )
+    frames = format_frames(scene.frames) if job.update else frames
     for movie in job.movies:
         written = os.path.abspath(movie.output) if movie.deliver else ""
         yield PlanStep(StepKind.MOVIE, movie.output.name, MOVIE_ENGINE, frames, written, (place,))

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import os
-from contextlib import ExitStack, suppress
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
@@ -11,26 +12,44 @@ from typing import TYPE_CHECKING, Any, Self
 
 from mesh.api.bodies.core import CheckRequest
 from mesh.api.bodies.plans import NoteKind, PlanNote
+from mesh.api.client import ApiClient
 from mesh.api.errors import RefusedByNode
 from mesh.config.load import load_config
 from mesh.config.settings import NodeConfig
 from mesh.engines.contract import Engine
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.jobs.kinds.movie.wish import OVERWRITE_IT
 from mesh.jobs.planning.caller import Caller
-from mesh.jobs.planning.clashes import check_reads, inputs_being_replaced, newer_version_notes
+from mesh.jobs.planning.clashes import (
+    check_reads,
+    check_together,
+    inputs_being_replaced,
+    newer_version_notes,
+    not_yet_written,
+)
 from mesh.jobs.planning.expecting import announce
 from mesh.jobs.planning.kept_frames import bypassed_file_notes, kept_frame_notes
-from mesh.jobs.planning.movies import plan_movie
+from mesh.jobs.planning.movies import known_movies, plan_movie
 from mesh.jobs.planning.packages import checked_package, with_package
-from mesh.jobs.planning.plan import InspectedScene, PlannedJob, scene_notes
+from mesh.jobs.planning.plan import InspectedScene, PlannedJob, ShotUpdate, scene_notes
+from mesh.jobs.planning.shot_recipes import has_new_files, unchanged_scan
 from mesh.jobs.planning.targets import SceneTarget, scene_targets
 from mesh.jobs.planning.wishes import check_snapshot, job_wish, renderer_of
 from mesh.jobs.results.client_delivery import check_names
 from mesh.jobs.results.destination import check_within, destination_of
-from mesh.jobs.results.outputs import OutputPattern, check_room, frames_to_write, parse_output, work_folder
-from mesh.jobs.results.ownership import Owners
-from mesh.jobs.results.versions import in_version, next_version, versions_folder
+from mesh.jobs.results.outputs import (
+    FramesExist,
+    OutputExists,
+    OutputPattern,
+    check_room,
+    frames_to_write,
+    parse_output,
+    work_folder,
+)
+from mesh.jobs.results.ownership import DestinationBusy, FramesComing, Owners
+from mesh.jobs.results.recipes import Recipe, Records
+from mesh.jobs.results.versions import existing_versions, in_version, next_version, versions_folder
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
 from mesh.jobs.spec.options import ARCHIVE, chosen_scenes, is_container
 from mesh.jobs.spec.parts import check_look, existing_of, look_of, terms_of
@@ -39,8 +58,9 @@ from mesh.model.frames import parse_frames
 from mesh.model.look import Look
 from mesh.system.staging import staging_folder
 
-if TYPE_CHECKING:  # most requests check nothing out
+if TYPE_CHECKING:  # most requests check nothing out, and update nothing
     from mesh.jobs.inputs.checkouts.working_copies import Checkout, WorkingCopies
+    from mesh.jobs.planning.updating import Updater
 
 
 class FramesUnknown(MeshError):
@@ -67,6 +87,8 @@ class Planner:
         self._versions: dict[str, str] = {}
         """The version that this request has in each output folder."""
         self._unused_folders: list[str] = []
+        self._updater: Updater | None = None
+        self._client: ApiClient | None = None
 
     def __enter__(self) -> Self:
         return self
@@ -88,6 +110,15 @@ class Planner:
         placed = (self.place(scene, mistakes) for scene in self.inspect(spec, mistakes))
         return [job for job in placed if job is not None]
 
+    def together(self, jobs: Sequence[PlannedJob], mistakes: Mistakes) -> list[PlannedJob]:
+        """Compare all jobs of the request, and return them in the order in which they are submitted."""
+        if self._updater is not None:
+            from mesh.jobs.planning.update_order import in_update_order
+
+            jobs = in_update_order(jobs, self._updater.jobs, self._client, mistakes)
+        check_together(jobs, mistakes)
+        return list(jobs)
+
     # --- scenes ---------------------------------------------------------------------------------------
 
     def inspect(self, spec: JobSpec, mistakes: Mistakes) -> list[InspectedScene]:
@@ -97,7 +128,9 @@ class Planner:
             renderer = renderer_of(spec)
         if renderer is None:
             return []
-        common = _read_options(spec, renderer, self.caller.readable, mistakes)
+        common = replace(
+            _read_options(spec, renderer, self.caller.readable, mistakes), is_upload=self.caller.is_upload
+        )
         if spec.checks_out:
             from mesh.jobs.planning.checking_out import check_out
 
@@ -123,19 +156,33 @@ class Planner:
             wish = job_wish(scene, self._config, checkout)
             wish = replace(wish, wish=replace(wish.wish, environment=self.caller.environment))
             scene = replace(scene, wish=wish)
-            if spec.wait_for_files:
-                if scene.chosen_frames is None and scene.engine.knows_frames:
-                    raise FramesUnknown(scene=file.name)
-                job_name(wish)
-                return replace(scene, is_late=True)
-            if not mistakes:
-                self.caller.before_scan(spec, wish)
-                announce(spec, wish, self.caller)
-            with self.caller.working(f"Scanning {file.name}."):
-                prepared = (self.caller.prepare or prepare)(wish)
-            # The node must not add files from a working copy by itself, because that may hold another revision by then.
-            return replace(scene, prepared=replace(prepared, source=None) if checkout else prepared)
+            # A scene that is opened in a sandbox is checked there too.
+            if spec.update and not self.caller.prepare and (known := unchanged_scan(scene, self.records)):
+                return replace(scene, known=known)
+            if not spec.wait_for_files:
+                return self._scan(scene, may_prepare=not mistakes)
+            if spec.update:
+                with suppress(MeshError):  # its files may not be complete yet
+                    return self._scan(scene, may_prepare=False)
+            if scene.chosen_frames is None and scene.engine.knows_frames:
+                raise FramesUnknown(scene=file.name)
+            job_name(wish)
+            return replace(scene, is_late=True)
         return scene
+
+    def _scan(self, scene: InspectedScene, *, may_prepare: bool) -> InspectedScene:
+        """If it `may_prepare`, a missing renderer is offered, and idle nodes start theirs."""
+        spec, wish = scene.spec, scene.wish
+        assert wish is not None
+        if may_prepare:
+            self.caller.before_scan(spec, wish)
+            announce(spec, wish, self.caller)
+        with self.caller.working(f"Scanning {scene.target.file.name}."):
+            prepared = (self.caller.prepare or prepare)(wish)
+        # The node must not add files from a working copy by itself, because that may hold another revision by then.
+        return replace(
+            scene, known=None, prepared=replace(prepared, source=None) if spec.checks_out else prepared
+        )
 
     # --- outputs --------------------------------------------------------------------------------------
 
@@ -144,32 +191,89 @@ class Planner:
         planned = None
         with mistakes:
             check_look(scene.look, scene.files)
-        with mistakes:
+        with mistakes, _proposing_update():
             if scene.is_valid or not scene.spec.scene_output:
-                planned = self._place(scene)
-        with mistakes:
+                planned = self._update(scene) if scene.spec.update and scene.is_valid else self._place(scene)
+        with mistakes, _proposing_update():
+            scene = planned.scene if planned and planned.update else scene
             if (notes := self._ask_node(scene, planned)) and planned:
                 planned = replace(planned, notes=(*planned.notes, *notes))
         return planned
 
-    def _place(self, scene: InspectedScene) -> PlannedJob | None:
-        spec, output = scene.spec, scene.spec.output
-        notes = []
-        if spec.scene_output:
-            if not (scene.prepared and (output := scene.prepared.plan.output)):
-                raise NoSceneOutput(file=scene.target.file.name)
-            notes = [PlanNote(NoteKind.OUTPUT, text, scene.name) for text in scene.prepared.plan.output_notes]
+    def _update(self, scene: InspectedScene) -> PlannedJob | None:
+        """A scene that is known from an earlier job is scanned only if something has to be submitted."""
+        from mesh.jobs.planning.updating import Updater
+
+        if self._updater is None:
+            self._client = self._resources.enter_context(self.caller.connect(scene.spec))
+            if self._client is not None:
+                self._client.require_this_release("--update", since="0.4.0")
+            self._updater = Updater(self.records, self._owners, self._client, self.caller.resumes)
+        version = self._last_version(scene, self._updater) if scene.spec.new_version else ""
+        job = self._place(scene, version)
+        assert job is not None, "the scene is valid"
+        if scene.is_late:
+            return replace(job, update=ShotUpdate(Recipe(job.name), tuple(job.parts)))
+        is_known = scene.known is not None and not has_new_files(job, self.records, scene.known)
+        if is_known or scene.known is None:
+            job = self._updater.update(job)
+        if scene.known is not None and (not is_known or job.frames or job.movies or job.package):
+            return self._update(self._scan(scene, may_prepare=True))
+        assert job.update is not None
+        if version and (job.update.is_stale or job.update.stays_stale) and scene.known is None:
+            whole = self._updater.update(self._place(scene) or job)
+            job = replace(whole, update=whole.update and replace(whole.update, reason=job.update.reason))
+        elif version:  # if it has to wait, the node looks for its version again
+            job = replace(job, scene=scene)
+        return self._after_farm_jobs(job, self._updater)
+
+    def _last_version(self, scene: InspectedScene, updater: Updater) -> str:
+        """The newest version folder that has the shot, if any."""
+        output = self._output(scene)
+        versions = existing_versions(output)
+        return next(
+            (
+                one
+                for one in versions
+                if updater.has_shot(scene.name, self._pattern(scene, in_version(output, one)))
+            ),
+            "",
+        )
+
+    def _after_farm_jobs(self, job: PlannedJob, updater: Updater) -> PlannedJob:
+        """A shot that is current needs no job that it comes after, which may have expired."""
+        if self._client is None:
+            return job
+        waits = []
+        for name in job.scene.terms.after:
+            with suppress(RefusedByNode):
+                status = self._client.job(name).status
+                status = updater.jobs.get(status.successor, status)
+                waits += [status] if not_yet_written([status]) else []
+        return replace(job, update=job.update and replace(job.update, waits_on_farm=tuple(waits)))
+
+    def _output(self, scene: InspectedScene) -> str | None:
+        if scene.spec.scene_output and not scene.own_output:
+            raise NoSceneOutput(file=scene.target.file.name)
+        return scene.own_output if scene.spec.scene_output else scene.spec.output
+
+    def _place(self, scene: InspectedScene, version: str = "") -> PlannedJob | None:
+        """`version` is an existing version folder to use in place of a new one."""
+        spec, output = scene.spec, self._output(scene)
+        texts = scene.prepared.plan.output_notes if scene.prepared and spec.scene_output else ()
+        notes = [PlanNote(NoteKind.OUTPUT, text, scene.name) for text in texts]
         if spec.new_version:
-            version = self._version(scene, output)
-            output, spec = in_version(output, version), spec_in_version(spec, version)
+            chosen = version or self._version(scene, output)
+            output, spec = in_version(output, chosen), spec_in_version(spec, chosen)
             scene = replace(scene, spec=spec)
             text = f"this version's folder is {os.path.dirname(output)}"
             for part, path in (("movie", spec.movie), ("package", spec.dcp or spec.imf)):
                 text += f", and its {part} is {path}" if path else ""
-            notes.append(PlanNote(NoteKind.OUTPUT, text, scene.name))
+            notes += [] if version else [PlanNote(NoteKind.OUTPUT, text, scene.name)]
         pattern = self._pattern(scene, output)
         frames = scene.frames
-        if spec.deliver or not spec.detach:
+        delivers = spec.deliver or spec.update
+        if (delivers or not spec.detach) and scene.known is None:
             frames = frames_to_write(pattern, frames, scene.existing)
             with work_folder(pattern):
                 picture = scene.prepared.plan.picture if scene.prepared else None
@@ -181,15 +285,19 @@ class Planner:
             return None
         destination = spec.destination
         # With --detach, the node only remembers the place, and only if the user chose one.
-        if destination is None and (spec.deliver or (spec.detach and output is not None)):
+        if destination is None and (delivers or (spec.detach and output is not None)):
             destination = destination_of(output, spec.formats, scene.look, scene.existing)
             destination = replace(
                 destination,
                 beside=scene.beside,
-                deliver=spec.deliver,
+                deliver=delivers,
+                overwrite=spec.overwrite,
+                update=spec.update,
                 within=str(self.caller.writable or ""),
             )
         job = PlannedJob(scene, pattern, frames, output, destination)
+        if scene.known is not None:
+            return with_package(known_movies(job), self.caller)
         job = replace(job, notes=(*notes, *bypassed_file_notes(job), *scene_notes(scene)))
         job = with_package(plan_movie(job, self.caller, self._scratch_folder), self.caller)
         return checked_package(job)
@@ -214,17 +322,22 @@ class Planner:
 
     def _ask_node(self, scene: InspectedScene, job: PlannedJob | None) -> list[PlanNote]:
         """Have the node check the request against the nodes and jobs that it knows. Raises every validation error together."""
+        update = job.update if job else None
+        if job is not None and update is not None and not (job.frames or job.movies or job.package):
+            return []
         # A job that waits for files may depend on jobs that are still waiting for their own.
-        terms = replace(scene.terms, after=()) if scene.spec.wait_for_files else scene.terms
+        waits = scene.spec.wait_for_files or (
+            update is not None and bool(update.waits_on_farm) and scene.can_wait
+        )
+        terms, owners = replace(scene.terms, after=()) if waits else scene.terms, self._owners
         with self.caller.connect(scene.spec) as client:
+            kept = list(kept_frame_notes(job, client, owners, self.records)) if job and not update else []
             if client is None:
-                return []
+                return kept
             client.check(CheckRequest(terms))
-            owners = Owners(self.caller.paths.owners, self._config.paths)
             if job is not None and job.is_written and scene.spec.destination is None:
                 check_names(client, job.pattern, job.frames, scene.existing)
-            notes = list(newer_version_notes(scene, owners))
-            notes += kept_frame_notes(job, client, owners) if job else ()
+            notes = [*newer_version_notes(scene, owners), *kept]
             for name in terms.after:
                 with suppress(RefusedByNode):  # the node decides whether there is such a job
                     earlier = client.job(name).status
@@ -240,12 +353,20 @@ class Planner:
                     and (options := scene.engine.glance(scene.wish.wish)) is not None
                 ):
                     find_build(scene.engine, options, (), client)
-            replaced = inputs_being_replaced(scene, owners, client.jobs)
+            replaced = () if update else inputs_being_replaced(scene, owners, client.jobs)
             return notes + [
                 PlanNote(NoteKind.SCENE, str(error).rstrip("."), scene.name) for error in replaced
             ]
 
     # --- resources ------------------------------------------------------------------------------------
+
+    @cached_property
+    def records(self) -> Records:
+        return Records(self.caller.paths, self._config.paths)
+
+    @cached_property
+    def _owners(self) -> Owners:
+        return Owners(self.caller.paths.owners, self._config.paths)
 
     @cached_property
     def _config(self) -> NodeConfig:
@@ -261,6 +382,24 @@ class Planner:
 
     def _scratch_folder(self) -> Path:
         return self._resources.enter_context(staging_folder(prefix="mesh-plan-"))
+
+
+@contextmanager
+def _proposing_update() -> Iterator[None]:
+    """The checks of existing files also serve commands that have no --update."""
+    try:
+        yield
+    except MeshError as errors:
+        mistakes = Mistakes()
+        for error in errors.each:
+            if isinstance(reason := error.details.get("reason"), str):
+                error.details["reason"] = reason.replace(
+                    OVERWRITE_IT,
+                    "Add --update to replace it if it is stale, or --overwrite to replace it anyway",
+                )
+            kind = {OutputExists: FramesExist, DestinationBusy: FramesComing}.get(type(error))
+            mistakes.add(kind(**error.details) if kind else error)
+        mistakes.tell()
 
 
 def spec_in_version(spec: JobSpec, version: str) -> JobSpec:

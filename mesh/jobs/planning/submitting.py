@@ -3,27 +3,30 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import field, replace
 
 from mesh.api.bodies.core import SubmitReceipt
 from mesh.api.bodies.movies import MovieJobs
-from mesh.api.bodies.plans import NoteKind, PlanNote
+from mesh.api.bodies.plans import NoteKind, PlanNote, ShotPlan
 from mesh.api.client import ApiClient
 from mesh.api.convert import to_json
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.files.sending import Progress
 from mesh.jobs.kinds.movie.sources import job_frames
 from mesh.jobs.kinds.movie.submitting import submit_movie
-from mesh.jobs.kinds.movie.wish import MovieWish
-from mesh.jobs.planning.plan import PlannedJob, PlannedPackage
+from mesh.jobs.planning.plan import PlannedJob, ShotUpdate, shot_plan
+from mesh.jobs.planning.shot_recipes import part_recipe, shot_recipe
 from mesh.jobs.results.outputs import DEFAULT_FOLDER
+from mesh.jobs.results.recipes import Records
 from mesh.jobs.spec.options import with_absolute_paths
 from mesh.jobs.submission import pending_request, submit, submitter
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.frames import format_frames
 from mesh.model.ids import JobId
 from mesh.model.kinds import Kind
+from mesh.model.status import JobState
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,28 +52,44 @@ class PlanSubmission:
     """Surrounds the upload of each job, and gives a function that gets its progress."""
     jobs: list[SubmittedJob] = field(default_factory=list)
     """The jobs that exist. After an interruption, these are the ones that stay submitted."""
+    shots: dict[PlannedJob, ShotPlan] = field(default_factory=dict)
+    """What was done for each shot of an update."""
+    may_defer: bool = True
+    """Whether the node may update shots later. If not, they are put into `held`."""
+    held: list[PlannedJob] = field(default_factory=list)
     may_exist: bool = False
     """Whether the node has been sent a job, even if it has not answered."""
     keep_folders: Callable[[], None] = lambda: None
     """Called if any job may exist afterwards, so that no other request gets its version folder."""
+
+    @property
+    def shown(self) -> list[JobId]:
+        """The jobs that write the request's files."""
+        updated = (one for shot in self.shots.values() for one in (*shot.jobs, shot.deferred) if one)
+        return list(dict.fromkeys((*(job for one in self.jobs for job in one.shown), *map(_job_id, updated))))
 
     def submit(self, plan: Sequence[PlannedJob]) -> list[SubmittedJob]:
         """Submit the jobs that have anything to render. If one is refused, those before it are deleted again.
 
         Raises FileChanged and the errors of `mesh.jobs.submission.submit`.
         """
-        ids = {job: job.submitted_as for job in plan if job.submitted_as is not None}
-        new = [job for job in plan if job.frames and job not in ids]
+        ids = {job: [job.submitted_as.hex()] for job in plan if job.submitted_as is not None}
+        new = [job for job in plan if (job.frames or job.update) and job not in ids]
         for job in new:
             if job.package is not None:
                 self.client.require_this_release("a job's package", since="0.3.0")
             elif job.movies and job.scene.is_late:
                 self.client.require_this_release("the movie of a job that waits for its files", since="0.3.0")
-            if job.scene.prepared is not None:
+            if job.scene.prepared is not None and job.frames and not (job.update and job.update.is_deferred):
                 job.scene.prepared.check_unchanged()
         try:
             for job in new:
-                ids[job] = self._submit(job, [ids[other].hex() for other in job.after if other in ids])
+                after = [one for other in job.after for one in ids.get(other, ())]
+                ids[job] = (
+                    self._update(job, job.update, after, ids)
+                    if job.update
+                    else [self._submit(job, after).hex()]
+                )
         except MeshError as error:
             self._withdraw()
             self.may_exist &= bool(self.jobs) or error.exit_code is ExitCode.NO_MESH
@@ -79,6 +98,53 @@ class PlanSubmission:
             if self.jobs or self.may_exist:
                 self.keep_folders()
         return self.jobs
+
+    def _update(
+        self,
+        job: PlannedJob,
+        update: ShotUpdate,
+        after: Sequence[str],
+        ids: Mapping[PlannedJob, Sequence[str]],
+    ) -> list[str]:
+        """Returns the jobs that render the shot's frames, or the ID under which it waits."""
+        from mesh.jobs.planning.update_submitting import awaited_jobs, deferred_request, take_up
+
+        shot, has_all = shot_plan(job, update), len(job.frames) == len(job.scene.frames)
+        renders = [
+            one.job.job for one in update.continued if one.frames and one.job.state is not JobState.CANCELLED
+        ]
+        waits, is_deferred, made = awaited_jobs(update, self.shots, ids), update.is_deferred, []
+        if not is_deferred:
+            take_up(self.client, job, update)
+            if job.frames:
+                whole = job if has_all else replace(job, movies=(), package=None)
+                renders.append(self._submit(whole, after).hex())
+                made = self.jobs[-1].shown
+            lacks_parts = not has_all and bool(job.movies or job.package)
+            if lacks_parts and (update.source or not shot.frames):
+                made += self._attach(job, update.source)
+            elif (
+                lacks_parts and job.scene.can_wait
+            ):  # its movie is made from the files, once they are written
+                is_deferred, waits = True, renders
+            elif lacks_parts:
+                shot = replace(shot, left=(*shot.left, "submit it again to make its movie"), stays_stale=True)
+        shot = self.shots[job] = replace(shot, jobs=(*shot.jobs, *(one.hex() for one in made)))
+        if not (is_deferred and self.may_defer):
+            self.held += [job] * is_deferred
+            return renders
+        self._note_sending()
+        deferred = self.client.submit_pending(deferred_request(job, after, waits)).job.hex()
+        self.shots[job] = replace(shot, deferred=deferred)
+        return [deferred]
+
+    def _attach(self, job: PlannedJob, source: str) -> list[JobId]:
+        """Submit the movies and the package of a shot that is not rendered again. Without a `source` job, they read its files."""
+        self._note_sending()
+        made = [attach_package(self.client, source, job)] if job.package else []
+        return made + [
+            attach_movie(self.client, source, job, index).movie for index in range(len(job.movies))
+        ]
 
     def _submit(self, job: PlannedJob, after: Sequence[str]) -> JobId:
         scene, warnings = job.scene, list[str]()
@@ -97,6 +163,7 @@ class PlanSubmission:
             self._note_sending()
             self.jobs.append(SubmittedJob(job, self.client.submit_pending(request)))
             return self.jobs[-1].receipt.job
+        terms = replace(terms, recipe=draft_recipe(job, Records.of(self.client.paths)))
         prepared = replace(scene.prepared, terms=terms, plan=replace(scene.prepared.plan, frames=job.frames))
         with self.storing() as progress:
             receipt = submit(
@@ -111,10 +178,10 @@ class PlanSubmission:
         self.jobs.append(SubmittedJob(job, receipt, notes=notes))
         if job.package is not None:
             self.jobs[-1] = replace(
-                self.jobs[-1], package=attach_package(self.client, receipt.job, job.package, terms.ticket)
+                self.jobs[-1], package=attach_package(self.client, receipt.job.hex(), job)
             )
         for index in range(len(job.movies)):
-            movie = attach_movie(self.client, receipt.job, job.movies, index, terms.ticket)
+            movie = attach_movie(self.client, receipt.job.hex(), job, index)
             self.jobs[-1] = replace(self.jobs[-1], movies=(*self.jobs[-1].movies, movie))
         return receipt.job
 
@@ -126,19 +193,40 @@ class PlanSubmission:
         made: list[JobId] = []
         for one in self.jobs:
             made += [*one.shown, *(movie.segments for movie in one.movies)]
+        made += [_job_id(shot.deferred) for shot in self.shots.values() if shot.deferred]
         if made:
             with suppress(MeshError):
                 self.client.delete_jobs(*(job.hex() for job in made))
                 self.jobs.clear()
 
 
-def attach_movie(
-    client: ApiClient, job: JobId, wishes: Sequence[MovieWish], index: int, ticket: str
-) -> MovieJobs:
-    """Submit one of a job's movies. `ticket` is that of the job."""
-    frames = job_frames(client, job.hex(), is_new=True)
-    terms = replace(frames.terms, ticket=ticket and movie_ticket(ticket, len(wishes) - 1 - index))
-    return submit_movie(client, replace(frames, terms=terms), wishes[index], attached=True)
+def _job_id(text: str) -> JobId:
+    return JobId(bytes.fromhex(text))
+
+
+def draft_recipe(job: PlannedJob, records: Records) -> str:
+    """Return `JobTerms.recipe`. A single frame of the add-on belongs to no film."""
+    if job.spec.unlisted:
+        return ""
+    return records.draft(job.update.recipe if job.update else shot_recipe(job, records))
+
+
+def attach_movie(client: ApiClient, source: str, job: PlannedJob, index: int) -> MovieJobs:
+    """Submit one of a job's movies. `source` is the job that has its frames, or empty if only their files do."""
+    wish, ticket = job.movies[index], job.spec.ticket
+    recipe = part_recipe(job, wish.output, Records.of(client.paths))
+    if source:
+        frames = job_frames(
+            client, source, format_frames(job.scene.frames) if job.update else "", is_new=True
+        )
+        frames = replace(frames, whole=(frames.frames[0], frames.frames[-1]))
+    else:
+        from mesh.jobs.planning.update_submitting import written_frames
+
+        frames, wish = written_frames(job, wish)
+        recipe = replace(recipe, shot=job.update.writer if job.update else "")
+    terms = replace(frames.terms, ticket=ticket and movie_ticket(ticket, len(job.movies) - 1 - index))
+    return submit_movie(client, replace(frames, terms=terms), wish, attached=True, recipe=recipe)
 
 
 def movie_ticket(ticket: str, later: int = 0) -> str:
@@ -146,10 +234,15 @@ def movie_ticket(ticket: str, later: int = 0) -> str:
     return f"{ticket}/{later}/movie" if later else f"{ticket}/movie"
 
 
-def attach_package(client: ApiClient, job: JobId, package: PlannedPackage, ticket: str = "") -> JobId:
-    """Have the node submit a job's package, unless it has done so before. `ticket` is that of the job."""
-    request = replace(package.request, ticket=ticket and package_ticket(ticket))
-    return JobId(bytes.fromhex(client.attach_package(job.hex(), request).job))
+def attach_package(client: ApiClient, source: str, job: PlannedJob) -> JobId:
+    """Have the node submit a job's package, unless it has done so before. `source` is the job that has its frames."""
+    assert job.package is not None
+    records, request, ticket = Records.of(client.paths), job.package.request, job.spec.ticket
+    recipe = records.draft(replace(part_recipe(job, job.package.output, records), shot=source))
+    if job.update and not job.package.frames:  # the source may be longer than the shot is now
+        request = replace(request, options=(*request.options, f"frames={format_frames(job.scene.frames)}"))
+    request = replace(request, ticket=ticket and package_ticket(ticket), recipe=recipe)
+    return _job_id(client.attach_package(source, request).job)
 
 
 def package_ticket(ticket: str) -> str:

@@ -8,8 +8,7 @@ from mesh.api.bodies.plans import PlanNote, PlanSummary
 from mesh.api.client import ApiClient
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.planning.caller import Caller
-from mesh.jobs.planning.clashes import check_together
-from mesh.jobs.planning.plan import steps_of
+from mesh.jobs.planning.plan import shots_of, steps_of
 from mesh.jobs.planning.planner import Planner
 from mesh.jobs.planning.submitting import PlanSubmission
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
@@ -31,18 +30,19 @@ def plan_and_submit(client: ApiClient, spec: JobSpec, caller: Caller, submitted_
         raise BadSpec(reason="The request names no scene. Put one into `files`.")
     notes, mistakes = list[PlanNote](), Mistakes()
     with Planner(replace(caller, note=notes.append)) as planner:
-        jobs = planner.plan(replace(spec, detach=True), mistakes)
-        check_together(jobs, mistakes)
+        jobs = planner.together(planner.plan(replace(spec, detach=True), mistakes), mistakes)
         mistakes.tell()
         notes += (note for job in jobs for note in job.notes)
         if caller.is_dry_run:
-            return PlanSummary(steps_of(jobs), tuple(notes))
+            return PlanSummary(steps_of(jobs), tuple(notes), shots=shots_of(jobs))
         submission = PlanSubmission(client, submitted_by or submitter(), keep_folders=planner.keep_folders)
         submitted = submission.submit(jobs)
     notes += (note for one in submitted for note in one.notes)
-    ids = [job for one in submitted for job in one.shown]
+    ids, shots = submission.shown, tuple(submission.shots.values())
     try:
-        return PlanSummary(steps_of(jobs), tuple(notes), tuple(client.job(job.hex()).status for job in ids))
+        return PlanSummary(
+            steps_of(jobs), tuple(notes), tuple(client.job(job.hex()).status for job in ids), shots
+        )
     except MeshError as error:
         names, accepted = listed(map(short, ids)), [job.hex() for job in ids]
         raise StatusUnknown(names=names, reason=error, jobs=accepted, notes=notes) from error

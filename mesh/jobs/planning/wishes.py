@@ -65,7 +65,7 @@ def job_wish(scene: InspectedScene, config: NodeConfig, checkout: Checkout | Non
     by_scene = spec.deliver or spec.scene_output or len(chosen_scenes(renderer, spec)) > 1
     if not spec.engine and (own := engine_of(file)).name != renderer.name:
         raise MixedEngines(file=file, engine=own.name, other=renderer.name)
-    if spec.wait_for_files and by_scene and target.scene and not name:
+    if spec.wait_for_files and not spec.update and by_scene and target.scene and not name:
         # The file cannot be asked yet whether it has other scenes.
         name = scene_job_name(file.stem, target.scene)
     options = engine_options(renderer, spec, target.scene)
@@ -97,6 +97,7 @@ def job_wish(scene: InspectedScene, config: NodeConfig, checkout: Checkout | Non
         spec.extra,
         scene.readable,
         look=scene.look,
+        may_lack_files=spec.update,
     )
 
 

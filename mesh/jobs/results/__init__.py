@@ -5,6 +5,11 @@ collection       follows a job, and writes each frame once all of it is there
 reader           tracks which of a job's results are current
 ownership        which job owns an output file, and who may take it over
 claims           the numbered record of claims on the names in one folder
+receipts         which result each written file holds
+recipes          the files and options that each job was made from
+freshness        derives from those two whether files are current
+digests          the digests of files, which are read only if they have changed
+line_log         the file format of receipts and digests
 mounts           whether an output folder is on a shared volume
 shortfall        requested frames that a job lacks, or whose files are obsolete
 outputs          `-o` patterns, and the files that exist already

@@ -15,7 +15,7 @@ import shutil
 import stat
 import zlib
 from collections.abc import Iterable, Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from functools import lru_cache
 from pathlib import Path
 
@@ -27,6 +27,9 @@ from mesh.model.frames import FrameSet, format_frames, parse_ranges
 from mesh.system import files, locks
 from mesh.system.changes import fingerprint_of
 
+SHARED_RECORD = ".mesh-owners"
+RECEIPTS = "receipts"
+"""The log in a record that `receipts.py` keeps."""
 _FILE = "claim.json"
 _NUMBER = re.compile(r"[1-9][0-9]{0,17}")
 _MARKER = re.compile(r"([0-9a-f]{32})\.(-?[0-9]{1,10})")
@@ -103,7 +106,7 @@ class ClaimRecord:
         draft = self.folder / f"new-{secrets.token_hex(8)}"
         draft.mkdir()
         try:
-            _open_like(self.folder, draft)
+            open_like(self.folder, draft)
             fields = {
                 "job": claim.job,
                 "stem": claim.stem,
@@ -114,7 +117,7 @@ class ClaimRecord:
             with (draft / _FILE).open("xb") as file:
                 file.write(json.dumps({**fields, "frames": format_frames(claim.frames)}).encode())
                 files.sync_file(file)
-            _open_like(self.folder, draft / _FILE)
+            open_like(self.folder, draft / _FILE)
             number = max(self._numbers(), default=0) + 1
             while not _rename(draft, self.folder / str(number)):
                 number += 1
@@ -130,10 +133,16 @@ class ClaimRecord:
             files.replace(entry, aside)
         files.remove_tree(aside)
 
-    @contextmanager
-    def locked(self, names: Iterable[str]) -> Iterator[None]:
+    def locked(self, names: Iterable[str]) -> AbstractContextManager[None]:
         """Keep other writers away from these files. Where the disk has no locks, the claims alone decide."""
-        numbers = {zlib.crc32(_folded(name)) % _LOCKS for name in names}
+        return self._locked({zlib.crc32(_folded(name)) % _LOCKS for name in names})
+
+    def appending(self) -> AbstractContextManager[None]:
+        """Keep other writers away from the logs in the record. This can be used inside `locked`."""
+        return self._locked({_LOCKS})
+
+    @contextmanager
+    def _locked(self, numbers: set[int]) -> Iterator[None]:
         with ExitStack() as stack:
             for path in (self.folder / f"lock-{number}" for number in sorted(numbers)):
                 with suppress(OSError):
@@ -142,7 +151,7 @@ class ClaimRecord:
                         lock = _open_lock(path)
                         stack.callback(os.close, lock)
                         if os.fstat(lock).st_nlink == 1:  # a hard link could be any file of this user's
-                            _open_like(self.folder, path)
+                            open_like(self.folder, path)
                         locks.acquire(lock)
             yield
 
@@ -151,7 +160,7 @@ class ClaimRecord:
             raise OSError(None, f"{self.folder.name} in it is a link")
         if not self.folder.is_dir():
             self.folder.mkdir(parents=True, exist_ok=True)
-            _open_like(self.folder.parent, self.folder)
+            open_like(self.folder.parent, self.folder)
 
     def _numbers(self) -> list[int]:
         try:
@@ -159,6 +168,11 @@ class ClaimRecord:
         except (FileNotFoundError, NotADirectoryError):
             return []
         return [int(name) for name in names if _NUMBER.fullmatch(name)]
+
+
+def local_record(local: Path, real: str) -> Path:
+    """The record of an output folder among this machine's, given the folder's real path."""
+    return local / hashlib.sha256(os.fsencode(name_key(real))).hexdigest()[:32]
 
 
 def marker(entry: Path, name: str) -> Path:
@@ -186,7 +200,7 @@ def _folded(name: str) -> bytes:
     return composed(name).casefold().encode(errors="replace")
 
 
-def _open_like(folder: Path, path: Path) -> None:
+def open_like(folder: Path, path: Path) -> None:
     """Every user who may write to the output folder must be able to use its record."""
     with suppress(OSError):  # it is another user's, or the file system has no modes
         (shutil.copymode if path.is_dir() else files.share_like)(folder, path)

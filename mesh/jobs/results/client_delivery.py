@@ -23,7 +23,7 @@ from mesh.jobs.results.ownership import Owners, PendingWriter
 from mesh.jobs.results.polling import Pause, Poller
 from mesh.jobs.results.shortfall import obsolete_frames
 from mesh.model.delivery import UNDER_WAY, Destination
-from mesh.model.frames import format_frames, frames_in_words
+from mesh.model.frames import format_frames, frames_in_words, parse_frames
 from mesh.model.ids import short
 from mesh.model.status import JobState, JobStatus
 from mesh.model.words import listed
@@ -65,9 +65,12 @@ def report_present(
 
 def own_obsolete(client: ApiClient, job: str, pattern: OutputPattern, frames: Iterable[int]) -> set[int]:
     """The frames whose files are older than a rerender, unless they are another job's."""
-    old = obsolete_frames(pattern, frames, client.results(job, 0).rerenders)
+    owners, status = _owners(client), client.job(job).status
+    old = obsolete_frames(owners.receipts(), pattern, frames, client.results(job, 0).rerenders)
+    if old and is_destination(status, pattern) and (written := client.delivery(job).written):
+        old.difference_update(parse_frames(written))  # an earlier release has left no receipts
     with _disk_errors(pattern):
-        return old - _owners(client).of(job, pattern, old, strict=False).taken
+        return old - owners.of(job, pattern, old, strict=False).taken
 
 
 class ClientDelivery:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from contextlib import nullcontext
+from contextlib import contextmanager, nullcontext
 from dataclasses import field, replace
 from pathlib import Path
 from typing import Protocol
@@ -17,14 +17,17 @@ from mesh.api.bodies.core import ResultEntry, ResultPage
 from mesh.api.client import ApiClient
 from mesh.api.errors import DownloadBroken, RefusedByNode
 from mesh.engines.output.writer_client import PayloadUseless
+from mesh.engines.payloads.complete import is_complete
 from mesh.engines.payloads.finished import extra_files
 from mesh.engines.protocol import Existing, WriteFrame, Written
 from mesh.errors import ExitCode, MeshError
+from mesh.jobs.results.digests import read_digest
 from mesh.jobs.results.outputs import OutputPattern, disk_error
 from mesh.jobs.results.outstanding import Outstanding
 from mesh.jobs.results.ownership import FileTaken, Owners
 from mesh.jobs.results.polling import MAX_PAUSE, MIN_PAUSE, Pause, Poller
 from mesh.jobs.results.reader import PATIENCE_SECONDS, PayloadsLost, ResultReader
+from mesh.jobs.results.receipts import Receipt, look_key, real_file
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.frames import FrameSet, format_frames, parse_frames
 from mesh.model.ids import Digest
@@ -32,6 +35,7 @@ from mesh.model.look import Look, Remark
 from mesh.model.status import ENDED, JobStatus, MeshStatus
 from mesh.model.traits import Picture
 from mesh.system import files as system_files
+from mesh.system.staging import publish_file, staging_folder
 
 _SOFTWARE = "render-mesh 0.1.0"
 """Names the release that defined the layout of our EXR files, so that a job collects to the same bytes in every release."""
@@ -67,6 +71,8 @@ class FrameWritten:
     """Those of `files` that were there already, and are left as they were."""
     copied: bool = False
     """With `--reuse`: the node copied an earlier result instead of rendering the frame."""
+    epoch: int = 0
+    """As in `ResultEntry`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,6 +129,8 @@ class Collector:
     """Whether a job that has not ended is no longer worth waiting for."""
     ceded: set[int] = field(default_factory=set)
     """The rendered frames that are not written, because another job owns their files."""
+    may_replace: Callable[[str], bool] | None = None
+    """If set, it is asked about the real path of each existing file, and the others are kept."""
     name: str = ""
     """The job's, once the node has told it."""
     _results: ResultReader = field(init=False)
@@ -232,7 +240,17 @@ class Collector:
         """Count a frame whose `files` another node has written, if it made them from the frame's current result."""
         if _made_of(self._results.ready[frame]) != {pixels}:
             return None
+        self._add_receipts(frame, files, is_read=False)
         return self._count_written(frame, Written(files))
+
+    def recognise(self, frame: int) -> None:
+        """Give receipts to the existing files that equal those of a rendered frame. Raises the errors of `attempt` and `_write`."""
+        assert self._picture is not None, "a job that has results has begun"
+        with (
+            self._results.payloads(frame, self.work) as payloads,
+            self._staged(self._request(frame, self._picture, payloads, Existing.OVERWRITE)) as (written, _),
+        ):
+            self._add_receipts(frame, [one for one in written.files if read_digest(one[0]) == one[1]])
 
     def _write_ready(self) -> Iterator[Update]:
         """Writes every frame that can be had; the others are asked for again after the next look, which comes soon."""
@@ -271,10 +289,50 @@ class Collector:
                         self.pattern.folder / name for name in keep
                     }:
                         system_files.remove(false)
-                    written = self.writer.write(replace(request, keep=keep))
+                    if self.may_replace is not None and existing is Existing.OVERWRITE:
+                        written = self._write_sparing(replace(request, keep=keep), self.may_replace)
+                    else:
+                        written = self.writer.write(replace(request, keep=keep))
+                    self._add_receipts(frame, [one for one in written.files if one[0] not in written.kept])
         except OSError as error:
             raise disk_error(error, self.pattern.folder) from error
         return self._count_written(frame, written)
+
+    def _write_sparing(self, request: WriteFrame, may_replace: Callable[[str], bool]) -> Written:
+        """Only the result has the names of all its files, so they are written elsewhere first."""
+        others, kept = {str(self.pattern.folder / name) for name in request.keep}, []
+        with self._staged(request) as (written, staged):
+            for (file, digest), source in zip(written.files, staged, strict=True):
+                # An interrupted attempt may have written it, but not its receipt.
+                is_free = file not in others and (may_replace(real_file(file)) or read_digest(file) == digest)
+                if is_free or not is_complete(Path(file)):
+                    Path(file).parent.mkdir(parents=True, exist_ok=True)
+                    publish_file(source, Path(file))
+                else:
+                    kept.append(file)
+        return replace(written, kept=tuple(kept))
+
+    @contextmanager
+    def _staged(self, request: WriteFrame) -> Iterator[tuple[Written, list[Path]]]:
+        """Write a frame into the work folder. Yields its files under their final paths, and where they are now."""
+        with staging_folder(self.work) as folder:
+            aside = replace(self.pattern, folder=folder)
+            files, name = tuple(map(str, aside.files(request.frame))), str(aside.name(request.frame))
+            written = self.writer.write(replace(request, files=files, name=name))
+            staged = [Path(file) for file, _ in written.files]
+            final = (str(self.pattern.folder / file.relative_to(folder)) for file in staged)
+            digests = (digest for _, digest in written.files)
+            yield replace(written, files=tuple(zip(final, digests, strict=True))), staged
+
+    def _add_receipts(self, frame: int, files: Iterable[tuple[str, str]], *, is_read: bool = True) -> None:
+        first, *others = self._results.ready[frame]
+        result = "" if others else first.pixels.hex()
+        look = "" if self._picture and self._picture.files else look_key(self.look)
+        receipts = (
+            (file, Receipt(self.job, frame, digest, "", result, first.epoch, look)) for file, digest in files
+        )
+        if self.owners is not None:
+            self.owners.receipts().add(self.pattern.folder, receipts, is_read=is_read)
 
     def _count_written(self, frame: int, written: Written) -> FrameWritten:
         entries, known = self._results.ready[frame], self._results.use(frame)
@@ -283,7 +341,14 @@ class Collector:
         nodes = tuple(dict.fromkeys(entry.node for entry in (*pieces, *entries)))
         self._own[frame] = [file for file, _ in written.files if file not in written.kept]
         return FrameWritten(
-            frame, written.files, nodes, written.remark, written.suits, written.kept, entries[0].copied
+            frame,
+            written.files,
+            nodes,
+            written.remark,
+            written.suits,
+            written.kept,
+            entries[0].copied,
+            entries[0].epoch,
         )
 
     def _request(

@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import field
 from enum import StrEnum
+from functools import lru_cache
 from pathlib import Path
 
 from mesh.config.names import composed
@@ -72,6 +73,13 @@ class OutputExists(MeshError):
     kind = "OutputExists"
 
 
+class FramesExist(OutputExists):
+    """{names} in {folder} would be overwritten. Add --update to render only what is missing or stale, --overwrite to replace
+    them all, or --skip-existing to keep them."""
+
+    kind = "OutputExists"
+
+
 class UnwritableFolder(MeshError):
     """The folder {folder} cannot be written to: {reason}. Choose another with -o."""
 
@@ -114,9 +122,18 @@ class OutputPattern:
     """The further files of every frame that are known, as in `Plan.beside`."""
 
     def name(self, frame: int) -> Path:
-        """Return a frame's path without an extension. As in Blender, a minus sign precedes the padding: `-0005`."""
+        """Return a frame's path without an extension."""
+        return self.folder / self.file_name(frame)
+
+    def file_name(self, frame: int) -> str:
+        """The last part of `name`. As in Blender, a minus sign precedes the padding: `-0005`."""
         sign = "-" if frame < 0 else ""
-        return self.folder / re.sub("#+", lambda hashes: f"{sign}{abs(frame):0{len(hashes[0])}d}", self.stem)
+        return re.sub("#+", lambda hashes: f"{sign}{abs(frame):0{len(hashes[0])}d}", self.stem)
+
+    def frame_of(self, name: str) -> int | None:
+        """The frame that a file of this name belongs to, whatever its case. It is 1 if the pattern has no number."""
+        found = _names(self.stem, self.endings).fullmatch(composed(name))
+        return found and (int(found[1]) if found.groups() else 1)
 
     def files(self, frame: int) -> tuple[Path, ...]:
         """One file per ending."""
@@ -160,6 +177,12 @@ class OutputPattern:
             return f"{self.folder / self.stem}{self.endings[0]}"
         dot = "." * all(ending.startswith(".") for ending in self.endings)  # a view's suffix comes before it
         return f"{self.folder / self.stem}{dot}{{{','.join(ending[len(dot) :] for ending in self.endings)}}}"
+
+
+@lru_cache(maxsize=256)
+def _names(stem: str, endings: tuple[str, ...]) -> re.Pattern[str]:
+    numbered = r"(-?\d+)".join(map(re.escape, re.split("#+", composed(stem))))
+    return re.compile(f"{numbered}(?:{'|'.join(map(re.escape, endings))})", re.IGNORECASE)
 
 
 def name_key(name: str) -> str:

@@ -10,7 +10,6 @@ so they are recorded when they are written, and belong to the latest request tha
 
 from __future__ import annotations
 
-import hashlib
 import os
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
@@ -22,21 +21,38 @@ from mesh.config.volumes import Volume
 from mesh.engines.payloads.complete import is_complete
 from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
-from mesh.jobs.results.claims import ClaimRecord, NameClaim, mark, marked, marker
+from mesh.jobs.results.claims import (
+    RECEIPTS,
+    SHARED_RECORD,
+    ClaimRecord,
+    NameClaim,
+    local_record,
+    mark,
+    marked,
+    marker,
+)
 from mesh.jobs.results.mounts import is_shared
 from mesh.jobs.results.outputs import OutputPattern, name_key
+from mesh.jobs.results.receipts import Receipts
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.frames import FrameSet, frames_in_words
 from mesh.model.ids import short
 from mesh.system import files
 
-SHARED_RECORD = ".mesh-owners"
 _UNUSED_SECONDS = 30 * 86400.0
+_RECEIPT_SECONDS = 3 * 365 * 86400.0
 
 
 class DestinationBusy(MeshError):
     """{name} ({job}) is still going to write {frames} to {pattern}. Add --overwrite to write them with this job instead,
     or choose another place with -o."""
+
+    kind = "DestinationBusy"
+
+
+class FramesComing(DestinationBusy):
+    """{name} ({job}) is still going to write {frames} to {pattern}. Add --update to continue that job if nothing has changed,
+    or --overwrite to write them with this job instead, or choose another place with -o."""
 
     kind = "DestinationBusy"
 
@@ -80,6 +96,9 @@ class Owners:
         """`local` holds this machine's records. A node that only writes other machines' jobs needs none."""
         self._local = local
         self._volumes = volumes
+
+    def receipts(self) -> Receipts:
+        return Receipts(self._local, self._volumes)
 
     def of(
         self, job: str, pattern: OutputPattern, frames: Iterable[int], *, strict: bool = True
@@ -264,12 +283,17 @@ class Owners:
                     mark(own, name, frame)
 
     def forget_unused(self, jobs: Collection[str]) -> None:
-        """Remove this machine's old records of the folders in which none of `jobs` has a claim."""
+        """Remove this machine's old records of the folders in which none of `jobs` has a claim. Receipts last longer."""
         for folder in self._local.glob("*") if self._local else ():
             with suppress(OSError):
-                claims = ClaimRecord(folder).newest_first(strict=False)
+                record, log = ClaimRecord(folder), folder / RECEIPTS
                 is_old = time.time() - folder.stat().st_mtime > _UNUSED_SECONDS
-                if is_old and not any(claim.job in jobs for _, claim in claims):
+                claims = list(record.newest_first(strict=False)) if is_old else []
+                if not is_old or any(claim.job in jobs for _, claim in claims):
+                    continue
+                for entry, _ in claims:
+                    record.withdraw(entry)
+                if not log.exists() or time.time() - log.stat().st_mtime > _RECEIPT_SECONDS:
                     files.remove_tree(folder)
 
     def _records(self, folder: Path) -> list[ClaimRecord]:
@@ -277,7 +301,7 @@ class Owners:
         real, shared = os.path.realpath(folder), folder / SHARED_RECORD
         if self._local is None:
             return [ClaimRecord(shared)]
-        local = self._local / hashlib.sha256(os.fsencode(name_key(real))).hexdigest()[:32]
+        local = local_record(self._local, real)
         has_both = is_shared(os.path.abspath(folder), real, self._volumes) or os.path.isdir(shared)
         return [ClaimRecord(one) for one in ((shared, local) if has_both else (local,))]
 

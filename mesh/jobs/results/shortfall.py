@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-import time
+import os
 from collections.abc import Iterable
-from contextlib import suppress
-from pathlib import Path
 
 from mesh.errors import ExitCode, MeshError
+from mesh.jobs.results.freshness import frame_files
 from mesh.jobs.results.outputs import OutputPattern
+from mesh.jobs.results.receipts import Receipts
 from mesh.model.frames import frames_in_words
 from mesh.model.rerenders import Rerender, Rerenders
-from mesh.system.staging import staging_folder
 
 
 class ObsoleteFiles(MeshError):
@@ -28,21 +27,14 @@ def absence_notes(name: str, asked: Iterable[int], chosen: Iterable[int]) -> lis
     return [f"{name} does not have {frames_in_words(absent)}, which --frames names"] if absent else []
 
 
-def obsolete_frames(pattern: OutputPattern, frames: Iterable[int], requests: Iterable[Rerender]) -> set[int]:
-    """The frames with a file that is older than their last rerender. Only its time shows that, because no node tracks a copy."""
-    rerenders, patterns, obsolete = Rerenders(requests), pattern.with_others(), set()
-    again = list(filter(rerenders.epoch, frames))
-    lag = _clock_lag(pattern.folder) if again else 0.0
-    for frame in again:
-        for file in (file for one in patterns for file in one.files(frame)):
-            with suppress(OSError):
-                if (file.stat().st_mtime + lag) * 1000 < rerenders.epoch(frame):
-                    obsolete.add(frame)
-    return obsolete
-
-
-def _clock_lag(folder: Path) -> float:
-    """The seconds by which new files in a folder seem too old. A file server stamps them with its own clock."""
-    with suppress(OSError), staging_folder(folder, ".mesh-") as probe:
-        return time.time() - probe.stat().st_mtime
-    return 0.0
+def obsolete_frames(
+    receipts: Receipts, pattern: OutputPattern, frames: Iterable[int], requests: Iterable[Rerender]
+) -> set[int]:
+    """The frames that were rendered again, and have a file without a receipt for the new result."""
+    rerenders = Rerenders(requests)
+    return {
+        frame
+        for frame, path in frame_files(pattern, filter(rerenders.epoch, frames))
+        if os.path.exists(path)
+        and not ((receipt := receipts.newest(path)) and receipt.epoch >= rerenders.epoch(frame))
+    }

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 from mesh.jobs.results.outputs import DEFAULT_FOLDER, UnwritableFolder, names_folder
@@ -15,6 +16,14 @@ _VERSION = re.compile(r"v(\d{1,9})", re.IGNORECASE | re.ASCII)
 def versions_folder(output: str | None) -> Path:
     """Return the folder that holds the version folders of `-o output`."""
     return _split(output)[0]
+
+
+def existing_versions(output: str | None) -> list[str]:
+    """Return the names of the version folders for `-o output`, the newest first."""
+    with suppress(OSError):
+        found = filter(None, map(_VERSION.fullmatch, os.listdir(versions_folder(output))))
+        return [one[0] for one in sorted(found, key=lambda one: -int(one[1]))]
+    return []
 
 
 def next_version(output: str | None, *, reserve: bool = True) -> str:

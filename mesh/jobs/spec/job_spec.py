@@ -490,6 +490,13 @@ class JobSpec:
     """Leave the movie on the farm, from where it can be downloaded. `movie` then only names it."""
     source: SourceRevision | None = key(None, permission=NONE)
     ticket: str = key("", permission=NONE)
+    update: bool = key(
+        False,
+        "Render only what is missing or stale, in the order of the dependencies. It replaces only unchanged files of the "
+        "same shot. This machine's node writes the frames.",
+        WRITE,
+        before="overwrite",
+    )
 
     def without_movie(self) -> JobSpec:
         return replace(self, movie=None, preset=None, burn_in=False)._without_unused()

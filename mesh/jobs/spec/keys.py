@@ -62,6 +62,8 @@ class Key:
     """It can be given several times, and its value is a tuple."""
     section: str = ""
     """The heading of the help that begins with this option."""
+    before: str = ""
+    """The field that it precedes in the help. New fields come last in the class, because programs may pass them by position."""
     of_pixels: bool = False
     """It has no effect on files that the renderer writes itself."""
     name: str = ""

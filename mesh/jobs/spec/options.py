@@ -48,6 +48,10 @@ def keys_for(renderer: Engine[Any]) -> list[Key]:
     own = [one for one in engine_keys(renderer) if one.flag not in kept]
     taken = {one.flag for one in own}
     general = [one for one in FIELDS.values() if one.help and one.flag not in taken]
+    for moved in [one for one in general if one.before and FIELDS[one.before] in general]:
+        general.remove(moved)
+        at = general.index(following := FIELDS[moved.before])
+        general[at : at + 1] = replace(moved, section=following.section), replace(following, section="")
     place = general.index(FIELDS["name"])
     return [*general[:place], *own, *general[place:]]
 

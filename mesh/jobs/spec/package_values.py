@@ -46,6 +46,15 @@ def request_of(source: str, request: ShotPackageRequest) -> PackageRequest:
     return read_request(source, values, request.look)
 
 
+def content_options(request: ShotPackageRequest) -> Iterator[tuple[str, str, bool]]:
+    """Yield the flag and the value of each option that decides what is in the package, and whether it names a file to read."""
+    for key, text in _pairs(request.options):
+        if key.flag in ("dcp", "imf"):
+            yield key.flag, "", False
+        elif key.flag not in _OF_THE_SPEC:
+            yield key.flag, text, key.path is not None
+
+
 def command_words(request: ShotPackageRequest) -> list[str]:
     """Return the options with which `mesh package` makes the same package."""
     pairs = [

@@ -56,7 +56,9 @@ def with_terms(spec: JobSpec, terms: JobTerms) -> JobSpec:
 def existing_of(spec: JobSpec) -> Existing:
     if spec.overwrite and spec.skip_existing:
         raise BadSpec(reason="--overwrite and --skip-existing cannot be used together.")
-    if spec.overwrite:
+    if spec.update and (spec.overwrite or spec.skip_existing or spec.destination):
+        raise BadSpec(reason="--update cannot be used with --overwrite, --skip-existing or a `destination`.")
+    if spec.overwrite or spec.update:
         return Existing.OVERWRITE
     return Existing.SKIP if spec.skip_existing else Existing.REFUSE
 

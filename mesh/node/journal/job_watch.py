@@ -15,10 +15,11 @@ from mesh.journal.notifier import BACKLOG_DAYS
 from mesh.journal.table import DAY_MS
 from mesh.model.alerts import AlertEvent
 from mesh.model.controls import ScoutStatus
-from mesh.model.delivery import DeliveryState
+from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.ids import JobId, short
 from mesh.model.machines import Hold
 from mesh.model.status import ENDED, JobState
+from mesh.model.verdict import Verdict
 from mesh.model.words import duration, plural
 from mesh.node.journal.history import KEPT_DAYS, job_record
 from mesh.node.journal.writer import JournalWriter, unix_ms
@@ -137,14 +138,18 @@ class JobWatch:
         if view.reuse:
             rendered += f" ({view.reuse.text(len(view.manifest.frames))})"
         episode: tuple[EditName, ...]
+        verdict = (status := job_status(self._node, view)).verdict
         if view.state is JobState.FAILED:
             event, verb, episode = AlertEvent.JOB_FAILED, "has failed", REVIVING
             last = "".join(f" Last error: {one}." for one in failures(self._node, view)[:1])
             text = f"{view.frames_failed} of {frames} failed. See: mesh logs {short(job)}.{last}"
-        elif view.state is JobState.DONE and state is DeliveryState.DELIVERED:
+        elif verdict is Verdict.OUTDATED and state not in UNDER_WAY:
+            event, verb, episode = AlertEvent.JOB_DELIVERED, "is rendered, but outdated", _NEW_EPOCH
+            text = f"{frames}, {rendered}, but {status.outdated}."
+        elif verdict is Verdict.CURRENT:
             event, verb, episode = AlertEvent.JOB_DELIVERED, f"is delivered{again}", _NEW_EPOCH
             text = f"{frames}, {rendered} and saved on {self._node.directory.node_name(view.submitter)}."
-        elif view.state is JobState.DONE and state in (DeliveryState.NONE, DeliveryState.PARTIAL):
+        elif verdict is Verdict.RENDERED:
             event, verb, episode = AlertEvent.JOB_DELIVERED, f"is rendered{again}", _NEW_EPOCH
             text = f"{frames}, {rendered}. If you have not saved them yet, run: mesh collect {short(job)}"
         else:

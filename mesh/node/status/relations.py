@@ -11,8 +11,9 @@ from mesh.errors import MeshError
 from mesh.model.frames import FrameSet, covers, format_frames
 from mesh.model.kinds import Kind, kind_of
 from mesh.model.status import ENDED, JobState, JobStatus, MovieStatus
+from mesh.model.verdict import Verdict
 from mesh.node.status.wait_reasons import WaitReasons
-from mesh.sched.graph import Cause
+from mesh.sched.ledger.verdict import Cause
 from mesh.sched.view_types import JobView
 from mesh.sched.views import Views
 
@@ -20,17 +21,29 @@ from mesh.sched.views import Views
 def with_relations(status: JobStatus, view: JobView, views: Views, told: WaitReasons) -> JobStatus:
     graph, kind = views.graph, kind_of(view.manifest)
     newest, owner = graph.newest(view.job), graph.owner(view.job)
-    outdated = why_outdated(view, views, told)
-    if kind is status.kind and newest == view.job and not (owner or outdated or kind is Kind.MOVIE):
+    outdated, versions = why_outdated(view, views, told), graph.newer_versions(view.job)
+    lost_files = views.findings(view.job).lost_files
+    is_related = newest != view.job or owner or outdated or versions or lost_files or kind is Kind.MOVIE
+    if kind is status.kind and not is_related:
         return status  # most jobs have no relations, and a status is slow to copy
-    return replace(
+    cause, own = graph.outdated(view.job) if outdated else None, view.manifest.frames
+    later = (one.frames for one in filter(None, map(views.manifest, versions)))
+    status = replace(
         status,
         kind=kind,
         successor="" if newest == view.job else newest.hex(),
         part_of=owner.hex() if owner else "",
         outdated=outdated,
+        outdated_source=cause.name if cause and cause.cause is Cause.INHERITED else "",
+        lost_files=lost_files,
+        newer_version=versions[-1].hex() if versions else "",
+        superseded=any(frames[0] <= own[-1] and own[0] <= frames[-1] for frames in later),
         movie=_movie(status, view, views, told) if kind is Kind.MOVIE else None,
     )
+    if status.verdict is Verdict.REPLACED and status.scouting and status.scouting.finished:
+        waiting = f"another job has taken over its files; cancel it with: {told.command(view, 'cancel')}"
+        return replace(status, waiting=waiting, scouting=None)
+    return status
 
 
 def why_outdated(view: JobView, views: Views, told: WaitReasons) -> str:
@@ -38,18 +51,16 @@ def why_outdated(view: JobView, views: Views, told: WaitReasons) -> str:
     found = views.graph.outdated(view.job)
     if found is None or views.graph.successors(view.job):
         return ""
+    if found.cause is Cause.INHERITED:
+        return f"it depends on {found.name}, which is outdated; bring that job up to date first"
+    what = f"{found.name} was {'resubmitted' if found.cause is Cause.REPLACED else 'rendered again'}"
     kind = kind_of(view.manifest)
-    what = {
-        Cause.REPLACED: f"{found.name} was resubmitted",
-        Cause.CHANGED: f"{found.name} was rendered again",
-        Cause.INHERITED: f"it depends on {found.name}, which is outdated",
-    }[found.cause]
-    if found.cause is Cause.INHERITED and kind in (Kind.PACKAGE, Kind.MOVIE, Kind.SEGMENTS):
-        return f"{what}; bring that job up to date first"
+    if kind not in (Kind.MOVIE, Kind.SEGMENTS, Kind.PACKAGE):
+        return f"{what}; submit this job's scene again with --update"
+    if kind is not Kind.SEGMENTS and views.graph.owner(view.job):
+        return f"{what}; submit its shot again with --update"
     if kind is Kind.PACKAGE:
         return f"{what}; make the package again from the new frames"
-    if kind not in (Kind.MOVIE, Kind.SEGMENTS):
-        return f"{what}; submit this job's scene again to use the new frames"
     if found.cause is Cause.REPLACED and _can_be_made_again(view, views):
         return f"{what}; make the movie again with: {told.command(view, 'resubmit')}"
     return f"{what}; encode the folder that has the new frames"

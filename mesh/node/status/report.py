@@ -50,6 +50,7 @@ from mesh.sched.view_types import ActivityView, JobView
 from mesh.sites.events import NOWHERE
 from mesh.system.confined import Confined
 from mesh.wire.effects import Address
+from mesh.wire.jobs import EditName
 from mesh.wire.trust import Conviction
 
 SHOWN_EVENTS = 50
@@ -351,8 +352,19 @@ def job_status(
         frames_reused=view.reuse.unchanged if view.reuse else 0,
         reuse_saved_seconds=view.reuse.seconds_saved if view.reuse else 0.0,
         reuse_summary=view.reuse.text(len(manifest.frames)) if view.reuse else "",
+        verdict_ms=_last_report_ms(node, view),
     )
     return with_relations(status, view, node.core.scheduler.views, told)
+
+
+def _last_report_ms(node: Node, view: JobView) -> int:
+    if view.submitter == node.me or not view.delivery.unix_ms:
+        return 0
+    member = node.core.membership.view(view.submitter)
+    if member is not None and member.state in (NodeState.ALIVE, NodeState.SUSPECT):
+        return 0
+    edits = node.core.scheduler.views.edits(view.job)
+    return max((view.delivery.unix_ms, *(edit.counter for edit in edits if edit.name is EditName.VERDICT)))
 
 
 def _machines(node: Node, view: JobView, told: WaitReasons) -> JobMachines:

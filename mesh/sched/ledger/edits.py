@@ -35,6 +35,7 @@ _NUMBERS = {
     EditName.UNLISTED: range(2),
     EditName.SCENE: range(2),
     EditName.OVERWRITTEN: range(2),
+    EditName.VERDICT: range(2),
     EditName.SCOUT: range(MAX_SCOUTS + 1),
     EditName.FRAME_TIMEOUT: range(MAX_TIMEOUT + 1),
     EditName.MAX_NODES: range(MAX_NODES + 1),
@@ -56,6 +57,7 @@ _WORDS = {
     EditName.PART_OF: 1,
     EditName.UNAFFECTED: MOST_JOBS,
     EditName.OUTDATED: 1,
+    EditName.VERDICT: 3,
     EditName.START_AT: 1,
 }
 _NODES = {EditName.ON: MOST_NODES, EditName.KEEPERS: MOST_NODES}

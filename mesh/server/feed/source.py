@@ -42,7 +42,14 @@ _JobNews = (
     | sched.ResultKnown
     | sched.UnitFailed
 )
-_OUTDATING = (EditName.SUCCESSOR, EditName.RERENDER, EditName.CONTINUE, EditName.UNAFFECTED)
+_OUTDATING = (
+    EditName.SUCCESSOR,
+    EditName.RERENDER,
+    EditName.CONTINUE,
+    EditName.UNAFFECTED,
+    EditName.OVERWRITTEN,
+    EditName.VERDICT,
+)
 _NODE_NEWS = (gossip.MemberUp, gossip.MemberDown, gossip.MemberSuspected, gossip.MemberCleared)
 
 

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from mesh.api.bodies.core import Nothing
-from mesh.api.bodies.delivery import DeliveryDetail, WrittenFrames
+from mesh.api.bodies.delivery import DeliveryDetail, FilesOnDisk, WrittenFrames
 from mesh.config.web import WebPermission
 from mesh.model.delivery import Destination
-from mesh.model.kinds import Kind
 from mesh.model.status import JobStatus
 from mesh.server.checks import needs
 from mesh.server.handlers import Call
@@ -17,11 +16,13 @@ async def delivery(call: Call) -> DeliveryDetail:
     return call.service.deliveries.detail(call.job(), call.query["after"])
 
 
+async def on_disk(call: Call) -> FilesOnDisk:
+    return await call.service.deliveries.verdicts.on_disk(call.job())
+
+
 async def deliver(call: Call) -> JobStatus:
     job = call.job()
-    is_package = call.service.job(job).status.kind is Kind.PACKAGE
-    if not (is_package and await call.service.packages.restore(job)):
-        await call.service.deliveries.deliver(job, call.body)
+    await call.service.deliveries.deliver(job, call.body)
     return call.service.job(job).status
 
 
@@ -39,6 +40,15 @@ DELIVERY_ROUTES = (
         delivery,
         DeliveryDetail,
         query=(Query("after", int, 0, "The value of `cursor` in the previous response."),),
+        web=Web.VIEWER,
+    ),
+    Route(
+        "files_on_disk",
+        "GET",
+        "/v1/jobs/{id}/delivery/on-disk",
+        "Compare a job's written files and its scene with this machine's disk.",
+        on_disk,
+        FilesOnDisk,
         web=Web.VIEWER,
     ),
     Route(

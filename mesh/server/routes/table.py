@@ -34,6 +34,7 @@ from mesh.api.bodies.core import (
     Withdrawal,
     Withdrawn,
 )
+from mesh.api.bodies.plans import ShotPlan
 from mesh.api.legacy.requests import SettingsPendingRequest, SettingsSubmitRequest
 from mesh.api.terms import JobChange
 from mesh.config.web import WebPermission
@@ -175,6 +176,15 @@ ROUTES: tuple[Route, ...] = (
         web_check=check_pending_submission,
     ),
     Route(
+        "update_outcome",
+        "GET",
+        "/v1/updates/{update}",
+        "Get what an update that had to wait has done. `update` is the value of its `deferred`, which is empty once it has ended.",
+        handlers.update_outcome,
+        ShotPlan,
+        web=Web.VIEWER,
+    ),
+    Route(
         "job",
         "GET",
         "/v1/jobs/{id}",
@@ -189,6 +199,7 @@ ROUTES: tuple[Route, ...] = (
                 "1 refuses a name that is also the start of another job's ID, as requests that change a job do.",
                 high=1,
             ),
+            Query("newest", int, 0, "With `changing`, 1 lets a name mean its shot's newest version.", high=1),
         ),
         web=Web.VIEWER,
     ),

@@ -5,12 +5,14 @@
     succession.py passes a destination on to a resubmitted job
     deliverer.py  one job's delivery: writes what is rendered, and reports to the other nodes
     record.py     what is stored of a delivery, and the rules for which frames are due
-    takeover.py   has jobs notice that their files were replaced, and outdates the jobs that used them
+    takeover.py   has jobs notice that their files were replaced
+    verdicts.py   traces the inputs of this machine's jobs, and publishes what it finds
     place.py      the destination on the disk: its file names, its mount and its work folder
     sharing.py    invites rendering nodes to write to a destination on a shared volume
     direct.py     their side: writes the frames that this node renders
-    receipts.py   the files on the volume by which the two agree
+    slots.py      the files on the volume by which the two agree
     hook.py       the user's command, which gets the paths of a delivered job
+    former_packages.py   converts the records that release 0.3.0 kept of packages
     threads.py    the threads that touch destinations, which may hang
     writers.py    the writer processes that all deliveries share
     host.py       what they need of the node

@@ -24,20 +24,23 @@ from mesh.engines.output.writer_client import NameTaken
 from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
 from mesh.jobs.results.collection import Collector, FrameWritten, Writer
+from mesh.jobs.results.freshness import are_alike
 from mesh.jobs.results.outputs import disk_error
 from mesh.jobs.results.ownership import Owners, Ownership
+from mesh.jobs.results.receipts import real_file
+from mesh.jobs.results.recipes import Records
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.delivery import UNDER_WAY, DeliveryState
-from mesh.model.frames import few_ranges
+from mesh.model.frames import few_ranges, frames_in_words
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.status import ENDED, JobState
 from mesh.node.errors import HomeUnwritable
 from mesh.sched.events import ActOnJob, Watch
 from mesh.sched.ledger.delivery import delivery_words
 from mesh.sched.views import Views
-from mesh.services.delivery.receipts import Receipts
-from mesh.services.delivery.record import DeliveryRecord, frames_in
+from mesh.services.delivery.record import DeliveryRecord, PackageOrder, PackageWriter, frames_in
 from mesh.services.delivery.sharing import SharedWriting
+from mesh.services.delivery.slots import FrameSlots
 from mesh.services.delivery.threads import DiskThreads
 from mesh.services.shelf import Shelf
 from mesh.wire.jobs import EditName
@@ -54,6 +57,8 @@ _FIRST_RETRY, _USUAL_RETRY, _LAST_RETRY = 1.0, 15.0, 300.0
 """The pause after a failure doubles up to the usual one, or further if the attempts themselves take long."""
 _WATCH_SECONDS = 5.0
 """How often the ledger of another machine's job is requested, which keeps it coming."""
+_UNKNOWN = "0" * 64
+"""Stands for the job of a package that was written without a claim."""
 _SILENT_SECONDS = 60.0
 """After this long in one call, the status says that the destination may be hanging."""
 
@@ -71,10 +76,12 @@ class Depot:
     shelf: Shelf[DeliveryRecord]
     arrived: Callable[[JobId, FrameWritten], None]
     owners: Owners
-    review_rivals: Callable[[Deliverer], Awaitable[None]]
-    """Called when a job has written files, or has given its file names back."""
-    outdate_dependents: Callable[[JobId], None]
+    records: Callable[[], Records]
+    review_rivals: Callable[[Deliverer, bool], Awaitable[None]]
+    """Called when a job has written files, or has given its file names back, and with whether it has no more to write."""
+    mark_overwritten: Callable[[JobId], None]
     """Called when another request has replaced a job's files."""
+    write_package: PackageWriter
     volumes: Sequence[Volume] = ()
     threads: DiskThreads = field(default_factory=DiskThreads)
     saving: trio.Lock = field(default_factory=trio.Lock)
@@ -102,6 +109,7 @@ class Deliverer:
         self._collector: Collector | None = None
         self._shared = SharedWriting(depot.volumes, depot.views, depot.feed, depot.threads)
         self._changes = 0
+        self._packaging = trio.CancelScope()
         self._owner_changes = self._owners_read = 0
         self._pause = 0.0
         self._retry_at = 0.0
@@ -119,6 +127,9 @@ class Deliverer:
         """Why rendered frames are not being written."""
         if time.monotonic() - self._calling_since > _SILENT_SECONDS:
             return f"writing to {self.record.place.folder} has taken over a minute; check that its drive responds"
+        if self.record.spared and not (self.problem or self.waiting):
+            frames = frames_in_words(frames_in(self.record.spared))
+            return f"--update has kept the files of {frames}, which were changed or are not from this shot"
         return self.problem or self.waiting
 
     def change(self, record: DeliveryRecord) -> None:
@@ -126,6 +137,7 @@ class Deliverer:
         self._set(record)
         self._collector = self._saved = None
         self._changes += 1
+        self._packaging.cancel()
         self.problem, self.waiting = "", ""
         self._pause = self._retry_at = self.wake_at = 0.0
 
@@ -197,6 +209,10 @@ class Deliverer:
             )
 
         ownership = await self._in_thread(read)
+        order = record.package if record.written else None
+        is_replaced = order is not None and await self._in_thread(order.is_replaced, place)
+        if is_replaced:
+            ownership = Ownership(set(), {_UNKNOWN: set(self.frames)}, {_UNKNOWN: set(self.frames)})
         # Any user of a share can write a claim, so that alone does not lift a takeover by a job that has frames.
         takers = (self._depot.views.job(one, shares=False) for one in self.record.ceded_to)
         if any(view is not None and view.frames_done for view in takers):
@@ -219,7 +235,7 @@ class Deliverer:
                 # The graph of jobs knows by itself that a successor outdates them.
                 earlier = self._depot.views.graph.predecessors(self.record.job)
                 if taker not in self.record.family or taker in earlier:
-                    self._depot.outdate_dependents(self.record.job)
+                    self._depot.mark_overwritten(self.record.job)
 
     async def try_to_check_owners(self) -> None:
         """If the claims cannot be read now, the next turn reports that, and nothing is written until they can."""
@@ -233,20 +249,6 @@ class Deliverer:
             return await self._in_thread(self._depot.owners.has_extra_files, self.record.job.hex(), folder)
         return True
 
-    async def neighbours(self) -> list[JobId]:
-        """The jobs that have claims in the same folder. Raises OSError."""
-        jobs = await self._in_thread(self._depot.owners.jobs_in, self.record.place.pattern.folder)
-        return [JobId(bytes.fromhex(one)) for one in jobs]
-
-    async def has_taken_from(self, other: JobId) -> bool:
-        """Whether this job owns any file that `other` has asked for. Raises OSError."""
-        owners, pattern, job = self._depot.owners, self.record.place.pattern, other.hex()
-
-        def read() -> dict[str, set[int]]:
-            return owners.lost(job, pattern, owners.of(job, pattern, self.frames, strict=False).others, ())
-
-        return bool((await self._in_thread(read)).get(self.record.job.hex()))
-
     def rivals(self, deliverers: Iterable[Deliverer]) -> list[Deliverer]:
         """Those of the other `deliverers` whose frames have the same file names."""
         job, place = self.record.job, self.record.place
@@ -258,8 +260,12 @@ class Deliverer:
 
         def remove() -> None:
             place.check_reachable()
-            Receipts(Path(place.folder), record.job).remove()
+            FrameSlots(Path(place.folder), record.job).remove()
             place.close(record.job, ())
+            if record.package:
+                from mesh.jobs.kinds.package.staging import discard_staging
+
+                discard_staging(place.whole)
 
         await self._in_thread(remove)
         await self._release()
@@ -279,7 +285,7 @@ class Deliverer:
         # If the job is resubmitted, its successor may take the names from these owners again.
         previous = tuple(JobId(bytes.fromhex(one)) for one in (await self._in_thread(release)).others)
         self._set(replace(self.record, claimed=False, succeeds=previous))
-        await self._depot.review_rivals(self)
+        await self._depot.review_rivals(self, True)
 
     def _is_abandoned(self) -> bool:
         """Whether the job was cancelled before it rendered anything."""
@@ -300,6 +306,7 @@ class Deliverer:
             return
         named = {frame for one in requests for part in few_ranges(one.frames) for frame in part}
         named.update(result.unit.frame for one in false if (result := views.result_of(record.job, one)))
+        named.update(self.frames if record.package else ())
         # A frame that is due may be on its way to the disk right now.
         record = record.with_outdated(named & self.due.union(frames_in(record.written)))
         epochs = (*record.rerenders, *(one.epoch for one in requests))
@@ -327,21 +334,20 @@ class Deliverer:
         if self._ready() or self._expects_more() or self._is_unverified():
             return DeliveryState.HELD if self.problem else DeliveryState.PENDING
         written = frames_in(record.written)
+        if record.package and record.ceded and not self._depot.views.successors(record.job):
+            return DeliveryState.REPLACED
         if len(written) == len(self.frames):
             return DeliveryState.DELIVERED
         if any(frame not in written for frame in frames_in(record.ceded)):
             return DeliveryState.REPLACED
-        return DeliveryState.PARTIAL if written else DeliveryState.NONE
-
-    def is_current(self) -> bool:
-        """Whether the job has its check mark."""
-        job, graph = self.record.job, self._depot.views.graph
-        is_stale = graph.outdated(job) or graph.successors(job) or self.record.overwritten()
-        return not is_stale and self.state() is DeliveryState.DELIVERED
+        return DeliveryState.PARTIAL if written or record.spared else DeliveryState.NONE
 
     def _ready(self) -> bool:
-        """Whether any frame is rendered and due."""
-        return bool(self.due) and not self.due.isdisjoint(self._depot.views.ended_frames(self.record.job)[0])
+        """Whether any frame is rendered and due. A package needs all of them."""
+        if not self.due:
+            return False
+        done = self._depot.views.ended_frames(self.record.job)[0]
+        return len(done) == len(self.frames) if self.record.package else not self.due.isdisjoint(done)
 
     def _expects_more(self) -> bool:
         """The results of another machine's job may arrive here after the news of its end."""
@@ -362,7 +368,10 @@ class Deliverer:
                 await self._release()
             elif record.wanted(self.frames):
                 await self.check_owners()
-            if self._ready():
+            if self._ready() and record.package:
+                await self._write_package()
+                more = True
+            elif self._ready():
                 problem, more = await self._write()
             elif self._is_unverified() and not self._expects_more():
                 await self._verify()
@@ -393,7 +402,7 @@ class Deliverer:
         job, place = self.record.job, self.record.place
         collector = self._collector = self._collector or self._new_collector()
         written: list[FrameWritten] = []
-        problem, changes = "", self._changes
+        problem, changes, spared = "", self._changes, set[int]()
         try:
             await self._in_thread(place.open, job)
             while (await self._in_thread(collector.poll)).entries:
@@ -408,6 +417,10 @@ class Deliverer:
                     if done := await self._write_frame(collector, frame):
                         written.append(done)
                         self._depot.arrived(job, done)
+                        if bool(done.kept and collector.may_replace) and await self._in_thread(
+                            self._has_old, done
+                        ):
+                            spared.add(frame)
                 except NameTaken as error:
                     problem = problem or self._in_the_way(error)
         finally:
@@ -415,9 +428,10 @@ class Deliverer:
             await self._in_thread(place.close, job, [file for one in written for file, _ in one.files])
             collector.client.close()
             if written:
-                await self._depot.review_rivals(self)
+                await self._depot.review_rivals(self, len(written) >= len(self.due))
             if written and self._changes == changes:
-                self._set(self.record.with_written([one.frame for one in written]))
+                self._set(self.record.with_written([one.frame for one in written if one.frame not in spared]))
+                self._set(self.record.with_spared(spared))
         outstanding = collector.outstanding
         self.waiting = (
             outstanding.words(None).rstrip(".") if outstanding.held or outstanding.off_hours else ""
@@ -430,10 +444,10 @@ class Deliverer:
         """Raises NameTaken rather than replace a file that has appeared since the job was submitted."""
         record = self.record
         existing = record.existing(frame)
-        if receipt := await self._shared.receipt(record, frame):
-            if self._shared.is_being_written(frame, receipt):
+        if slot := await self._shared.slot(record, frame):
+            if self._shared.is_being_written(frame, slot):
                 return None
-            if written := collector.adopt(frame, receipt.pixels, receipt.files):
+            if written := await self._in_thread(collector.adopt, frame, slot.pixels, slot.files):
                 return written
             existing = Existing.OVERWRITE  # the files are from another result of this job
         if existing is Existing.REFUSE and frame not in frames_in(record.begun):
@@ -477,9 +491,40 @@ class Deliverer:
             place.work(record.job),
             look,
             owners=depot.owners,
+            may_replace=partial(_may_replace, depot.records(), record.job)
+            if record.destination.update
+            else None,
         )
 
+    def _has_old(self, written: FrameWritten) -> bool:
+        """Whether a file that an update has kept is anything but a retouched copy of the same version."""
+        records, job = self._depot.records(), self.record.job.hex()
+        receipts = (records.receipts.own(real_file(file)) for file in written.kept)
+        return not all(
+            one and one.epoch == written.epoch and are_alike(records, one.job, job) for one in receipts
+        )
+
+    async def _write_package(self) -> None:
+        """A package is written whole, by a process that may need hours."""
+
+        async def report(order: PackageOrder, progress: str) -> None:
+            self.record, self.waiting = replace(self.record, package=order), progress
+            await self.try_to_save()
+
+        changes, written = self._changes, None
+        try:
+            with trio.CancelScope() as self._packaging:
+                written = await self._depot.write_package(self.record, report)
+        finally:
+            self.waiting = ""
+        if written:
+            await self._depot.review_rivals(self, True)
+        if written is not None and self._changes == changes:
+            self._set(self.record.with_written(self.frames) if written else self.record.ceding(self.frames))
+
     def _cannot_write(self, error: Exception) -> str:
+        if self.record.package:
+            return f"{str(error).rstrip('.')}. This node keeps trying, until you run: mesh delete {short(self.record.job)}"
         return (
             f"{str(error).rstrip('.')}. This node keeps trying; to use another folder, run: "
             f"mesh collect {short(self.record.job)} --deliver -o FOLDER"
@@ -494,6 +539,8 @@ class Deliverer:
         self.turns_written += record.written != before.written
         if replace(record, begun=before.begun) != before:
             self.due = record.due(self.frames)
+        if record.ceded:
+            self._packaging.cancel()
 
     def _wake(self, at: float) -> None:
         self.wake_at = min(self.wake_at, at)
@@ -504,3 +551,9 @@ class Deliverer:
             return await self._depot.threads.run(self.record.place.mount, partial(function, *arguments))
         finally:
             self._calling_since = math.inf
+
+
+def _may_replace(records: Records, job: JobId, path: str) -> bool:
+    records.receipts.refresh()
+    recipe = records.recipe(job.hex())
+    return recipe is not None and records.may_replace(path, recipe.name)

@@ -1,6 +1,6 @@
 """Writes the frames that this node renders straight to a shared volume, if its owner allows that.
 
-A node writes only into a folder in which the job's submitter has put its receipts, and never replaces a file. Whatever it
+A node writes only into a folder in which the job's submitter has put its slots, and never replaces a file. Whatever it
 leaves out or fails to write is delivered by the submitter's node as usual.
 """
 
@@ -11,6 +11,7 @@ import math
 import os
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 import trio
@@ -21,14 +22,15 @@ from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
 from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.ownership import FileTaken, Owners
+from mesh.jobs.results.receipts import Receipt, Receipts
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, JobId
 from mesh.model.manifest import Manifest
 from mesh.model.units import Unit
 from mesh.node.runtime import Node
 from mesh.node.storage.volumes.mounts import resolve_inside
-from mesh.services.delivery.receipts import Receipts
 from mesh.services.delivery.sharing import output_on_volume
+from mesh.services.delivery.slots import FrameSlots
 from mesh.system import files as system_files
 from mesh.system import paths
 from mesh.system.staging import staging_folder
@@ -113,9 +115,9 @@ def write_frame(frame: DirectFrame, mount: str, store: BlockStore, scratch: Path
         or not (name.name and name.name.isprintable())
     ):
         raise OSError(None, "the file name is not valid")
-    receipts = Receipts(folder, frame.job)
-    resolve_inside(folder, receipts.folder.relative_to(folder).as_posix())
-    with staging_folder(receipts.folder) as work, staging_folder(scratch) as local:
+    slots = FrameSlots(folder, frame.job)
+    resolve_inside(folder, slots.folder.relative_to(folder).as_posix())
+    with staging_folder(slots.folder) as work, staging_folder(scratch) as local:
         payload, staging = local / "payload", work / "frame"
         staging.mkdir()
         with payload.open("wb") as stream:
@@ -131,11 +133,14 @@ def write_frame(frame: DirectFrame, mount: str, store: BlockStore, scratch: Path
         ):
             if any(os.path.lexists(folder / relative) for relative in names.values()):
                 raise FileExistsError
-            receipts.claim(frame.frame)
+            slots.claim(frame.frame)
             for file, target in targets.items():
                 target.parent.mkdir(parents=True, exist_ok=True)
                 system_files.replace(file, target)
-            receipts.complete(frame.frame, frame.pixels, digests)
+            slots.complete(frame.frame, frame.pixels, digests)
+            receipt = partial(Receipt, frame.job.hex(), frame.frame, result=frame.pixels.hex())
+            written = ((folder / name, receipt(digest)) for name, digest in digests.items())
+            Receipts(None).add(folder, written, is_read=False)
 
 
 def _sync_and_hash(path: Path) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import math
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -12,6 +13,8 @@ import trio
 
 from mesh.jobs.results.destination import LeadsOutside
 from mesh.model.ids import JobId, short
+from mesh.model.status import JobStatus
+from mesh.model.verdict import Verdict
 from mesh.services.delivery.deliverer import Deliverer, Depot
 from mesh.services.delivery.hook import run_hook
 from mesh.services.delivery.host import DeliveryHost
@@ -19,6 +22,7 @@ from mesh.services.delivery.place import NotMounted
 from mesh.services.delivery.succession import Successions
 from mesh.services.delivery.takeover import Takeovers
 from mesh.services.delivery.threads import in_own_thread
+from mesh.services.delivery.verdicts import Verdicts
 
 logger = logging.getLogger(__name__)
 
@@ -38,12 +42,16 @@ class Dispatcher:
         deliverers: dict[JobId, Deliverer],
         successions: Successions,
         takeovers: Takeovers,
+        verdicts: Verdicts,
+        describe: Callable[[JobStatus], JobStatus],
     ) -> None:
         self._host = host
         self._depot = depot
         self._deliverers = deliverers
         self._successions = successions
         self._takeovers = takeovers
+        self._verdicts = verdicts
+        self._describe = describe
         self._marks: dict[JobId, object] = {}
         self._busy: set[str] = set()
         """The folders that are being written. Jobs that share one take turns."""
@@ -56,7 +64,7 @@ class Dispatcher:
         revision = self._host.revision
         async with trio.open_nursery() as nursery:
             known = {job.hex() for job in self._host.views.jobs()}
-            nursery.start_soon(in_own_thread, partial(self._depot.owners.forget_unused, known))
+            nursery.start_soon(in_own_thread, partial(self._forget_unused, known))
             while True:
                 seen = revision.number
                 wake_at = self.dispatch(nursery)
@@ -67,12 +75,18 @@ class Dispatcher:
                 with trio.move_on_at(min(wake_at, self._close_writers_at)):
                     await revision.wait_change(seen)
 
+    def _forget_unused(self, known: set[str]) -> None:
+        self._depot.owners.forget_unused(known)
+        with suppress(OSError):
+            self._depot.records().forget_unused(known)
+
     def dispatch(self, nursery: trio.Nursery) -> float:
         """Starts the deliverers that have something to do, and returns when the next one will."""
         now = trio.current_time()
-        wake_at = self._takeovers.review_shares(now)
+        wake_at = min(self._takeovers.review_shares(now), self._verdicts.dispatch(nursery, now))
         for job, deliverer in list(self._deliverers.items()):
-            folder, mark = deliverer.record.place.real_folder, self._host.views.change_mark(job)
+            place, mark = deliverer.record.place, self._host.views.change_mark(job)
+            folder = str(place.whole) if deliverer.record.package else place.real_folder
             if folder in self._busy or deliverer.is_serving:
                 continue
             if mark is None and (job in self._marks or deliverer.wake_at <= now):
@@ -109,7 +123,7 @@ class Dispatcher:
                 self._busy.discard(folder)
                 self._close_writers_at = trio.current_time() + _WRITER_SECONDS
         record = deliverer.record
-        if record.hook_due and record.job not in self._hooks and deliverer.is_current():
+        if record.hook_due and record.job not in self._hooks and self._is_current(deliverer):
             self._hooks.add(record.job)
             nursery.start_soon(self._run_hook, deliverer)
         if (
@@ -119,6 +133,12 @@ class Dispatcher:
         ):
             self._host.warn("delivery-held", f"{manifest.name} cannot be delivered: {deliverer.problem}")
         self._host.revision.bump()
+
+    def _is_current(self, deliverer: Deliverer) -> bool:
+        job = deliverer.record.job
+        if deliverer.due or self._host.views.manifest(job) is None:
+            return False
+        return self._describe(self._host.status(job)).verdict is Verdict.CURRENT
 
     async def _run_hook(self, deliverer: Deliverer) -> None:
         """The hook counts as run only afterwards, so a node that stops meanwhile runs it again."""

@@ -52,5 +52,5 @@ async def run_hook(config: DeliveryConfig, record: DeliveryRecord, name: str) ->
 
 def _input(record: DeliveryRecord, facts: dict[str, str]) -> bytes:
     pattern = record.place.pattern
-    files = [str(file) for frame in frames_in(record.written) for file in pattern.files(frame)]
+    files = list({str(file): None for frame in frames_in(record.written) for file in pattern.files(frame)})
     return f"{json.dumps({**facts, 'frames': record.written, 'files': files})}\n".encode()

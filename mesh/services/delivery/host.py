@@ -10,11 +10,15 @@ from mesh.api.client import ApiClient
 from mesh.config.delivery import DeliveryConfig
 from mesh.config.volumes import Volume
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.features import Feature
 from mesh.model.ids import JobId, NodeId
+from mesh.model.status import JobStatus
 from mesh.node.monitoring.revision import Revision
 from mesh.node.runtime import Node
+from mesh.node.status.report import job_status
 from mesh.sched.view_types import JobView
 from mesh.sched.views import Views
+from mesh.services.delivery.record import PackageWriter
 from mesh.services.delivery.writers import Writers
 
 
@@ -31,14 +35,19 @@ class DeliveryHost:
     """Makes a client of the node's own control API, which connects when it is first used."""
     warn: Callable[[str, str], None]
     """Takes the kind and the text of an event."""
+    status: Callable[[JobId], JobStatus]
+    """Returns that of a known job, without what `Deliveries.describe` adds."""
+    write_package: PackageWriter
     writers: Writers = field(default_factory=Writers)
     volumes: tuple[Volume, ...] = ()
     hook: DeliveryConfig = field(default_factory=DeliveryConfig)
     steers: Callable[[NodeId], bool] = lambda _submitter: True
     """Whether this node may change the jobs of that submitter."""
+    has_older_nodes: Callable[[], bool] = lambda: False
+    """Whether any member cannot read the VERDICT register."""
 
     @classmethod
-    def of(cls, node: Node, view: Callable[[JobId], JobView]) -> DeliveryHost:
+    def of(cls, node: Node, view: Callable[[JobId], JobView], write_package: PackageWriter) -> DeliveryHost:
         connect = partial(ApiClient, node.paths)
         return cls(
             node.me,
@@ -48,7 +57,13 @@ class DeliveryHost:
             node.revision,
             connect,
             node.event_log.warn,
+            lambda job: job_status(node, node.jobs.job(job) or view(job)),
+            write_package,
             volumes=node.config.paths,
             hook=node.config.delivery,
             steers=node.rights.steers,
+            has_older_nodes=lambda: any(
+                not (one.meta.features & Feature.VERDICTS or node.directory.is_removed(one.node))
+                for one in node.members.members()
+            ),
         )

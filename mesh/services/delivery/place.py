@@ -57,6 +57,11 @@ class Place:
     def pattern(self) -> OutputPattern:
         return OutputPattern(Path(self.folder), self.stem, self.extensions)
 
+    @property
+    def whole(self) -> Path:
+        """The folder of a package, which counts as the one file of all its frames."""
+        return Path(self.folder, self.stem)
+
     def shares_folder(self, other: Place) -> bool:
         return name_key(self.real_folder) == name_key(other.real_folder)
 
@@ -139,13 +144,13 @@ def check_destination(destination: Destination) -> None:
         raise BadOutput(text=destination.output, reason="the node needs an absolute path")
     if not set(destination.formats) <= set(Format):
         raise BadDestination(reason=f"its formats must be among {', '.join(Format)}")
-    if destination.overwrite and destination.skip_existing:
-        raise BadDestination(reason="`overwrite` and `skip_existing` cannot both be set")
+    if destination.overwrite + destination.skip_existing + destination.update > 1:
+        raise BadDestination(reason="only one of `overwrite`, `skip_existing` and `update` can be set")
     if abs(destination.look.exposure) > MOST_STOPS:
         raise BadDestination(reason=f"its exposure must be from {-MOST_STOPS:g} to {MOST_STOPS:g}")
 
 
 def existing_of(destination: Destination) -> Existing:
-    if destination.overwrite:
+    if destination.overwrite or destination.update:
         return Existing.OVERWRITE
     return Existing.SKIP if destination.skip_existing else Existing.REFUSE

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from dataclasses import replace
 from itertools import chain
 
+from mesh.api.bodies.exports import ShotPackageRequest
 from mesh.engines.protocol import Existing
 from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.ownership import Ownership
@@ -14,6 +15,25 @@ from mesh.model.delivery import Destination
 from mesh.model.frames import FrameSet, format_frames, parse_ranges
 from mesh.model.ids import Digest, JobId
 from mesh.services.delivery.place import Place, existing_of
+
+
+@dataclass(frozen=True, slots=True)
+class PackageOrder:
+    """How a job's frames become a package. The methods read the disk, and raise OSError."""
+
+    request: ShotPackageRequest
+    subtitle_start: int | None = None
+    """The frame at which its subtitles start. They stay there if the shot is resubmitted with other frames."""
+    playlists: tuple[str, ...] = ()
+    """The UUIDs by which a package in the folder is recognised as this one, even if writing it was interrupted."""
+    was_written: bool = False
+    """--overwrite covers what was there before the first package, and nothing later."""
+
+    def is_there(self, place: Place) -> bool:
+        return any((place.whole / f"CPL_{playlist}.xml").exists() for playlist in self.playlists)
+
+    def is_replaced(self, place: Place) -> bool:
+        return (place.whole / "ASSETMAP.xml").exists() and not self.is_there(place)
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +78,9 @@ class DeliveryRecord:
     """Frames that have lost any file to a job which has rendered frames of its own, so that a cancellation cannot undo it."""
     incomplete: str = ""
     """Frames that have lost an extra file. Only the missing files are written, because the others may have been retouched."""
+    spared: str = ""
+    """Frames with a file that an update was not allowed to replace. They are neither written nor due."""
+    package: PackageOrder | None = None
 
     @property
     def pattern(self) -> OutputPattern:
@@ -72,7 +95,7 @@ class DeliveryRecord:
         """Those of the job's `frames` that the node would still write if no other job owned their files."""
         wanted = frozenset(self.chosen(frames) if self.destination.deliver else ())
         wanted = wanted.union(frames_in(self.outdated), frames_in(self.left), frames_in(self.incomplete))
-        return wanted.difference(frames_in(self.written)) if wanted else wanted
+        return wanted.difference(frames_in(self.written), frames_in(self.spared)) if wanted else wanted
 
     def due(self, frames: Sequence[int]) -> frozenset[int]:
         """Those of the job's `frames` that the node still has to write."""
@@ -90,7 +113,11 @@ class DeliveryRecord:
 
     def overwritten(self) -> set[int]:
         """The frames that were written, and whose files another job has taken over since."""
-        return set(filter(frames_in(self.written).__contains__, frames_in(self.replaced)))
+        return (
+            set(filter(frames_in(self.written).__contains__, frames_in(self.replaced)))
+            if self.replaced
+            else set()
+        )
 
     def may_lose(self, frames: Sequence[int]) -> bool:
         """Whether the job has asked for files that are not replaced yet."""
@@ -118,9 +145,13 @@ class DeliveryRecord:
             outdated=_minus(self.outdated, frames),
             begun=_minus(self.begun, frames),
             incomplete=_minus(self.incomplete, frames),
+            spared=_minus(self.spared, frames),
             has_written=self.has_written or bool(frames),
             hook_due=self.hook_due or not all(map(frames_in(self.written).__contains__, frames)),
         )
+
+    def with_spared(self, frames: Collection[int]) -> DeliveryRecord:
+        return replace(self, spared=_plus(self.spared, frames), has_written=True) if frames else self
 
     def with_outdated(self, frames: Collection[int]) -> DeliveryRecord:
         """These frames have to be written again, because they get other results or their files are gone."""
@@ -161,15 +192,16 @@ class DeliveryRecord:
         chosen = new.frames
         if before.deliver and chosen:
             chosen = before.frames and _plus(before.frames, frames_in(chosen))
-        lost = {*frames_in(old.ceded), *(old.overwritten() if new.overwrite else ())}
+        lost = {*frames_in(old.ceded), *(old.overwritten() if new.overwrite or new.update else ())}
         taken_back = lost.intersection(self.chosen(frames))
         outdated = {*frames_in(old.outdated), *frames_in(old.begun)}
         if before.deliver and before.overwrite:
             outdated |= old.due(frames).difference(frames_in(old.incomplete))
-        skip = new.skip_existing or (before.deliver and before.skip_existing and not new.overwrite)
+        has_flag = new.overwrite or new.skip_existing or new.update
+        flags = before if before.deliver and not has_flag else new
         return replace(
             self,
-            destination=replace(new, frames=chosen, skip_existing=skip),
+            destination=replace(new, frames=chosen, skip_existing=flags.skip_existing, update=flags.update),
             incomplete=_minus(old.incomplete, taken_back),
             written=_minus(old.written, taken_back),
             outdated=format_frames(outdated - taken_back),
@@ -190,6 +222,10 @@ class DeliveryRecord:
         numbered = "#" in self.place.stem or ours.frames == theirs.frames
         same = self.place.shares_names(other.place) and self.place.extensions == other.place.extensions
         return same and numbered and ours.look == theirs.look
+
+
+PackageWriter = Callable[[DeliveryRecord, Callable[[PackageOrder, str], Awaitable[None]]], Awaitable[bool]]
+"""Writes a record's package, and reports its order and its progress meanwhile. Returns False if the folder holds another one."""
 
 
 def frames_in(text: str) -> FrameSet:

@@ -15,24 +15,30 @@ from weakref import WeakValueDictionary
 import trio
 
 from mesh.api.bodies.delivery import DeliveredFrame, DeliveryDetail, WrittenFrames
+from mesh.api.bodies.exports import ShotPackageRequest
+from mesh.config.paths import Paths
 from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
 from mesh.jobs.results.collection import FrameWritten, select_frames
 from mesh.jobs.results.outputs import disk_error, name_key
 from mesh.jobs.results.ownership import Owners, PendingWriter
+from mesh.jobs.results.recipes import Records
 from mesh.model.delivery import UNDER_WAY, DeliveryState, Destination
 from mesh.model.frames import format_frames
 from mesh.model.ids import JobId, short
 from mesh.model.manifest import Manifest
 from mesh.model.status import JobStatus
+from mesh.packages.errors import BadPackageRequest
 from mesh.services.delivery.deliverer import Deliverer, Depot
 from mesh.services.delivery.dispatcher import Dispatcher
+from mesh.services.delivery.former_packages import former_packages
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.place import existing_of, locate
-from mesh.services.delivery.record import DeliveryRecord, frames_in
+from mesh.services.delivery.record import DeliveryRecord, PackageOrder, frames_in
 from mesh.services.delivery.succession import Successions
 from mesh.services.delivery.takeover import Takeovers
 from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
+from mesh.services.delivery.verdicts import Verdicts
 from mesh.services.shelf import Shelf
 
 _RECENT = 2000
@@ -55,7 +61,9 @@ class Deliveries:
         self._deliverers: dict[JobId, Deliverer] = {}
         self._changing: WeakValueDictionary[tuple[JobId, str], trio.Lock] = WeakValueDictionary()
         """Requests for one job and folder add up, so they take turns. One for another folder need not wait for a hung disk."""
-        self._takeovers = Takeovers(host, self._deliverers)
+        records = partial(Records, Paths(folder.parent, folder.parent), host.volumes)
+        self.verdicts = Verdicts(host, records, self._deliverers)
+        self._takeovers = Takeovers(host, self._deliverers, self.verdicts)
         self._depot = Depot(
             host.me,
             host.views,
@@ -65,18 +73,33 @@ class Deliveries:
             shelf,
             self._arrived,
             self._owners,
+            records,
             self._takeovers.review_rivals,
-            self._takeovers.outdate_dependents,
+            self._takeovers.mark_overwritten,
+            host.write_package,
             host.volumes,
         )
         self._recent: deque[tuple[int, JobId, DeliveredFrame]] = deque(maxlen=_RECENT)
         self._numbers = count(time.time_ns() // 1000)  # cursors stay valid across restarts
-        for record in shelf.stored():
+        stored = {record.job: record for record in shelf.stored()}
+        for record in (*stored.values(), *former_packages(folder / "packages", host, stored)):
             manifest = host.views.manifest(record.job)
             frames = () if manifest is None else manifest.frames
-            self._deliverers[record.job] = Deliverer(self._depot, record.after_restart(), frames, saved=True)
-        self._successions = Successions(host, self._depot, self._deliverers, self._install)
-        self._dispatcher = Dispatcher(host, self._depot, self._deliverers, self._successions, self._takeovers)
+            self._deliverers[record.job] = Deliverer(
+                self._depot, record.after_restart(), frames, saved=record.job in stored
+            )
+        self._successions = Successions(
+            host, self._depot, self._deliverers, self._install, self.verdicts.inherit
+        )
+        self._dispatcher = Dispatcher(
+            host,
+            self._depot,
+            self._deliverers,
+            self._successions,
+            self._takeovers,
+            self.verdicts,
+            self.describe,
+        )
 
     # --- reading --------------------------------------------------------------------------------------
 
@@ -149,9 +172,40 @@ class Deliveries:
         view = self._host.view(job)
         if view.submitter != self._host.me and job not in self._deliverers:
             raise NotSubmittedHere(name=view.manifest.name, job=short(job))
+        if (old := self._deliverers.get(job)) and old.record.package:
+            await self._restore_package(old, old.record.package)
+            return
         record = await self._locate(job, view.manifest, destination)
         async with self._changing.setdefault((job, name_key(record.place.real_folder)), trio.Lock()):
             await self._install(await self._prepare(await self._with_progress(record), view.manifest))
+
+    async def deliver_package(self, record: DeliveryRecord) -> None:
+        """The caller has checked that the package may replace what is there. Raises what `deliver` raises."""
+        await self._install(
+            await self._prepare(replace(record, verified=True), self._host.view(record.job).manifest)
+        )
+
+    def package_of(self, shot: JobId, request: ShotPackageRequest) -> JobId | None:
+        graph = self._host.views.graph
+        orders = ((job, one.record.package) for job, one in self._deliverers.items())
+        return next(
+            (job for job, one in orders if one and one.request == request and graph.owner(job) == shot), None
+        )
+
+    async def _restore_package(self, deliverer: Deliverer, order: PackageOrder) -> None:
+        """A package keeps its place. Raises BadPackageRequest."""
+        place = deliverer.record.place
+        if deliverer.record.ceded:
+            reason = (
+                f"another package has taken over {place.whole}. Make this one elsewhere with `mesh package`"
+            )
+            raise BadPackageRequest(reason=reason)
+        with suppress(OSError):  # the write reports what is wrong with the disk
+            if bool(deliverer.due) or await in_own_thread(partial(order.is_there, place)):
+                return
+        await self._install(
+            Deliverer(self._depot, deliverer.record.with_outdated(deliverer.frames), deliverer.frames)
+        )
 
     async def _with_progress(self, record: DeliveryRecord) -> DeliveryRecord:
         """Adds what the job has written to the same place so far."""
@@ -167,6 +221,8 @@ class Deliveries:
                 place = await in_own_thread(partial(record.place.instead_of, old.record.place))
                 chosen = set(frames_in(old.record.written)).intersection(record.chosen(old.frames))
                 missing, lacking = await in_own_thread(partial(place.missing, chosen, beside))
+                if destination.update:  # the planner has compared the files with their receipts
+                    missing, lacking = tuple(chosen), set()
                 record = replace(record, place=place).continuing(old.record, old.frames)
                 record = record.with_outdated(missing).with_incomplete(lacking)
         return record
@@ -212,6 +268,7 @@ class Deliveries:
             with trio.move_on_after(DISK_SECONDS):
                 await deliverer.try_to_check_owners()
         deliverer.report()
+        self.verdicts.publish()
         self._host.revision.bump()
         await deliverer.try_to_save()
         await self._successions.carry_over(job)  # the client asks next who writes the successor's frames
@@ -297,6 +354,7 @@ class Deliveries:
                     deliverer.change(replace(deliverer.record, displaced=displaced))
         for one in (deliverer, *rivals):
             one.report()
+        self.verdicts.publish()
         self._host.revision.bump()
         for one in (deliverer, *rivals):
             await one.try_to_save()

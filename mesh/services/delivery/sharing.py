@@ -1,4 +1,4 @@
-"""The submitter's side of direct writing: invites the rendering nodes to a destination on a volume, and reads their receipts."""
+"""The submitter's side of direct writing: invites the rendering nodes to a destination on a volume, and reads their slots."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from mesh.model.ids import Digest, JobId
 from mesh.sched.events import ActOnJob
 from mesh.sched.views import Views
 from mesh.services.delivery.place import NotMounted, Place
-from mesh.services.delivery.receipts import FrameReceipt, Receipts
 from mesh.services.delivery.record import DeliveryRecord
+from mesh.services.delivery.slots import FrameSlot, FrameSlots
 from mesh.services.delivery.threads import DiskThreads
 from mesh.wire.jobs import EditName
 
 _WRITING_SECONDS = 10.0
-"""How long to wait for a node that has claimed a frame and has not completed its receipt."""
+"""How long to wait for a node that has claimed a frame and has not completed its slot."""
 _MAX_WORD_BYTES = 1000
 
 
@@ -55,14 +55,14 @@ class SharedWriting:
             return
         self._feed(ActOnJob(job, EditName.VOLUME_OUTPUT, words=new or ()))
 
-    async def receipt(self, record: DeliveryRecord, frame: int) -> FrameReceipt | None:
-        """Return the receipt of the rendering node that has claimed a frame. Otherwise the frame is now this node's."""
+    async def slot(self, record: DeliveryRecord, frame: int) -> FrameSlot | None:
+        """Return the slot of the rendering node that has claimed a frame. Otherwise the frame is now this node's."""
         if not self._volumes or output_on_volume(self._views, record.job) is None:
             return None
         return await self._threads.run(record.place.mount, lambda: _take(record.place, record.job, frame))
 
-    def is_being_written(self, frame: int, receipt: FrameReceipt) -> bool:
-        if receipt.pixels is not None:
+    def is_being_written(self, frame: int, slot: FrameSlot) -> bool:
+        if slot.pixels is not None:
             return False
         return (
             trio.current_time() - self._claimed_since.setdefault(frame, trio.current_time())
@@ -83,17 +83,17 @@ class SharedWriting:
     def _move(self, record: DeliveryRecord, old: Sequence[str] | None, new: Sequence[str] | None) -> None:
         for volume in self._volumes:
             if old and volume.name == old[0]:
-                Receipts(Path(f"{volume.mount()}/", old[1]), record.job).remove()
+                FrameSlots(Path(f"{volume.mount()}/", old[1]), record.job).remove()
         if new:
             record.place.open(record.job)
-            Receipts(Path(record.place.folder), record.job).create()
+            FrameSlots(Path(record.place.folder), record.job).create()
             record.place.close(record.job, ())
 
 
-def _take(place: Place, job: JobId, frame: int) -> FrameReceipt | None:
-    """A receipt whose files are not all there does not stand for any result."""
-    receipt = Receipts(Path(place.folder), job).take(frame)
-    if receipt is None or receipt.pixels is None:
-        return receipt
-    is_whole = place.pattern.exists(frame) and all(os.path.isfile(file) for file, _ in receipt.files)
-    return receipt if is_whole else FrameReceipt(Digest(b""))
+def _take(place: Place, job: JobId, frame: int) -> FrameSlot | None:
+    """A slot whose files are not all there does not stand for any result."""
+    slot = FrameSlots(Path(place.folder), job).take(frame)
+    if slot is None or slot.pixels is None:
+        return slot
+    is_whole = place.pattern.exists(frame) and all(os.path.isfile(file) for file, _ in slot.files)
+    return slot if is_whole else FrameSlot(Digest(b""))

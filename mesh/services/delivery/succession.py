@@ -16,6 +16,7 @@ from mesh.model.frames import format_frames
 from mesh.model.ids import JobId
 from mesh.services.delivery.deliverer import Deliverer, Depot
 from mesh.services.delivery.host import DeliveryHost
+from mesh.services.delivery.place import existing_of
 from mesh.services.delivery.record import DeliveryRecord, frames_in
 from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
 
@@ -27,7 +28,9 @@ class Successions:
         depot: Depot,
         deliverers: Mapping[JobId, Deliverer],
         install: Callable[[Deliverer], Awaitable[None]],
+        inherit_recipe: Callable[[JobId, JobId], Awaitable[None]],
     ) -> None:
+        self._inherit_recipe = inherit_recipe
         self._host = host
         self._depot = depot
         self._deliverers = deliverers
@@ -70,11 +73,13 @@ class Successions:
 
     async def inherit(self, job: JobId, source: JobId) -> None:
         """`job` may replace the files of `source` and of the other jobs of its chain, but none that others have taken."""
+        await self._inherit_recipe(job, source)
         old, views = self._deliverers.get(source), self._host.views
         if old is None:
             return
         frames = self._host.view(job).manifest.frames
-        if "#" not in old.record.place.stem and tuple(frames) != tuple(old.record.chosen(old.frames)):
+        is_single = "#" not in old.record.place.stem and not old.record.package
+        if is_single and tuple(frames) != tuple(old.record.chosen(old.frames)):
             return  # that file is for one frame only
         earlier = views.graph.predecessors(source)
         chain = tuple(dict.fromkeys((*old.record.family, *earlier, *views.successors(source))))
@@ -89,7 +94,7 @@ class Successions:
         added = set(frames).difference(old.frames, *(one.frames for one in relatives))
         new = Deliverer(self._depot, record, frames)
         with trio.move_on_after(DISK_SECONDS):
-            if record.destination.deliver and added and not is_foreign:
+            if record.destination.deliver and added and not (is_foreign or record.package):
                 await self._take_added(record, added)
             await new.try_to_check_owners()
         await self._install(new)
@@ -113,7 +118,9 @@ class Successions:
     async def _take_added(self, record: DeliveryRecord, frames: set[int]) -> None:
         """Frames that the user has added to the job are a new request, with the destination's flags."""
         place = record.place
-        existing = Existing.OVERWRITE if record.destination.overwrite else Existing.SKIP
+        existing = (
+            Existing.OVERWRITE if existing_of(record.destination) is Existing.OVERWRITE else Existing.SKIP
+        )
 
         def take() -> None:
             place.check_reachable()
@@ -168,5 +175,7 @@ def _inherited(
         succeeds=tuple(one for one in succeeds if one != job),
         family=tuple(one for one in (before.job, *chain) if one != job),
         ceded_to=before.ceded_to,
+        verified=before.package is not None,
+        package=before.package,
     )
     return record.with_outdated(replaceable.intersection(frames)).ceding(ceded.intersection(frames))

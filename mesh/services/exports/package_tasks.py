@@ -11,17 +11,15 @@ from pathlib import Path
 from mesh.api.client import ApiClient
 from mesh.api.errors import RefusedByNode
 from mesh.engines.options import unpack
-from mesh.engines.protocol import Existing
 from mesh.jobs.kinds.movie.sources import job_frames
 from mesh.jobs.kinds.package.checking import check_package
 from mesh.jobs.kinds.package.encoding import encoding_options, submit_encoding
 from mesh.jobs.kinds.package.making import PackageProgress, build_package
-from mesh.jobs.kinds.package.request import PackageRequest
 from mesh.jobs.results.destination import check_within
 from mesh.jobs.results.ownership import Owners
+from mesh.jobs.results.recipes import Recipe, Records
 from mesh.jobs.spec.package_values import request_of
 from mesh.jobs.spec.parts import check_look
-from mesh.media.sound.plans import stem_files
 from mesh.model.delivery import UNDER_WAY, Destination
 from mesh.model.frames import format_frames
 from mesh.model.ids import JobId
@@ -29,15 +27,16 @@ from mesh.model.kinds import Kind, kind_of
 from mesh.model.words import listed
 from mesh.packages.errors import BadPackageRequest
 from mesh.services.delivery.place import locate
-from mesh.services.exports.messages import ExportReport, NewPackage, PackageRecord
+from mesh.services.delivery.record import DeliveryRecord, PackageOrder
+from mesh.services.exports.messages import ExportReport, NewPackage
 from mesh.system.staging import staging_folder
 
 _ONLY = (1,)
 """In the record of owners, a package's folder counts as the file of a single frame."""
 
 
-def submit_package(client: ApiClient, owners: Owners, new: NewPackage) -> PackageRecord:
-    """Check the request, submit the encoding job, and make it the owner of the folder."""
+def submit_package(client: ApiClient, owners: Owners, new: NewPackage) -> DeliveryRecord:
+    """Check the request, submit the encoding job, and return its destination."""
     request = request_of(new.shot, new.request)
     checked = check_package(request, client, planned=job_frames(client, new.shot, is_new=True))
     check_look(request.look, checked.source.picture.files)
@@ -51,54 +50,46 @@ def submit_package(client: ApiClient, owners: Owners, new: NewPackage) -> Packag
                 raise BadPackageRequest(
                     reason=f"the job {status.short} is still going to write {output}. Add --overwrite to replace its package"
                 )
-    source = replace(checked.source, terms=replace(checked.source.terms, ticket=new.request.ticket))
+    source = replace(
+        checked.source,
+        terms=replace(checked.source.terms, ticket=new.request.ticket, recipe=new.request.recipe),
+    )
     with staging_folder(prefix="mesh-package-") as work:
         job = submit_encoding(client, replace(checked, source=source), work, lambda _: None, attached=True)
-    try:
-        owners.take(job, place.pattern, _ONLY, Existing.OVERWRITE)
-    except BaseException:
-        client.delete_jobs(job)
-        raise
-    key, start = JobId(bytes.fromhex(job)), checked.subtitles.start if checked.subtitles.tracks else None
-    return PackageRecord(key, key, new.request, place, subtitle_start=start, saved=_saved(request))
+    order = PackageOrder(
+        replace(new.request, recipe=""), checked.subtitles.start if checked.subtitles.tracks else None
+    )
+    destination = Destination(str(output), overwrite=True, within=new.request.within)
+    return DeliveryRecord(JobId(bytes.fromhex(job)), destination, place, package=order)
 
 
-def _saved(request: PackageRequest) -> tuple[tuple[str, float], ...]:
-    files = (*map(str, request.sounds), *stem_files(request.stems), *request.timed_text.files)
-    return tuple((file, os.path.getmtime(file)) for file in files)
-
-
-def _changes(client: ApiClient, shot: str, record: PackageRecord, request: PackageRequest) -> list[str]:
+def _changes(client: ApiClient, records: Records, job: str, shot: str) -> list[str]:
     """A package reads its files each time, but a movie has uploaded them once."""
-    changed = [os.path.basename(file) for file, time in _saved(request) if (file, time) not in record.saved]
+    inputs = (records.recipe(job) or Recipe("")).inputs
+    changed = [os.path.basename(one.path) for one in inputs if not records.is_unchanged(one)]
     movies = (one.name for one in client.jobs() if (one.part_of, one.kind) == (shot, Kind.MOVIE))
     if not (changed and (movie := next(movies, ""))):
         return []
-    return [
-        f"the package has a newer {listed(changed)} than {movie}. Submit the shot again to update the movie"
-    ]
+    return [f"the package has a newer {listed(changed)} than {movie}. Submit the shot again with --update"]
 
 
-def write_package(
-    client: ApiClient, owners: Owners, record: PackageRecord, report: Callable[[ExportReport], None]
-) -> None:
-    """Write the package of the record's current job, unless the folder now belongs to another."""
-    job, output = record.current.hex(), record.output
-    manifest = client.plan(job).manifest
-    if manifest.inputs is None or kind_of(manifest) is not Kind.PACKAGE:
+def write_package(client: ApiClient, record: DeliveryRecord, report: Callable[[ExportReport], None]) -> None:
+    """Write the package of the record's job, unless the folder holds one that it may not replace."""
+    job, output, order = record.job.hex(), record.place.whole, record.package
+    manifest, records = client.plan(job).manifest, Records.of(client.paths)
+    if order is None or manifest.inputs is None or kind_of(manifest) is not Kind.PACKAGE:
         raise BadPackageRequest(reason=f"{manifest.name} does not encode one. Submit the shot again")
     record.place.check_reachable()
-    if record.request.within:
-        check_within(output, record.request.within)
-    request = request_of(manifest.inputs.job.hex(), record.request)
-    # --overwrite covers what was there before this request's first package, and nothing later.
-    overwrite = record.holds_own_package() or (request.overwrite and not record.written_from)
-    is_occupied = (output / "ASSETMAP.xml").exists() and not overwrite
-    if is_occupied or owners.of(record.job.hex(), record.place.pattern, _ONLY).others:
+    if order.request.within:
+        check_within(output, order.request.within)
+    request = request_of(manifest.inputs.job.hex(), order.request)
+    is_allowed = records.may_replace(str(output), output.name) if order.request.update else request.overwrite
+    overwrite = order.is_there(record.place) or (is_allowed and not order.was_written)
+    if (output / "ASSETMAP.xml").exists() and not overwrite:
         report(ExportReport(is_taken=True))
         return
     frames = format_frames(manifest.inputs.frames)
-    texts = replace(request.timed_text, subtitle_start=record.subtitle_start)
+    texts = replace(request.timed_text, subtitle_start=order.subtitle_start)
     request = replace(request, output=output, overwrite=overwrite, frames=frames, timed_text=texts)
     checked = check_package(request, client)
     wanted = encoding_options(checked)
@@ -108,6 +99,6 @@ def write_package(
     def progress(update: PackageProgress) -> None:
         report(ExportReport(update.text, playlist=update.playlist))
 
-    changes = _changes(client, manifest.inputs.job.hex(), record, request)
+    changes = _changes(client, records, job, manifest.inputs.job.hex())
     made = build_package(client, checked, progress, encoded_by=job)
     report(ExportReport(notes=(*changes, *checked.warnings, *made.warnings), playlist=made.playlist))

@@ -116,6 +116,7 @@ class _Exporter:
             self._client,
             checked,
             lambda update: self.report(f"{update.text[:1].upper()}{update.text[1:]}.", encoding=update.job),
+            is_private=True,
         )
         if outdated := self._client.job(self._task.jobs[0]).status.outdated:
             self.report("", f"the job is outdated: {outdated}")
@@ -217,7 +218,7 @@ def _export(task: ExportTask, paths: Paths, environment: dict[str, str]) -> None
             if task.new_package is not None:
                 exporter.send(ExportReport(record=submit_package(client, _owners(paths), task.new_package)))
             elif task.shot_package is not None:
-                write_package(client, _owners(paths), task.shot_package, exporter.send)
+                write_package(client, task.shot_package, exporter.send)
             elif task.package is not None:
                 exporter.package(task.package)
             elif task.bake is not None:

@@ -61,8 +61,13 @@ def removed_names(node: Node) -> set[str]:
     return {removal.name for removal in node.roster.standing.removed.values()}
 
 
-def find_job(node: Node, pending: PendingJobs, text: str, *, reading: bool = False) -> JobId:
-    """Raises UnknownJob, JobWasDeleted, AmbiguousJob."""
+def find_job(
+    node: Node, pending: PendingJobs, text: str, *, reading: bool = False, newest: bool = False
+) -> JobId:
+    """If the request is just `reading` or asks for the `newest`, a name means its shot's newest version.
+
+    Raises UnknownJob, JobWasDeleted, AmbiguousJob.
+    """
     views = node.jobs
     if _FULL_ID.fullmatch(text) and views.manifest(job := JobId(bytes.fromhex(text))):
         return job  # the web page asks this way, many times a second
@@ -74,6 +79,7 @@ def find_job(node: Node, pending: PendingJobs, text: str, *, reading: bool = Fal
     if not deleted and id_prefix(text):  # `010` also stood for `010-Night`
         deleted = [job for job, name in deleted_names.items() if name.startswith(f"{text}-")]
     named = [] if deleted_ids and is_id(text) else _named(node, pending, text)
+    named = _newest_versions(node, pending, named) if reading or newest else named
     found = resolve(text, _job_ids(node, pending), named, reading=reading, was_name=bool(deleted))
     if not found and deleted:
         last = deleted[-1]
@@ -109,10 +115,23 @@ def _named(node: Node, pending: PendingJobs, text: str) -> list[JobId]:
         return list(dict.fromkeys(map(views.graph.newest, found)))
 
     return (
-        _listed_first(node, newest(job for job in jobs if node.directory.job_name(job) == text))
+        [
+            *_listed_first(node, newest(job for job in jobs if node.directory.job_name(job) == text)),
+            *pending.updates(text),
+        ]
         or [job for job in pending.ids() if pending.name(job) == text]
         or newest(job for job in jobs if _is_scene_of(node, job, text))
     )
+
+
+def _newest_versions(node: Node, pending: PendingJobs, jobs: list[JobId]) -> list[JobId]:
+    """An update that waits is the newest version of its shot."""
+    updates = [job for job in jobs if pending.name(job) is not None]
+    newest = (job for job in jobs if job not in updates and not node.jobs.graph.newer_versions(job))
+    return [
+        *(job for job in newest if not any(pending.is_version(one, job) for one in updates)),
+        *updates,
+    ] or jobs
 
 
 def _is_scene_of(node: Node, job: JobId, text: str) -> bool:

@@ -138,6 +138,10 @@ class Opening:
         async with self._deliveries.opening(job, manifest, request.terms.destination):
             if request.source is not None and self._remember is not None:
                 await self._remember(manifest.scene_root, request.source)
+            draft = (
+                "" if manifest.traits.chained else request.terms.recipe
+            )  # a bake has the terms of its shot
+            await self._deliveries.verdicts.add(job, draft, manifest.build)
             signature = node.rights.sign_job(job, policy)
             node.feed(sched.SubmitJob(job, manifest, node.me, signature, policy, parts))
             if request.terms.unlisted:

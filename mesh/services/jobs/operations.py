@@ -19,6 +19,7 @@ from mesh.model.frames import format_frames
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.kinds import Kind, kind_of, rules_of
 from mesh.model.status import JobState
+from mesh.model.verdict import Verdict
 from mesh.model.words import plural
 from mesh.node.errors import JobHasEnded
 from mesh.node.loading import load_module
@@ -29,7 +30,7 @@ from mesh.sched.view_types import JobView
 from mesh.services.farm import Farm
 from mesh.services.jobs.actions import check_right
 from mesh.services.jobs.finding import find_member
-from mesh.services.jobs.outdating import Dependents, keep_marks, label
+from mesh.services.jobs.outdating import Dependents, label
 from mesh.services.jobs.pending import PendingJobs
 from mesh.services.jobs.rerender import frames_to_rerender
 from mesh.wire.jobs import EditName, Participation
@@ -100,7 +101,7 @@ class NodeJobOperations:
     def _is_superseded(self, job: JobId) -> bool:
         """Whether a later job has replaced it or its files, so that no rerender should be proposed for it."""
         status = self._service.job(job).status
-        return bool(status.successor or status.overwritten) or status.delivery is DeliveryState.REPLACED
+        return bool(status.successor) or status.verdict is Verdict.REPLACED
 
     def _segments(self, view: JobView) -> JobView | None:
         """A movie's segments, if they can be encoded again."""
@@ -127,7 +128,7 @@ class NodeJobOperations:
             labels = tuple(label(part) for part in own if kind_of(part.manifest) is not Kind.SEGMENTS)
             warnings = tuple(filter(None, map(self._unwritten, filter(None, (self._views.job(job), *own)))))
             deleted.append(DeletedJob(job.hex(), short(job), name, labels, warnings))
-        keep_marks(self._node, doomed)
+        self._link_successors(doomed)
         for job in doomed:
             self._node.feed(sched.DeleteJob(job))
         for job in doomed:
@@ -136,6 +137,15 @@ class NodeJobOperations:
             await self._node.revision.wait_change(self._node.revision.number)
         await self._node.disk.records_written()
         return DeletedJobs(tuple(deleted))
+
+    def _link_successors(self, doomed: Collection[JobId]) -> None:
+        """A chain of resubmissions stays connected when a job in its middle is deleted."""
+        graph = self._views.graph
+        earlier = dict.fromkeys(one for job in doomed for one in graph.downstream(job) if one not in doomed)
+        for job, chain in [(job, graph.successors(job)) for job in earlier]:
+            kept = [one for one in chain if one not in doomed]
+            if kept and chain[0] in doomed and self._node.rights.steers(self._views.submitter(job)):
+                self._node.feed(sched.ActOnJob(job, EditName.SUCCESSOR, words=(kept[0].hex(),)))
 
     def _parts_to_delete(self, jobs: Collection[JobId]) -> dict[JobId, JobId]:
         """Map each part that goes with the jobs to one of them. A bake stays if another job reads it, or a user asked for it."""

@@ -1,10 +1,8 @@
-"""Records and reports how an operation affects the jobs that depend on its job."""
+"""Finds the dependents that an operation spares, and reports those that it outdates."""
 
 from __future__ import annotations
 
-from collections.abc import Collection
-
-from mesh.model.ids import JobId, short
+from mesh.model.ids import short
 from mesh.model.kinds import rules_of
 from mesh.model.policy import MOST_JOBS
 from mesh.model.status import JobState
@@ -12,7 +10,6 @@ from mesh.node.runtime import Node
 from mesh.node.status.relations import why_outdated
 from mesh.node.status.report import reasons
 from mesh.sched import events as sched
-from mesh.sched.graph import Cause
 from mesh.sched.view_types import JobView
 from mesh.wire.jobs import EditName
 
@@ -39,16 +36,6 @@ class Dependents:
         if self.unaffected and self._node.rights.steers(self._job.submitter):
             words = tuple(one.job.hex() for one in self.unaffected[:MOST_JOBS])
             self._node.feed(sched.ActOnJob(self._job.job, EditName.UNAFFECTED, words=words))
-        for view in filter(None, map(self._views.job, self._current)):
-            found = self._views.graph.outdated(view.job)
-            # Nothing can undo this mark, and it must outlast the other job, which may expire first.
-            if (
-                found
-                and found.cause is Cause.CHANGED
-                and view.after
-                and self._node.rights.steers(view.submitter)
-            ):
-                self._node.feed(sched.ActOnJob(view.job, EditName.OUTDATED, words=(found.name,)))
         told = reasons(self._node)
         return [
             f"{label(view)} is outdated: {reason}"
@@ -56,30 +43,6 @@ class Dependents:
             if not rules_of(view.manifest).is_intermediate or self._views.graph.owner(view.job) is None
             if (reason := why_outdated(view, self._views, told))
         ]
-
-
-def keep_marks(node: Node, deleted: Collection[JobId]) -> None:
-    """Write down what is derived from jobs that are about to be deleted: outdated marks, and links to successors."""
-    views = node.jobs
-    graph, events = views.graph, []
-    related = dict.fromkeys(one for job in deleted for one in graph.downstream(job) if one not in deleted)
-    for view in filter(None, map(views.job, related)):
-        if not node.rights.steers(view.submitter):
-            continue
-        # Another submitter's node may be off, and would then never learn of the rerender.
-        is_behind = (
-            view.submitter != node.me and view.state is not JobState.DONE and views.rerenders(view.job)
-        )
-        if found := graph.outdated(view.job):
-            events.append(sched.ActOnJob(view.job, EditName.OUTDATED, words=(found.name,)))
-        elif is_behind and (inputs := view.manifest.inputs) and inputs.job in deleted:
-            name = node.directory.job_name(inputs.job)
-            events.append(sched.ActOnJob(view.job, EditName.OUTDATED, words=(name,)))
-        chain = graph.successors(view.job)
-        if chain and chain[0] in deleted and (kept := [one for one in chain if one not in deleted]):
-            events.append(sched.ActOnJob(view.job, EditName.SUCCESSOR, words=(kept[0].hex(),)))
-    for event in events:
-        node.feed(event)
 
 
 def label(view: JobView) -> str:

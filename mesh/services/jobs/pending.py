@@ -10,7 +10,7 @@ import logging
 import math
 import os
 from collections.abc import Awaitable, Callable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import field, replace
 from functools import partial
 from pathlib import Path
@@ -20,18 +20,21 @@ import trio
 
 from mesh.api.bodies.core import FramePage, JobDetail, PendingRequest, ResultPage, SubmitRequest
 from mesh.api.bodies.delivery import DeliveryDetail
+from mesh.api.bodies.plans import ShotPlan, UpdateAction
 from mesh.api.bodies.uploads import UploadPurpose
 from mesh.api.legacy.settings import read_options
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
 from mesh.errors import MeshError
 from mesh.jobs.files.sending import StoredScene
+from mesh.jobs.results.versions import without_versions
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import format_frames
 from mesh.model.ids import DIGEST_SIZE, JobId, short
+from mesh.model.kinds import Kind
 from mesh.model.start_time import read_start
-from mesh.model.status import FrameStatus, JobState, JobStatus
+from mesh.model.status import ENDED, FrameStatus, JobState, JobStatus
 from mesh.node.errors import HomeUnwritable, JobHasEnded, JobWasDeleted, UnknownJob
 from mesh.node.journal.writer import unix_ms
 from mesh.node.loading import load_module
@@ -48,6 +51,8 @@ if TYPE_CHECKING:
 logger = logging.getLogger(__name__)
 T = TypeVar("T")
 _MAX_READERS = 32
+_MAX_UPDATERS = 2
+"""Each may start a renderer to inspect its scene."""
 
 
 class NothingToFollow(MeshError):
@@ -61,6 +66,12 @@ class NotBegun(MeshError):
     """{name} is waiting for its files and has not started. Until then you can only inspect, collect or cancel it."""
 
     kind = "NotBegun"
+
+
+class UpdateFailed(MeshError):
+    """{name} was refused before it became a job. Fix what `mesh show` says about it, and submit it again with --update."""
+
+    kind = "UpdateFailed"
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,6 +123,7 @@ class PendingJobs:
         """Why each that waits does so."""
         self._tasks = ServiceTasks("waiting jobs")
         self._readers = trio.CapacityLimiter(_MAX_READERS)
+        self._updaters = trio.CapacityLimiter(_MAX_UPDATERS)
         self._changing = trio.Lock()
         """Held while an existing record is read, changed and written."""
         self._keep_ms = round(keep_days * 86_400_000)
@@ -128,7 +140,37 @@ class PendingJobs:
     def name(self, job: JobId) -> str | None:
         """What one that never began is called; None for any other id."""
         record = self._records.get(job)
-        return None if record is None or record.started is not None else record.request.name
+        has_begun = record is None or record.started is not None or record.is_carried_out
+        return None if record is None or has_begun else record.request.name
+
+    def updates(self, name: str) -> list[JobId]:
+        """The updates of this name that are waiting."""
+        return [
+            job
+            for job, one in self._records.items()
+            if one.is_update and not one.ended_ms and one.request.name == name
+        ]
+
+    def is_version(self, update: JobId, job: JobId) -> bool:
+        """Whether an update has the destination of a job, apart from a version folder."""
+        other = self._host.status(job.hex())
+        return other is not None and _unversioned(other.destination) == _unversioned(
+            self.status(update).destination
+        )
+
+    def outcome(self, text: str) -> ShotPlan:
+        """What an update has done, by its full provisional ID. Raises UnknownJob."""
+        record = next(
+            (one for job, one in self._records.items() if job.hex() == text and one.is_update), None
+        )
+        if record is None:
+            raise UnknownJob(text, ())
+        shot = record.outcome or ShotPlan(record.request.name, UpdateAction.WAIT, "", deferred=text)
+        if shot.deferred and record.ended_ms:
+            return replace(
+                shot, action=UpdateAction.FAILED, reason="it was cancelled", stays_stale=True, deferred=""
+            )
+        return replace(shot, reason=self._waiting.get(record.job, shot.reason))
 
     def deleted_names(self) -> dict[JobId, str]:
         """The names of the jobs that were deleted before they began."""
@@ -157,7 +199,11 @@ class PendingJobs:
             name=request.name,
             submitter=request.submitter,
             submitted_ms=record.submitted_ms,
-            state=JobState.CANCELLED if record.ended_ms else JobState.WAITING,
+            state=JobState.FAILED
+            if record.has_failed
+            else JobState.CANCELLED
+            if record.ended_ms
+            else JobState.WAITING,
             engine=request.engine,
             frames=format_frames(request.frames),
             frames_total=len(request.frames),
@@ -173,7 +219,7 @@ class PendingJobs:
             width=width,
             height=height,
             samples=0 if options is None else options.samples,
-            failures=(),
+            failures=(record.outcome.reason,) if record.outcome and record.has_failed else (),
             priority=request.terms.priority,
             category=request.terms.category,
             tags=request.terms.tags,
@@ -193,7 +239,7 @@ class PendingJobs:
         )
 
     def detail(self, job: JobId) -> JobDetail:
-        return JobDetail(self.status(job), "", "", ())
+        return JobDetail(status := self.status(job), "", "", status.failures)
 
     def frames(self, job: JobId, after: int) -> FramePage:
         frames = self._records[job].request.frames
@@ -208,17 +254,24 @@ class PendingJobs:
     async def add(self, request: PendingRequest) -> JobId:
         """Returns its id, once it is safe on the disk and its files were looked at. Raises HomeUnwritable."""
         self._tasks.check()
-        job = JobId(os.urandom(DIGEST_SIZE))
+        record = PendingRecord(JobId(os.urandom(DIGEST_SIZE)), unix_ms(), request)
         self._forget_old()
-        await self._keep(PendingRecord(job, unix_ms(), request))
-        await self._tasks.start(self._wait, job)
-        return job
+        async with self._changing if record.is_update else nullcontext():
+            for job in self.updates(request.name) if record.is_update else ():
+                if _shot(self._records[job].request) == _shot(request):  # others may be waiting for its ID
+                    await self._keep(replace(self._records[job], request=request))
+                    return job
+            await self._keep(record)
+        await self._tasks.start(self._wait, record.job)
+        return record.job
 
     def check_begun(self, job: JobId) -> None:
         """Raises NotBegun for one that waits for its files, and JobHasEnded where it never will begin."""
         record = self._records.get(job)
-        if record is None or record.started is not None:
+        if record is None or self.name(job) is None:
             return
+        if record.has_failed:
+            raise UpdateFailed(name=record.request.name)
         if record.ended_ms:
             raise JobHasEnded(name=record.request.name, state=JobState.CANCELLED, action="do")
         raise NotBegun(name=record.request.name)
@@ -287,6 +340,9 @@ class PendingJobs:
             task_status.started()
             return
         arrival = Arrival(wish.wish.scene, lambda: scene_names(wish), self._pauses.settle)
+        if self._records[job].is_update:  # the request that has deferred it must not wait for it
+            task_status.started()
+            task_status = trio.TASK_STATUS_IGNORED
         while True:
             pause = self._pauses.look
             try:
@@ -320,7 +376,7 @@ class PendingJobs:
     async def _look(self, job: JobId, arrival: Arrival) -> str:
         """Begins where all files are there; else, what is lacking. Raises what is wrong with them."""
         from mesh.jobs.planning.clashes import not_yet_written
-        from mesh.services.jobs.pending_plan import plan_arrived
+        from mesh.services.jobs.pending_plan import plan_arrived, with_recipe
 
         async def look() -> tuple[str, object]:
             seen = await self._read(arrival.look, trio.current_time())
@@ -331,11 +387,15 @@ class PendingJobs:
         request = self._records[job].request
         # The scene may read what those jobs write, and older files of the same names may be there until then.
         earlier = self._earlier(request)
-        lacking, marks = await look()
+        is_update = self._records[job].is_update
+        has_files = is_update and not (request.spec or {}).get("wait_for_files")
+        lacking, marks = ("", None) if has_files else await look()
         if not lacking and (other := not_yet_written(earlier)):
             lacking = f"{other.name} is done{' and its frames are written' * (other.delivery in UNDER_WAY)}"
         if lacking or not self._waits(job):
             return lacking
+        if is_update:
+            return await self._update(job)
         written = [(one, self._host.delivery(JobId(bytes.fromhex(one.job)))) for one in earlier]
         with staging_folder(prefix="mesh-plan-") as folder:
             planned = await self._read(
@@ -356,7 +416,54 @@ class PendingJobs:
             if other := not_yet_written(self._earlier(request)):  # it is being rendered again
                 return f"{other.name} is done"
             notes = (*(note.text for note in planned.notes), *prepared.warnings_of(build))
-            await self._start(job, prepared.request(stored, build, request.submitter), planned, notes)
+            submitted = prepared.request(stored, build, request.submitter)
+            submitted = replace(
+                submitted, terms=replace(submitted.terms, after=self._begun(request.terms.after))
+            )
+            await self._start(
+                job, await self._read(with_recipe, submitted, planned, self._host.paths), planned, notes
+            )
+        return ""
+
+    async def _update(self, job: JobId) -> str:
+        """Carry out an update. If it has to wait again, or the user has repeated it meanwhile, `add` has replaced its request."""
+        await load_module("mesh.services.jobs.pending_update")
+        from mesh.services.jobs.pending_update import cancel_jobs, run_update
+
+        request, host = self._records[job].request, self._host
+        after = self._begun((request.spec or {}).get("after", ()))
+        async with self._updaters:
+            if not self._waits(job) or self._records[job].request is not request:
+                return self._waiting.get(job, "")
+            shot, notes = await self._read(run_update, request, job.hex(), after, host.config, host.paths)
+        async with self._changing:
+            if not (is_cancelled := not self._waits(job)):
+                record = self._records[job]
+                jobs = tuple(dict.fromkeys((*(record.outcome.jobs if record.outcome else ()), *shot.jobs)))
+                if record.request is not request:
+                    await self._keep_now(
+                        replace(
+                            record,
+                            outcome=replace(shot, action=UpdateAction.WAIT, jobs=jobs, deferred=job.hex()),
+                        )
+                    )
+                    return self._waiting.get(job, "")
+                renders = (
+                    one
+                    for one in map(host.status, shot.jobs or jobs)
+                    if one and one.kind in (Kind.RENDER, Kind.STILL)
+                )
+                started = next((JobId(bytes.fromhex(one.job)) for one in renders), None)
+                shot = replace(shot, jobs=jobs, deferred="")
+                await self._keep_now(replace(record, started=started, ended_ms=unix_ms(), outcome=shot))
+        if is_cancelled:
+            await self._read(cancel_jobs, host.paths, shot.jobs)
+            return ""
+        self._waiting.pop(job, None)
+        host.say("job-begun", f"{request.name} was compared with its files: {shot.reason}", started or job)
+        for text in (*(note.text for note in notes), *shot.left):
+            host.say("scene-warning", f"{request.name}: {text}", started or job)
+        host.touch()
         return ""
 
     async def _read(self, function: Callable[..., T], *arguments: object) -> T:
@@ -367,8 +474,29 @@ class PendingJobs:
 
     def _earlier(self, request: PendingRequest) -> list[JobStatus]:
         """The jobs that a request comes after, or those that have replaced them."""
-        named = filter(None, map(self._host.status, request.terms.after))
-        return [(one.successor and self._host.status(one.successor)) or one for one in named]
+        jobs: list[str] = []
+        for text in request.terms.after:
+            record = self._records.get(JobId(bytes.fromhex(text)))
+            jobs += record.outcome.jobs if record and record.outcome and record.is_carried_out else [text]
+        return [self._newest(one) for one in map(self._host.status, jobs) if one]
+
+    def _newest(self, job: JobStatus) -> JobStatus:
+        """An update cancels the older versions of its shot, including those that wait."""
+        later = job.successor or (job.newer_version if job.state is JobState.CANCELLED else "")
+        if not (later or job.submitter_node) and job.state in ENDED:
+            with suppress(MeshError):
+                named = self._host.status(job.name)
+                return named if named and named.submitted_ms > job.submitted_ms else job
+        return (later and self._host.status(later)) or job
+
+    def _begun(self, after: Sequence[str]) -> tuple[str, ...]:
+        """Leave out the updates that have submitted no render."""
+        ended = {
+            job.hex()
+            for job, one in self._records.items()
+            if one.is_update and one.ended_ms and not one.started
+        }
+        return tuple(text for text in after if text not in ended)
 
     async def _start(
         self, job: JobId, request: SubmitRequest, planned: PlannedJob, notes: Sequence[str]
@@ -383,7 +511,7 @@ class PendingJobs:
             started = record.submitted or await self._host.submit(request, record.submitted_ms)
             if planned.movies or planned.package is not None:
                 await self._keep_now(replace(record, submitted=started))
-                attach = partial(attach_parts, self._host.paths, started, planned, request.terms.ticket)
+                attach = partial(attach_parts, self._host.paths, started, planned)
                 notes = (*notes, *await trio.to_thread.run_sync(attach, limiter=trio.CapacityLimiter(1)))
             await self._keep_now(replace(record, started=started, ended_ms=unix_ms()))
         self._waiting.pop(job, None)
@@ -414,6 +542,14 @@ class PendingJobs:
     async def _keep(self, record: PendingRecord) -> None:
         await trio.to_thread.run_sync(self._shelf.keep, record)
         self._records[record.job] = record
+
+
+def _shot(request: PendingRequest) -> str:
+    return _unversioned(request.terms.destination.output) if request.terms.destination else request.scene
+
+
+def _unversioned(destination: str) -> str:
+    return str(without_versions(Path(destination).parent) / Path(destination).name)
 
 
 def _start_ms(text: str) -> int:

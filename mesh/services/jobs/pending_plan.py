@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from mesh.api.bodies.core import PendingRequest
+from mesh.api.bodies.core import PendingRequest, SubmitRequest
 from mesh.api.bodies.delivery import DeliveryDetail
 from mesh.api.client import ApiClient
 from mesh.api.convert import from_json
@@ -27,10 +27,11 @@ from mesh.jobs.planning.clashes import check_reads, inputs_being_replaced, newer
 from mesh.jobs.planning.movies import plan_movie
 from mesh.jobs.planning.packages import with_package
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob, scene_notes
-from mesh.jobs.planning.submitting import attach_movie, attach_package
+from mesh.jobs.planning.submitting import attach_movie, attach_package, draft_recipe
 from mesh.jobs.planning.targets import SceneTarget
 from mesh.jobs.results.outputs import parse_output
 from mesh.jobs.results.ownership import Owners
+from mesh.jobs.results.recipes import Records
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.parts import look_of, with_terms
 from mesh.jobs.submission import JobWish, prepare
@@ -78,7 +79,10 @@ def plan_arrived(
         if request.spec is None
         else from_json(JobSpec, request.spec)
     )
-    wish = replace(wish_of(request, config), look=look_of(spec))
+    spec, wish = (
+        replace(spec, ticket=request.terms.ticket),
+        replace(wish_of(request, config), look=look_of(spec)),
+    )
     prepared = prepare(wish)
     if destination := prepared.terms.destination:
         destination = replace(destination, beside=prepared.plan.beside)
@@ -123,7 +127,11 @@ def _progressing_jobs(paths: Paths) -> list[JobStatus]:
         return [job for job in client.jobs() if job.state in (JobState.RUNNING, JobState.DONE)]
 
 
-def attach_parts(paths: Paths, job: JobId, planned: PlannedJob, ticket: str) -> list[str]:
+def with_recipe(request: SubmitRequest, planned: PlannedJob, paths: Paths) -> SubmitRequest:
+    return replace(request, terms=replace(request.terms, recipe=draft_recipe(planned, Records.of(paths))))
+
+
+def attach_parts(paths: Paths, job: JobId, planned: PlannedJob) -> list[str]:
     """Submit the job's package and movie, and return a note for each that is refused."""
     notes: list[str] = []
 
@@ -139,10 +147,10 @@ def attach_parts(paths: Paths, job: JobId, planned: PlannedJob, ticket: str) -> 
     with ApiClient.connect(paths) as client:
         if planned.package is not None:
             with noting("package"):
-                attach_package(client, job, planned.package, ticket)
+                attach_package(client, job.hex(), planned)
         for index in range(len(planned.movies)):
             with noting("movie"):
-                attach_movie(client, job, planned.movies, index, ticket)
+                attach_movie(client, job.hex(), planned, index)
     return notes
 
 

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from mesh.api.bodies.core import PendingRequest
+from mesh.api.bodies.plans import ShotPlan, UpdateAction
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId
 from mesh.services.shelf import Shelf
@@ -22,6 +23,21 @@ class PendingRecord:
     ended_ms: int = 0
     submitted: JobId | None = None
     """The job that it becomes, while that job's movie is being submitted."""
+    outcome: ShotPlan | None = None
+    """For an update, what it has done so far."""
+
+    @property
+    def is_update(self) -> bool:
+        return bool(self.request.spec and self.request.spec.get("update"))
+
+    @property
+    def has_failed(self) -> bool:
+        return self.outcome is not None and self.outcome.action is UpdateAction.FAILED
+
+    @property
+    def is_carried_out(self) -> bool:
+        """Whether it is an update that has submitted its jobs, or needed none."""
+        return self.outcome is not None and not (self.outcome.deferred or self.has_failed)
 
 
 class PendingShelf(Shelf[PendingRecord]):

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import logging
 from collections import deque
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
 
 import trio
 
@@ -40,6 +40,8 @@ logger = logging.getLogger(__name__)
 _GATHER_SECONDS = 1.0
 """The least time between two checks, so that reports that arrive together are answered together."""
 _SUBMISSIONS_AT_ONCE = 64
+_SHARE = "\\\\"
+"""Starts a network path of Windows. Looking there would log the user in at any server that another member names."""
 _AGAIN_SECONDS = 30.0
 """The time until a check that failed is repeated."""
 
@@ -65,8 +67,14 @@ class UploadOutside(MeshError):
 
 
 class Supplier:
-    def __init__(self, node: Node, view: Callable[[JobId], JobView]) -> None:
-        """`view` raises the user's error for a job that is unknown or has not started."""
+    def __init__(
+        self,
+        node: Node,
+        view: Callable[[JobId], JobView],
+        add_inputs: Callable[[JobId, Iterable[str]], Awaitable[None]],
+    ) -> None:
+        """`view` raises the user's error for a job that is unknown or has not started. `add_inputs` records paths in its recipe."""
+        self._add_inputs = add_inputs
         self._node = node
         self._view = view
         self._views = node.jobs
@@ -231,6 +239,8 @@ class Supplier:
             view = self._view(job)
             await node.blob_waiters.fetch(view.manifest.scene_root, (view.submitter, *view.durable_on))
             tree = await read_tree(node.disk, view.manifest.scene_root)
+            looked_up = [path for path in map(system_paths.native, absent) if not path.startswith(_SHARE)]
+            await self._add_inputs(job, (*files.values(), *looked_up))
             root = await extend_tree(node.disk, tree, files, absent)
             if source := self._source(view):
                 await self.remember(root, source)

@@ -158,6 +158,7 @@ class UploadSubmission:
                 config=self._node.config,
                 readable=self._files,
                 is_dry_run=dry_run,
+                is_upload=True,
                 prepare=lambda job: trio.from_thread.run(self._scenes.prepare, job),
                 check_sound=partial(check_sound_in_child, self._environment),
                 read_subtitles=partial(read_subtitles_in_child, self._environment),

@@ -16,6 +16,8 @@ from mesh.api.terms import JobChange
 from mesh.engines.file_map import is_temporary
 from mesh.jobs.inputs.job_files.reading import JobEntry
 from mesh.jobs.planning.submitting import movie_ticket, package_ticket, render_ticket
+from mesh.jobs.results.freshness import changed_inputs
+from mesh.jobs.results.recipes import Records
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.options import FIELDS, keys_for
 from mesh.jobs.submission import Prepared
@@ -23,13 +25,14 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.controls import CONTROL_OPTIONS
 from mesh.model.delivery import DeliveryState
 from mesh.model.status import JobState, JobStatus
+from mesh.model.verdict import Verdict
 from mesh.services.watching.status import WatchedJob, WatchState
 
 _CHANGEABLE = ("priority", "category", "tags", "on", "paused")
 """The keys that are applied to a job that is already on the farm."""
 _CONTROLS = {FIELDS[name].flag: name for name in CONTROL_OPTIONS}
 """These are applied only if they were edited. Otherwise a resumed job would pause again, or wait for the next 19:00."""
-_PERMISSIVE = ("overwrite", "skip-existing", "wait-for-files", "deliver", "detach", "json")
+_PERMISSIVE = ("overwrite", "update", "skip-existing", "wait-for-files", "deliver", "detach", "json")
 """The keys that only affect how a job is submitted. Changing them is no reason to render it again."""
 _TAKEN_OVER = (DeliveryState.REPLACED, DeliveryState.PARTIAL)
 
@@ -54,7 +57,7 @@ class JobIdentity:
 class FileHistory:
     def __init__(self, ticket: str, jobs: Sequence[WatchedJob], client: ApiClient) -> None:
         """`ticket` and `jobs` are those of the file's status."""
-        self._ticket, self._client = ticket, client
+        self._ticket, self._client, self._records = ticket, client, Records.of(client.paths)
         self._known = {job.job: job for job in client.status().jobs}
         # Anybody may have written the status, so it cannot name a job that belongs to no watched file.
         own = (job for job in jobs if self._known.get(job.job, job).ticket.startswith(f"{ticket}/"))
@@ -84,7 +87,7 @@ class FileHistory:
             )  # as release 0.2.0 wrote it
             known = self._known.get(job.job)
             is_current = not known.outdated if known else job.state is WatchState.DONE
-            if is_same and is_current and job.scene in ("", scene):
+            if is_same and is_current and self._has_same_inputs(job, prepared, others, scene):
                 return JobIdentity(job.ticket, request, keys, scene, job)
         ticket, found = (
             f"{self._ticket}/{keys}.{scene}/{prepared.name}/frames",
@@ -93,7 +96,7 @@ class FileHistory:
         if (
             (unlisted := found.get(ticket)) is None
             or unlisted.outdated
-            or unlisted.overwritten
+            or unlisted.verdict is Verdict.REPLACED
             or unlisted.delivery in _TAKEN_OVER
         ):
             return JobIdentity(ticket, request, keys, scene, None)
@@ -106,6 +109,21 @@ class FileHistory:
             movie_ticket(ticket) not in found,
             package_ticket(ticket) in found,
         )
+
+    def _has_same_inputs(
+        self, job: WatchedJob, prepared: Prepared, others: Sequence[Path], scene: str
+    ) -> bool:
+        """The recipes decide as for --update. Only the machine that has submitted a job has them, so others compare `scene`."""
+        parts = (one for one in self._listed if render_ticket(one.ticket) == job.ticket)
+        recipes = [self._records.recipe(one.job) for one in parts]
+        if prepared.terms.source is None and all(recipes):
+            inputs = [one for recipe in recipes if recipe for one in recipe.inputs if one.name]
+            read = [*(file.local for file in prepared.files if not is_temporary(file.local)), *others]
+            if {one.path for one in inputs}.issuperset(
+                os.path.realpath(one) for one in read if one.is_file()
+            ):
+                return not any(changed_inputs(self._records, inputs))
+        return job.scene in ("", scene)
 
     def apply_changes(self, identity: JobIdentity, spec: JobSpec) -> None:
         """If the job's keys were edited, apply those that can be changed while it runs."""

@@ -17,8 +17,8 @@ from pathlib import Path, PurePosixPath
 
 from mesh.api.convert import from_json, to_json
 from mesh.lazy.dataclasses import dataclass
-from mesh.model.delivery import DeliveryState
 from mesh.model.status import JobState, JobStatus
+from mesh.model.verdict import Verdict
 from mesh.system import files
 
 _MAX_BYTES = 4 << 20
@@ -67,11 +67,11 @@ class WatchedJob:
         state = {JobState.FAILED: WatchState.FAILED, JobState.CANCELLED: WatchState.CANCELLED}.get(job.state)
         failure = "" if job.state is JobState.DONE else "".join(job.failures[-1:])
         message = job.waiting or job.delivery_waiting or failure
-        if job.state is JobState.DONE and job.outdated:
+        if job.verdict is Verdict.OUTDATED:
             state, message = WatchState.FAILED, f"it is outdated: {job.outdated}"
-        elif job.state is JobState.DONE and (job.delivery is DeliveryState.REPLACED or job.overwritten):
-            state, message = WatchState.CANCELLED, message or "another job has taken over its files"
-        elif job.state is JobState.DONE and job.delivery is DeliveryState.DELIVERED:
+        elif job.state is JobState.DONE and job.verdict is Verdict.REPLACED:
+            state, message = WatchState.CANCELLED, message or job.verdict_reason
+        elif job.verdict is Verdict.CURRENT:
             state = WatchState.DONE
         counts = job.frames_total, job.frames_done, job.frames_delivered
         return cls(

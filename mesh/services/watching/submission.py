@@ -67,8 +67,9 @@ class WatchedSubmission:
                 },
             )
         )
+        self._entries: dict[str, JobEntry] = {}
         self._identities: dict[str, JobIdentity] = {}
-        """By the tickets of the planned jobs."""
+        """Both by the tickets of the planned jobs."""
         self._unfinished: dict[JobEntry, str] = {}
         """The entries whose frames are not all written, each with the name of such a job."""
         self._held: dict[JobEntry, str] = {}
@@ -86,7 +87,10 @@ class WatchedSubmission:
             is_temporary = error.exit_code is ExitCode.NO_MESH or error.kind in _TEMPORARY
             waits = (self._expects_files or is_temporary) and not self._is_refused
             return self._status(WatchState.WAITING if waits else WatchState.REFUSED, map(str, error.each))
-        jobs += (job for entry in self._held for job in self._history.jobs_of_entry(entry))
+        listed = {job.job for job in jobs}
+        jobs += (
+            job for entry in self._held for job in self._history.jobs_of_entry(entry) if job.job not in listed
+        )
         return self._status(
             WatchState.WAITING if self._held else WatchState.SUBMITTED, self._held.values(), jobs
         )
@@ -165,7 +169,7 @@ class WatchedSubmission:
         others = [*sounds, *map(Path, subtitles_of(scene.spec).files), *scene.prepared.plan.consulted]
         self._remember(others)
         identity = self._history.identify(entry, scene.prepared, others)
-        self._identities[identity.ticket] = identity
+        self._identities[identity.ticket], self._entries[identity.ticket] = identity, entry
         scene = replace(scene, spec=replace(scene.spec, ticket=identity.ticket))
         job = (
             self._planner.place(scene, mistakes)
@@ -191,7 +195,7 @@ class WatchedSubmission:
             delivery, spec = self._client.delivery(job_id.hex()), scene.spec
             spec = spec.without_package() if identity.has_package else spec
             spec = spec_in_version(spec, Path(delivery.folder).name) if spec.new_version else spec
-            spec = replace(spec, deliver=False, detach=True, destination=delivery.destination)
+            spec = replace(spec, deliver=False, detach=True, update=False, destination=delivery.destination)
             job = self._planner.place(replace(scene, spec=spec), mistakes)
             return job and replace(job, frames=(), submitted_as=job_id, notes=())
         pattern = parse_output(
@@ -204,19 +208,32 @@ class WatchedSubmission:
 
     def _submit(self, plan: Sequence[PlannedJob]) -> list[WatchedJob]:
         """Submit what is new, apply the changed terms of the rest, and return the file's jobs."""
-        for one in PlanSubmission(self._client, keep_folders=self._planner.keep_folders).submit(plan):
+        # The node would update a shot later without our restrictions. The scanner tries again instead.
+        submission = PlanSubmission(self._client, may_defer=False, keep_folders=self._planner.keep_folders)
+        for one in submission.submit(plan):
             self._notes += (f"{note.job}: {note.text}" for note in (*one.planned.notes, *one.notes))
         for job in plan:
             identity = self._identities[job.spec.ticket]
             if job.submitted_as is not None:
                 self._history.apply_changes(identity, job.spec)
                 if job.package is not None:
-                    attach_package(self._client, job.submitted_as, job.package, identity.ticket)
+                    attach_package(self._client, job.submitted_as.hex(), job)
                 for index in range(len(job.movies)):
-                    attach_movie(self._client, job.submitted_as, job.movies, index, identity.ticket)
-            elif not job.frames and identity.submitted is None:
+                    attach_movie(self._client, job.submitted_as.hex(), job, index)
+            elif not (job.frames or job.update) and identity.submitted is None:
                 self._notes.append(f"every frame is already in {job.pattern}")
-        return self._history.jobs_of([self._identities[job.spec.ticket] for job in plan])
+        jobs = self._history.jobs_of([self._identities[job.spec.ticket] for job in plan])
+        for job, shot in submission.shots.items():
+            self._notes += (f"{shot.name}: {text}" for text in (shot.reason, *shot.left))
+            continued = (one for one in shot.jobs if all(one != listed.job for listed in jobs))
+            jobs += [WatchedJob.of(self._client.job(one).status) for one in continued]
+            if shot.stays_stale:
+                jobs.append(WatchedJob(shot.name, "", WatchState.FAILED, 0, 0, 0, "; ".join(shot.left), ""))
+            if job in submission.held:
+                self._held[self._entries[job.spec.ticket]] = (
+                    f"{shot.name} is updated once other frames are written."
+                )
+        return jobs
 
 
 def _mark(file: Path) -> str:

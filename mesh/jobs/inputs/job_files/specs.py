@@ -28,8 +28,8 @@ Overrides = Callable[[Engine[Any]], GivenValues]
 _NO_FILE = 'Name the scene file, as in file = "shots/010.blend".'
 _BAKE, _PLAY = "bake", "play-simulations"
 """`bake` is the opposite of that option."""
-_EXCLUSIVE = ({"overwrite", "skip-existing"}, {"dcp", "imf"})
-"""An option on the command line replaces the other key of its pair too."""
+_EXCLUSIVE = ({"overwrite", "skip-existing", "update"}, {"dcp", "imf"})
+"""An option on the command line replaces the other keys of its group too."""
 
 
 def no_overrides(_renderer: Engine[Any]) -> GivenValues:
@@ -80,7 +80,7 @@ def entry_spec(
         spec = replace(spec, output=os.path.join(entry.folder, DEFAULT_FOLDER))
     if (
         spec.has_package
-        and spec.overwrite
+        and (spec.overwrite or spec.update)
         and replaced & {"frames", "output"}
         and not replaced & {"dcp", "imf"}
     ):
@@ -93,7 +93,7 @@ def entry_spec(
 
 def _sparing_the_movie(spec: JobSpec, replaced: set[str], note: Callable[[str], None]) -> JobSpec:
     """A test of some frames, or into another folder, must not replace the movie of the real render."""
-    if spec.movie is None or not spec.overwrite:
+    if spec.movie is None or not (spec.overwrite or spec.update):
         return spec
     if "frames" in replaced:
         note(

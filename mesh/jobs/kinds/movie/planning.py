@@ -73,15 +73,17 @@ class MoviePlan:
         return replace(request, name=f"{request.name} segments", terms=terms, inputs=inputs)
 
     def joining(
-        self, build: str, scene: StoredScene, segments: JobId, *, attached: bool = False
+        self, build: str, scene: StoredScene, segments: JobId, *, attached: bool = False, recipe: str = ""
     ) -> SubmitRequest:
         """`scene` holds the entry, the sound and the subtitles.
 
-        An `attached` movie belongs to the request that created its shot.
+        An `attached` movie belongs to the request that created its shot. `recipe` is as in `JobTerms`.
         """
         owner = self.source.job.hex() if attached and self.source.job else ""
         wish, request = self.wish, self._request(build, scene)
-        destination = Destination(str(wish.output.absolute()), overwrite=wish.overwrite, within=wish.within)
+        destination = Destination(
+            str(wish.output.absolute()), overwrite=wish.overwrite, within=wish.within, update=wish.update
+        )
         sound = wish.sound_plan
         mix = None if sound is None or sound.is_plain else sound.mix
         texts = wish.subtitle_plan
@@ -94,7 +96,10 @@ class MoviePlan:
             frames=(1,),
             options=pack(options),
             terms=replace(
-                self.source.terms, destination=destination if wish.deliver else None, part_of=owner
+                self.source.terms,
+                destination=destination if wish.deliver else None,
+                part_of=owner,
+                recipe=recipe,
             ),
             inputs=Inputs(segments, request.frames, request.picture, len(request.frames)),
         )

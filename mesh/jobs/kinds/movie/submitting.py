@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+from dataclasses import replace
 from pathlib import Path
 
 from mesh.api.bodies.movies import MovieJobs
@@ -13,6 +15,8 @@ from mesh.jobs.files.sending import Progress, store_scene
 from mesh.jobs.kinds.movie.planning import ENTRY, ENTRY_TEXT, MoviePlan
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.jobs.kinds.movie.wish import MovieWish, finding_encoder
+from mesh.jobs.results.receipts import real_file
+from mesh.jobs.results.recipes import Recipe, Records
 from mesh.jobs.submission import find_build
 from mesh.scenes.pack import SceneFile as LocalFile
 from mesh.system.staging import staging_folder
@@ -25,14 +29,22 @@ def submit_movie(
     progress: Progress = lambda _transfer: None,
     *,
     attached: bool = False,
+    recipe: Recipe | None = None,
 ) -> MovieJobs:
-    """An `attached` movie belongs to the request that created its shot, so operations on the shot reach it.
+    """An `attached` movie belongs to the request that created its shot, so operations on the shot reach it. `recipe` has the
+    options of such a request.
 
     Raises the errors of `checked_movie`, NoBuild, and the node's errors.
     """
     plan = MoviePlan.of(source, wish)
     with finding_encoder(wish.output):
         build, _ = find_build(engine(ENGINE), plan.options, (), client)
+    records, path = Records.of(client.paths), real_file(wish.output.absolute())
+    recipe = recipe or Recipe(os.path.basename(path), folder=os.path.dirname(path))
+    frames = records.inputs(("", file.local) for file in source.files)
+    recipe = replace(
+        recipe, inputs=(*recipe.inputs, *frames), shot=source.job.hex() if source.job else recipe.shot
+    )
     with staging_folder() as folder:
         entry = written_file(folder, ENTRY, ENTRY_TEXT)
         tables = view_files(client, source, folder)
@@ -42,7 +54,8 @@ def submit_movie(
         sound = store_scene(client, (entry, *sounds, *texts), lambda _size: None, progress)
     segments = client.submit(plan.encoding(build, images)).job
     try:
-        return MovieJobs(segments, client.submit(plan.joining(build, sound, segments, attached=attached)).job)
+        request = plan.joining(build, sound, segments, attached=attached, recipe=records.draft(recipe))
+        return MovieJobs(segments, client.submit(request).job)
     except RefusedByNode:
         client.delete_jobs(segments.hex())
         raise

@@ -23,6 +23,8 @@ from mesh.media.subtitles.reading import read_tracks
 from mesh.media.subtitles.request import NO_SUBTITLES, SubtitleReader, SubtitleRequest, SubtitleUse
 from mesh.model.look import Look
 
+OVERWRITE_IT = "Add --overwrite to replace it"
+
 
 class BadMovie(MeshError):
     """The movie {file} cannot be made: {reason}."""
@@ -79,6 +81,8 @@ class MovieWish:
     """It is set by `checked_movie`, or holds the tracks of a package."""
     is_sound_fitted: bool = False
     """The renderer has mixed the sound for exactly these frames, so it can be encoded without a plan."""
+    update: bool = False
+    """See `Destination.update`."""
 
     def settings_of(self, source: FrameSource) -> MovieSettings:
         return self.settings or settings_for(
@@ -151,7 +155,7 @@ def _check_output(wish: MovieWish) -> None:
     file = wish.output
     if "#" in file.name or file.is_dir():
         raise BadMovie(file=file, reason="its name must not be a folder or contain #. Choose another")
-    if file.exists() and not wish.overwrite:
-        raise BadMovie(file=file, reason="it already exists. Add --overwrite to replace it")
+    if file.exists() and not (wish.overwrite or wish.update):
+        raise BadMovie(file=file, reason=f"it already exists. {OVERWRITE_IT}")
     with work_folder(OutputPattern(file.parent, file.stem, (file.suffix,))):
         pass

@@ -15,7 +15,10 @@ from mesh.jobs.kinds.package.checking import CheckedPackage
 from mesh.jobs.kinds.package.encoding import encoding_options, submit_encoding
 from mesh.jobs.kinds.package.results import OrderedFrames
 from mesh.jobs.kinds.package.staging import Staging, check_output, staging
+from mesh.jobs.results.digests import read_digest
 from mesh.jobs.results.reader import FramesReplaced
+from mesh.jobs.results.receipts import Receipt
+from mesh.jobs.results.recipes import Records
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.status import JobStatus
 from mesh.model.transfer import TransferStatus
@@ -70,9 +73,15 @@ Reporter = Callable[[PackageProgress], None]
 
 
 def build_package(
-    client: ApiClient, checked: CheckedPackage, progress: Reporter, *, encoded_by: str = ""
+    client: ApiClient,
+    checked: CheckedPackage,
+    progress: Reporter,
+    *,
+    encoded_by: str = "",
+    is_private: bool = False,
 ) -> PackageReport:
-    """`encoded_by` is the ID of an encoding job that exists already, and is kept. By default, one is submitted and deleted."""
+    """`encoded_by` is the ID of an encoding job that exists already, and is kept. By default, one is submitted and deleted.
+    A package that `is_private` is in a temporary folder, and gets no receipt."""
     request, job = checked.request, encoded_by
 
     def storing(transfer: TransferStatus) -> None:
@@ -102,6 +111,9 @@ def build_package(
         if verification.passed:
             check_output(request)  # hours may have passed
             stage.publish()
+        if verification.passed and not is_private:
+            receipt = Receipt(job, 1, read_digest(str(stage.output)))
+            Records.of(client.paths).receipts.add(stage.output.parent, [(stage.output, receipt)])
     if not encoded_by:  # the encoded frames are as large as the package, and two nodes hold each of them
         with suppress(RefusedByNode):
             client.delete_jobs(job)

@@ -1,4 +1,4 @@
-"""Receipts, through which rendering nodes and the submitter's node share the writing of a job's frames on a volume.
+"""Slots, through which rendering nodes and the submitter's node share the writing of a job's frames on a volume.
 
 The submitter's node creates a hidden folder in the destination. That shows that it may write there itself, and that the volume
 is mounted. Each frame belongs to the first node that creates an entry for it: a rendering node creates a file, and fills it in
@@ -23,7 +23,7 @@ _MAX_BYTES = 1 << 20
 
 
 @dataclass(frozen=True, slots=True)
-class FrameReceipt:
+class FrameSlot:
     """A rendering node has claimed a frame. The fields are empty until it has written the frame."""
 
     pixels: Digest | None = None
@@ -31,13 +31,13 @@ class FrameReceipt:
     """The absolute path and the SHA-256 of each file."""
 
 
-class Receipts:
+class FrameSlots:
     def __init__(self, destination: Path, job: JobId) -> None:
         self._destination = destination
         self.folder = destination / f".mesh-{job.hex()[:32]}"
 
     def create(self) -> None:
-        """Every user who may write to the destination may write receipts. Raises OSError."""
+        """Every user who may write to the destination may write slots. Raises OSError."""
         self.folder.mkdir(exist_ok=True)
         with suppress(OSError):  # some file systems have no modes
             shutil.copymode(self._destination, self.folder)
@@ -56,8 +56,8 @@ class Receipts:
             json.dump({"pixels": pixels.hex(), "files": files}, file)
         system_files.replace(draft, self.folder / str(frame))
 
-    def take(self, frame: int) -> FrameReceipt | None:
-        """Claim a frame for the submitter's node. Returns the receipt if a rendering node was first."""
+    def take(self, frame: int) -> FrameSlot | None:
+        """Claim a frame for the submitter's node. Returns the slot if a rendering node was first."""
         entry = self.folder / str(frame)
         with suppress(OSError):
             entry.mkdir()
@@ -69,6 +69,6 @@ class Receipts:
             for name in written["files"]:
                 check_path(name)
             files = tuple((str(self._destination / name), str(one)) for name, one in written["files"].items())
-            return FrameReceipt(Digest(bytes.fromhex(written["pixels"])), files)
+            return FrameSlot(Digest(bytes.fromhex(written["pixels"])), files)
         except (OSError, ValueError, TypeError, KeyError, AttributeError, RecursionError, BadTree):
-            return FrameReceipt()
+            return FrameSlot()

@@ -1,0 +1,152 @@
+"""Waits until this machine's node has written the files of jobs: frames, movies and packages. Their verdicts decide."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable, Collection, Iterable, Mapping
+
+import click
+
+from mesh.api.convert import to_json
+from mesh.cli.following.stuck import newest, stopped_by, why_stopped
+from mesh.control.client import Client
+from mesh.errors import ExitCode
+from mesh.model.delivery import UNDER_WAY, DeliveryState
+from mesh.model.kinds import Kind
+from mesh.model.status import ENDED, JobState, JobStatus
+from mesh.model.verdict import Verdict
+from mesh.model.words import harmless, plural
+
+_PAUSE = 0.25
+
+
+class NodeWriting:
+    def __init__(self, client: Client, *, as_json: bool, accepts_old: bool = False) -> None:
+        """`accepts_old` means that the user has named a source that was already outdated or resubmitted."""
+        self._client, self._as_json, self._accepts_old = client, as_json, accepts_old
+        self._told: dict[str, str] = {}
+        """The jobs that are awaited, each with its last line."""
+        self._sources: set[str] = set()
+        self._known: Mapping[str, JobStatus] = {}
+        self.ended: dict[str, JobStatus] = {}
+        """The jobs that are no longer awaited, each with its last status or that of its successor."""
+        self.code = ExitCode.DONE
+        """It covers movies and packages. Which frames are needed is for the caller to say."""
+
+    def add(self, jobs: Iterable[str], sources: Collection[str] = ()) -> None:
+        """`sources` are the jobs that have yet to render frames for the movies and packages among `jobs`."""
+        self._told = {job: "" for job in jobs if job not in self.ended} | self._told
+        self._sources.update(sources)
+
+    def wait(self, more: Callable[[Mapping[str, JobStatus]], bool] = lambda _jobs: False) -> ExitCode:
+        """`more` gets the farm's jobs in each round. It may add jobs, and returns whether others are still to come."""
+        try:
+            mesh = self._client.status()
+            while True:
+                self._known = {job.job: job for job in mesh.jobs}
+                has_more = more(self._known)
+                for job in list(self._told):
+                    self._look(job)
+                if not (self._told or has_more):
+                    return self.code
+                if len(self._told) > 1:  # the status of a film is long, and changes with every frame
+                    time.sleep(_PAUSE)
+                mesh = self._client.wait_status(mesh.revision, 1.0)
+        except KeyboardInterrupt:
+            self._client.close()  # discard any response that is still in flight
+            for job in self._told:
+                self.report_submitted(job)
+            return ExitCode.INTERRUPTED
+
+    def report_submitted(self, job: str) -> None:
+        status = self._client.job(job).status
+        what = "its frames" if _is_render(status) else f"the {status.kind}"
+        text = f"{status.name} is submitted as {status.short}. While this machine's node runs, it writes {what} to {status.destination}."
+        self._report("submitted", text, status)
+
+    def _look(self, awaited: str) -> None:
+        job = self._known.get(awaited) or self._client.job(awaited).status
+        if job.successor and (job.state is not JobState.DONE or job.kind is Kind.PACKAGE):
+            job = self._client.job(job.successor).status
+        if outcome := self._frames_outcome(job) if _is_render(job) else self._part_outcome(job):
+            del self._told[awaited]
+            self.ended[awaited] = job
+            self._report(*outcome, job)
+        elif (text := self._progress(job)) != self._told[awaited]:
+            self._told[awaited] = text
+            self._report("encoding", text, job)
+
+    def _frames_outcome(self, job: JobStatus) -> tuple[str, str] | None:
+        if not (has_stopped_writing(job) or stopped_by(self._client, job)):
+            return None
+        text = (
+            f"{job.name} ({job.short}): {plural(job.frames_delivered, 'frame')} written to {job.destination}."
+        )
+        problem = f"It is {job.verdict}: {job.verdict_reason}" if job.verdict is Verdict.OUTDATED else ""
+        return "written", f"{text} {problem or why_stopped(self._client, job)}".strip()
+
+    def _part_outcome(self, job: JobStatus) -> tuple[str, str] | None:
+        is_old = job.delivery is DeliveryState.DELIVERED and job.outdated
+        if job.delivery is DeliveryState.DELIVERED and (self._accepts_old or not is_old):
+            if is_old:
+                click.echo(f"Note: {job.name} is outdated: {job.outdated}", err=True)
+            return (
+                "written",
+                f"The {job.kind} is {'' if job.movie else 'verified and '}written to {job.destination}.",
+            )
+        if is_old:
+            reason = f"The {job.kind} {job.destination} is outdated: {job.outdated}"
+        elif job.delivery is DeliveryState.REPLACED:
+            reason = f"The {job.kind} was not written, because another job took over {job.destination}."
+            reason += f" Fetch it with: mesh collect {job.short} -o FOLDER" * bool(job.movie)
+        else:
+            encoding = self._segments(job) or job
+            sources = () if encoding.state is JobState.DONE else (job.part_of, job.movie and job.movie.shot)
+            shot = next((newest(self._client, one) for one in sources if one in self._sources), None)
+            if not (reason := why_stopped(self._client, shot, encoding, job)):
+                return None
+            reason = f"The {job.kind} was not made: {reason}"
+        self.code = ExitCode.FRAMES_FAILED
+        return "failed", reason
+
+    def _progress(self, job: JobStatus) -> str:
+        segments = self._segments(job)
+        tenths = f"{int(10 * job.fraction) * 10}% {'rendered' if _is_render(job) else 'encoded'}"
+        stage = "writing" if job.state is JobState.DONE else tenths
+        if segments is not None:
+            stage = f"{segments.frames_done} of {segments.frames_total} segments encoded"
+        waiting = job.delivery_waiting or (segments or job).waiting
+        return f"{job.name}: {stage}{f'; waiting: {waiting}' * bool(waiting)}"
+
+    def _segments(self, movie: JobStatus) -> JobStatus | None:
+        if movie.movie is None:
+            return None
+        jobs = self._known.values() if movie.job in self._known else self._client.jobs()
+        return next((one for one in jobs if one.part_of == movie.job and one.kind is Kind.SEGMENTS), None)
+
+    def _report(self, state: str, text: str, job: JobStatus) -> None:
+        if not self._as_json:
+            click.echo(harmless(text))
+        elif _is_render(job):
+            from mesh.cli.following.json_report import JsonReport
+
+            JsonReport().of_node(state, job)
+        else:
+            facts = {
+                "event": job.kind,
+                "state": state,
+                "job": job.job,
+                "output": job.destination,
+                "text": text,
+            }
+            segments = self._segments(job)
+            click.echo(json.dumps(to_json(facts | ({"segments": segments.job} if segments else {}))))
+
+
+def has_stopped_writing(job: JobStatus) -> bool:
+    return job.state in ENDED and job.delivery not in UNDER_WAY
+
+
+def _is_render(job: JobStatus) -> bool:
+    return job.kind not in (Kind.MOVIE, Kind.PACKAGE)

@@ -1,0 +1,141 @@
+"""Compares the files in a destination with today's recipe of their shot, movie or package."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
+from enum import Enum, auto
+from itertools import islice
+from pathlib import Path
+from typing import NamedTuple
+
+from mesh.engines.payloads.complete import is_complete
+from mesh.jobs.results.freshness import differences, frame_files, trace
+from mesh.jobs.results.outputs import OutputPattern, name_key
+from mesh.jobs.results.receipts import Receipt
+from mesh.jobs.results.recipes import Recipe, Records
+from mesh.model.status import JobStatus
+from mesh.model.words import listed
+
+_MAX_REASONS = 3
+
+
+class State(Enum):
+    CURRENT = auto()
+    RETOUCHED = auto()
+    """It was current, and somebody has changed it."""
+    MISSING = auto()
+    STALE = auto()
+    PROTECTED = auto()
+    """It may be stale, but is not an unchanged file of the same shot."""
+
+
+class FileState(NamedTuple):
+    frame: int
+    path: str
+    state: State
+    reason: str = ""
+    receipt: Receipt | None = None
+
+
+class Comparison:
+    """Judges files and jobs against one recipe. For a movie or a package, `shot` judges its frames."""
+
+    def __init__(
+        self,
+        records: Records,
+        jobs: Mapping[str, JobStatus],
+        today: Recipe,
+        look: str = "",
+        shot: Comparison | None = None,
+    ) -> None:
+        """`look` is as in `Receipt`."""
+        self._records, self._jobs, self.today, self._look, self._shot = records, jobs, today, look, shot
+        self._reasons: dict[str, str] = {}
+
+    def is_version(self, job: str) -> bool:
+        """Whether a job of this machine has the same name."""
+        known = self._records.recipe(job) or self._jobs.get(job)
+        return known is not None and known.name == self.today.name
+
+    def why_stale(self, job: str) -> str:
+        """Why a job's results are not those of today's recipe. Empty if they are."""
+        if job not in self._reasons:
+            self._reasons[job] = self._compare(job)
+        return self._reasons[job]
+
+    def _compare(self, job: str) -> str:
+        recipe, status = self._records.recipe(job), self._jobs.get(job)
+        if recipe is None:
+            return "it is not known what it was made from"
+        if recipe.inputs is not self.today.inputs:
+            found = list(islice(differences(self._records, recipe, self.today), _MAX_REASONS + 1))
+            if found:
+                return listed([*found[:_MAX_REASONS], *["more"] * len(found[_MAX_REASONS:])])
+        if self._shot is not None and self._shot.why_stale(recipe.shot):
+            return f"it shows an earlier version of {self._shot.today.name}"
+        return status.outdated.partition(";")[0] if status and not status.outdated_source else ""
+
+    def outdated_source(self, job: str) -> str:
+        """The name of an outdated job whose files this one has read."""
+        if status := self._jobs.get(job):
+            return status.outdated_source
+        source = self._records.recipe(trace(self._records, job, self._jobs.__contains__).outdated_source)
+        return source.name if source else ""
+
+    def state(self, frame: int, path: str) -> FileState:
+        records = self._records
+        own = records.receipts.own(path)
+        is_held = own is not None and records.digest(path, own) == own.digest
+        if not is_held and (not is_complete(Path(path)) or (os.path.isdir(path) and not os.listdir(path))):
+            return FileState(frame, path, State.MISSING, (own and self.why_stale(own.job)) or "", own)
+        newest = own if is_held else records.receipts.newest(path)
+        if own is None or newest is None or newest.digest != own.digest:
+            reason = "another machine has written" if newest else "it cannot tell what is in"
+            return FileState(frame, path, State.PROTECTED, reason)
+        why = self.why_stale(own.job) or ("" if own.look == self._look else "the view or the format changed")
+        if not why:
+            return FileState(frame, path, State.CURRENT if is_held else State.RETOUCHED, "", own)
+        if not is_held:
+            return FileState(frame, path, State.PROTECTED, "somebody has changed", own)
+        if (recipe := records.recipe(own.job)) is None:
+            return FileState(frame, path, State.PROTECTED, "it cannot tell what is in", own)
+        if recipe.name != self.today.name:
+            return FileState(frame, path, State.PROTECTED, f"the job {recipe.name} has written", own)
+        return FileState(frame, path, State.STALE, why, own)
+
+    def frame_states(
+        self, pattern: OutputPattern, frames: Iterable[int]
+    ) -> tuple[list[FileState], list[FileState]]:
+        """Return the files of these frames, and the other files that the shot has written here.
+
+        A renderer may write files that the plan does not name. They count if a job with today's recipe has written them.
+        """
+        wanted = set(frames)
+        states = [self.state(frame, path) for frame, path in frame_files(pattern, sorted(wanted))]
+        known, others = {name_key(one.path) for one in states}, []
+        for path, receipt in self._written(os.path.realpath(pattern.folder), known):
+            if receipt.frame in wanted and not self.why_stale(receipt.job):
+                states.append(self.state(receipt.frame, path))
+            elif self._records.receipts.newest(path) == receipt and os.path.exists(path):
+                others.append(
+                    FileState(receipt.frame, path, State.STALE, self.why_stale(receipt.job), receipt)
+                )
+        return states, others
+
+    def _written(self, folder: str, known: set[str]) -> Iterator[tuple[str, Receipt]]:
+        for name, history in self._records.written_by(folder, self.today.name).items():
+            path = os.path.normpath(os.path.join(folder, name))
+            if name_key(path) not in known and not name.startswith(("..", "/")):
+                yield path, history
+
+    def refresh(self, states: Iterable[FileState]) -> None:
+        """A scan has found these files current. Record it, so that the next update needs none, and knows a new name."""
+        for job in {one.receipt.job for one in states if one.receipt and one.state is State.CURRENT}:
+            if old := self._records.recipe(job):
+                late = (one for one in old.inputs if not one.name)
+                inputs = (*self._records.with_digests(self.today.inputs), *late)
+                self._records.save(
+                    job, replace(old, name=self.today.name, inputs=inputs, scan=self.today.scan)
+                )

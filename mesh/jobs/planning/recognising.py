@@ -1,0 +1,83 @@
+"""Gives receipts to files that have none, if their content proves where they come from.
+
+They may be from release 0.3.0, from a command that was killed, or in a project that was copied or moved.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+
+from mesh.api.client import ApiClient
+from mesh.api.errors import NodeGone
+from mesh.engines.options import unpack
+from mesh.engines.output.writer_client import WriterClient
+from mesh.engines.registry import engine
+from mesh.errors import MeshError
+from mesh.jobs.planning.file_states import FileState
+from mesh.jobs.planning.shot_recipes import result_options
+from mesh.jobs.results.collection import Collector
+from mesh.jobs.results.outputs import OutputPattern
+from mesh.jobs.results.ownership import Owners
+from mesh.jobs.results.receipts import with_digest
+from mesh.jobs.results.recipes import Input, Recipe, Records
+from mesh.model.status import JobStatus
+from mesh.system.staging import staging_folder
+
+
+def recognise_copies(records: Records, folder: str, files: Sequence[FileState]) -> None:
+    """Look for receipts of the same content in other output folders. The copies get jobs of their own, which no farm knows."""
+    names = {one.path: Path(os.path.relpath(one.path, folder)).as_posix() for one in files}
+    samples = dict.fromkeys(one.path for one in (files[0], files[len(files) // 2], files[-1]))
+    logs = (records.receipts.elsewhere(names[path], records.digest(path), folder) for path in samples)
+    if (log := next(filter(None, logs), None)) is None:
+        return
+    found = []
+    for path, name in names.items():
+        receipt = with_digest(log, name, records.digest(path))
+        if receipt is not None and (recipe := records.recipe(receipt.job)) is not None:
+            copy = hashlib.sha256(os.fsencode(receipt.job + folder)).hexdigest()
+            if records.recipe(copy) is None:
+                records.save(copy, replace(recipe, folder=folder, scan={}))
+            found.append((path, receipt._replace(job=copy)))
+    records.receipts.add(folder, found)
+
+
+def recognise_results(client: ApiClient, owners: Owners, job: JobStatus, frames: Iterable[int]) -> None:
+    """Compare the files in a job's destination with those of its results that the farm has now."""
+    detail = client.delivery(job.job)
+    if detail.destination is None or not job.frames_done:
+        return
+    pattern = OutputPattern(Path(detail.folder), detail.stem, detail.extensions)
+    with staging_folder(prefix="mesh-plan-") as work, WriterClient() as writer:
+        look = detail.destination.look
+        collector = Collector(client, writer, job.job, set(frames), pattern, work, look, owners=owners)
+        while collector.poll().entries:
+            pass
+        for frame in collector.turns():
+            try:
+                collector.recognise(frame)
+            except NodeGone:
+                raise
+            except MeshError:
+                continue  # its files stay the user's
+
+
+def rebuild_recipe(client: ApiClient, records: Records, job: JobStatus, today: Recipe) -> None:
+    """Give a job of an earlier release a recipe, from the scene that the farm has kept. `today` says where its files are."""
+    with suppress(MeshError):
+        plan, paths = client.plan(job.job), {one.name: one.path for one in today.inputs}
+        manifest, inputs = plan.manifest, []
+        for file in plan.files:
+            digest = hashlib.sha256()
+            for chunk in client.get_blob(file.blob, job.job):
+                digest.update(chunk)
+            inputs.append(Input(file.path, paths.get(file.path, file.path), "", digest.hexdigest()))
+        renderer = engine(manifest.engine)
+        options = unpack(renderer.options, manifest.options, renderer.name)
+        chosen = result_options(renderer, options, manifest.picture, manifest.progressive)
+        records.save(job.job, Recipe(job.name, chosen, tuple(inputs), today.folder, build=job.build))

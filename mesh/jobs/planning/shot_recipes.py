@@ -1,0 +1,179 @@
+"""Builds today's recipes of a planned shot, its movies and its package, and finds out whether a scene needs a scan at all."""
+
+from __future__ import annotations
+
+import glob
+import hashlib
+import json
+import os
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from mesh.api.convert import Json, to_json
+from mesh.config.node_files import node_file_test
+from mesh.engines.contract import Engine
+from mesh.engines.file_map import is_temporary
+from mesh.engines.options import pack
+from mesh.engines.support.folders import walk_files
+from mesh.jobs.planning.plan import InspectedScene, PlannedJob
+from mesh.jobs.results.freshness import changed_inputs
+from mesh.jobs.results.receipts import look_key, real_file
+from mesh.jobs.results.recipes import Input, Recipe, Records
+from mesh.jobs.spec.job_spec import SHARED, JobSpec, is_built_in_config
+from mesh.jobs.spec.options import FIELDS
+from mesh.model.frames import format_frames
+from mesh.model.progressive import Progressive
+from mesh.model.traits import Picture
+from mesh.system.changes import change_times_ns
+
+
+def result_options(
+    engine: Engine[Any], options: object, picture: Picture, still: Progressive | None
+) -> dict[str, Json]:
+    """Return `Recipe.options`."""
+    limits = {"time-limit": still.time_limit, "noise-limit": still.noise_limit} if still else {}
+    chosen = {"engine": engine.name, "resolution": (picture.width, picture.height), **limits}
+    return dict(to_json(chosen | dict(engine.result_options(options))))
+
+
+def shot_recipe(job: PlannedJob, records: Records) -> Recipe:
+    scene, prepared = job.scene, job.scene.prepared
+    if prepared is None:
+        return scene.known or Recipe(scene.name)
+    plan, spec = prepared.plan, scene.spec
+    named = [(file.tree_path, file.local) for file in prepared.files if not is_temporary(file.local)]
+    others = [
+        *plan.consulted,
+        *([Path(spec.ocio)] if spec.ocio and not is_built_in_config("ocio", spec.ocio) else []),
+    ]
+    named += [(file.name, file) for file in others]
+    # A file that the scene has looked for in vain can change it by appearing.
+    named += [
+        (one, Path(one))
+        for one in prepared.patterns or ()
+        if not (glob.has_magic(one) or os.path.exists(one))
+    ]
+    folder = os.path.realpath(job.pattern.folder)
+    movies = [] if spec.movie else [movie.output.name for movie in job.movies]
+    first, *rest = records.inputs(named)
+    if spec.snapshot:
+        first = Input(first.name, os.path.realpath(scene.target.file), "", records.digest(first.path))
+    inputs = (first, *(one for one in rest if not _is_own(job, records, folder, one.path)))
+    scan = {
+        "key": scan_key(scene),
+        "name": prepared.name,
+        "frames": format_frames(prepared.frames),
+        "files": plan.picture.files,
+        "beside": plan.beside,
+        "output": plan.output,
+        "movies": movies,
+        "patterns": prepared.patterns or (),
+        "surplus": _surplus(job, records, prepared.patterns or (), inputs, prepared.scanned_ns),
+    }
+    options = result_options(prepared.engine, plan.options, plan.picture, prepared.terms.progressive)
+    return Recipe(prepared.name, options, inputs, folder, scan=to_json(scan))
+
+
+def part_recipe(job: PlannedJob, output: Path, records: Records) -> Recipe:
+    """The recipe of the job's movie or package at `output`, without its `shot`."""
+    is_package = job.package is not None and output == job.package.output
+    options: dict[str, Json] = {"frames": format_frames(job.scene.frames), "view": look_key(job.scene.look)}
+    named: list[tuple[str, str]] = []
+    for flag, text, is_path in _package_options(job) if is_package else _movie_options(job.spec):
+        count = sum(name.startswith(f"--{flag} ") for name, _ in named)
+        files = sorted(walk_files(text, lambda _: None)) if is_path and os.path.isdir(text) else [text]
+        named += [(f"--{flag} {os.path.basename(file)}", file) for file in files if is_path]
+        options[flag] = [*options.get(flag, ()), count if is_path else text]
+    path = real_file(output.absolute())
+    return Recipe(os.path.basename(path), options, records.inputs(named), os.path.dirname(path))
+
+
+def _movie_options(spec: JobSpec) -> Iterator[tuple[str, str, bool]]:
+    """A scene's own movie takes only the options for the source."""
+    for name in ("preset", "burn_in", *SHARED):
+        key, value = FIELDS[name], getattr(spec, name)
+        if value != key.default and (spec.movie or name.startswith("source_")):
+            yield from (
+                (key.flag, str(one), key.path is not None) for one in (value if key.repeats else (value,))
+            )
+
+
+def _package_options(job: PlannedJob) -> Iterator[tuple[str, str, bool]]:
+    from mesh.jobs.spec.package_values import content_options
+
+    assert job.package is not None
+    for flag, text, is_path in content_options(job.package.request):
+        yield "package frames" if flag == "frames" else flag, text, is_path
+
+
+def _is_own(job: PlannedJob, records: Records, folder: str, path: str) -> bool:
+    """Whether a file is an output of the shot itself, which never makes it stale."""
+    if job.writes(path):
+        return True
+    receipt = records.receipts.own(path)
+    recipe = receipt and records.recipe(receipt.job)
+    shot = recipe and (records.recipe(recipe.shot) or recipe)
+    return shot is not None and (shot.name, shot.folder) == (job.name, folder)
+
+
+# --- skipping the scan ------------------------------------------------------------------------------------
+
+
+def scan_key(scene: InspectedScene) -> str:
+    """A digest of all that a scan depends on besides files. It is empty if the scan cannot be skipped."""
+    job, spec = scene.wish, scene.spec
+    if job is None or spec.snapshot or (scene.prepared and scene.prepared.patterns is None):
+        return ""
+    wish = job.wish
+    variables = job.engine.variables(os.environ if wish.environment is None else wish.environment)
+    facts = (
+        [os.path.abspath(path) for path in (wish.scene, wish.folder)],
+        (job.engine.name, pack(wish.options).hex(), format_frames(wish.frames or ()), wish.size, job.extra),
+        (job.name, wish.name_after_scene, wish.allow_missing, to_json(job.terms.progressive)),
+        (bool(spec.movie), spec.ocio and os.path.abspath(spec.ocio), wish.settings),
+        {name: value for name, value in variables.items() if not name.startswith("MESH_")},
+    )
+    return _digest(facts)
+
+
+def unchanged_scan(scene: InspectedScene, records: Records) -> Recipe | None:
+    """The recipe of the last job of this request, if its inputs are unchanged. `has_new_files` must be asked too."""
+    key = scan_key(scene)
+    recipe = records.recipe(records.latest(key)) if key else None
+    if recipe is None or recipe.scan.get("key") != key or any(changed_inputs(records, recipe.inputs)):
+        return None
+    return replace(recipe, name=recipe.scan["name"])
+
+
+def has_new_files(job: PlannedJob, records: Records, recipe: Recipe) -> bool:
+    """Whether any file has appeared or vanished where the scene looks for its files."""
+    scan: Mapping[str, Json] = recipe.scan
+    return bool(scan["surplus"] != _surplus(job, records, scan["patterns"], recipe.inputs))
+
+
+def _surplus(
+    job: PlannedJob, records: Records, patterns: Iterable[str], inputs: Iterable[Input], until_ns: int = 0
+) -> str:
+    """A digest of the files that match the patterns and are no inputs. Those from after `until_ns` may have missed the scan."""
+    used, folder, found = {one.path for one in inputs}, os.path.realpath(job.pattern.folder), set[str]()
+    for place in (
+        place for pattern in patterns for place in glob.glob(pattern, recursive=True, include_hidden=True)
+    ):
+        real = os.path.realpath(place)
+        found.update(walk_files(real, lambda _: None, hidden=True) if os.path.isdir(real) else [real])
+    others = []
+    if found := found - used:
+        is_node_file = node_file_test()
+        for path in found:
+            with suppress(OSError):
+                is_late = until_ns and max(change_times_ns(os.stat(path))) > until_ns
+                if not (is_late or is_node_file(path) or _is_own(job, records, folder, path)):
+                    others.append(path)
+    return _digest(sorted(others))
+
+
+def _digest(value: object) -> str:
+    return hashlib.sha256(json.dumps(value, sort_keys=True, default=str).encode()).hexdigest()

@@ -1,0 +1,184 @@
+"""Puts the shots of an update in the order of the files that they read and write, and has each wait for those that change."""
+
+from __future__ import annotations
+
+import glob
+import os
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from fnmatch import fnmatchcase
+from graphlib import CycleError, TopologicalSorter
+from pathlib import Path
+
+from mesh.api.client import ApiClient
+from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.jobs.planning.clashes import ReadsOldFrames
+from mesh.jobs.planning.plan import PlannedJob
+from mesh.jobs.results.freshness import frame_files
+from mesh.jobs.results.outputs import OutputPattern, name_key
+from mesh.jobs.results.receipts import real_file
+from mesh.jobs.submission import wanted
+from mesh.model.delivery import UNDER_WAY
+from mesh.model.frames import parse_frames
+from mesh.model.status import JobState, JobStatus
+from mesh.model.verdict import Verdict
+
+_Writer = PlannedJob | JobStatus
+
+
+class ReadEachOther(MeshError):
+    """These jobs read each other's files, so none can be rendered first: {chain}. Change a path, or remove an `after`."""
+
+    kind = "ReadEachOther"
+    exit_code = ExitCode.USAGE
+
+
+class _Outputs:
+    """The files that jobs write, by their real folders."""
+
+    def __init__(self) -> None:
+        self._in: dict[str, list[tuple[_Writer, OutputPattern, Sequence[int]]]] = defaultdict(list)
+        self._below: dict[str, set[str]] = defaultdict(set)
+        self._files: dict[str, dict[str, _Writer]] = {}
+
+    def add(self, writer: _Writer, pattern: OutputPattern, frames: Sequence[int]) -> None:
+        for one in pattern.with_others():
+            folder = Path(os.path.realpath(one.folder))
+            self._in[key := name_key(str(folder))].append((writer, one, frames))
+            for above in (folder, *folder.parents):
+                self._below[name_key(str(above))].add(key)
+
+    def writer_of(self, path: str) -> _Writer | None:
+        return self._named(name_key(os.path.dirname(path))).get(name_key(path))
+
+    def matching(self, pattern: str) -> dict[_Writer, str]:
+        """The jobs that write a file which matches a pattern of `Plan.patterns`, each with one such file."""
+        start = re.split(r"[*?[]", pattern)[0]
+        start = os.path.dirname(start) if glob.has_magic(pattern) else pattern
+        real = name_key(os.path.realpath(start))
+        parts = Path(real, name_key(os.path.relpath(pattern, start))).parts
+        if not glob.has_magic(pattern) and (writer := self.writer_of(real)):
+            return {writer: real}
+        files = (one for folder in self._below.get(real, ()) for one in self._named(folder).items())
+        return {writer: file for file, writer in files if _matches(parts, Path(file).parts)}
+
+    def _named(self, folder: str) -> Mapping[str, _Writer]:
+        if folder not in self._files:
+            self._files[folder] = {
+                name_key(path): writer
+                for writer, pattern, frames in self._in.get(folder, ())
+                for _, path in frame_files(replace(pattern, others=()), frames)
+            }
+        return self._files[folder]
+
+
+def _matches(pattern: Sequence[str], path: Sequence[str]) -> bool:
+    """A pattern that matches a folder matches every file below it."""
+    if not (pattern and path):
+        return not pattern
+    if pattern[0] == "**":
+        return any(_matches(pattern[1:], path[at:]) for at in range(len(path) + 1))
+    return (pattern[0] == path[0] or fnmatchcase(path[0], pattern[0])) and _matches(pattern[1:], path[1:])
+
+
+def in_update_order(
+    jobs: Sequence[PlannedJob], farm: Mapping[str, JobStatus], client: ApiClient | None, mistakes: Mistakes
+) -> list[PlannedJob]:
+    """Return the jobs, each after those whose files it reads. Adds ReadEachOther, and the errors for files that no job writes."""
+    outputs = _Outputs()
+    for status, pattern in _being_written(jobs, farm, client) if client else ():
+        outputs.add(status, pattern, parse_frames(status.frames))
+    for job in jobs:
+        if job.is_written:
+            outputs.add(job, job.pattern, job.scene.frames)
+        for path in map(Path, map(real_file, job.update.parts if job.update else job.parts)):
+            outputs.add(job, OutputPattern(path.parent, path.name, ("",)), (1,))
+    reads = {job: _reads(job, outputs, mistakes) if job.update else {} for job in jobs}
+    sorter = TopologicalSorter(dict.fromkeys(jobs, ()))  # independent jobs keep their order
+    for job in jobs:
+        sorter.add(job, *job.after, *(one for one in reads[job] if isinstance(one, PlannedJob)))
+    try:
+        order = list(sorter.static_order())
+    except CycleError as error:
+        mistakes.add(ReadEachOther(chain=" after ".join(job.name for job in error.args[1][::-1])))
+        return list(jobs)
+    placed: dict[PlannedJob, PlannedJob] = {}
+    for job in order:
+        placed[job] = replace(job, after=tuple(placed[one] for one in job.after))
+        with mistakes:
+            read = {
+                placed[one] if isinstance(one, PlannedJob) else one: file for one, file in reads[job].items()
+            }
+            placed[job] = _waiting(placed[job], read)
+    return list(placed.values())
+
+
+def _being_written(
+    jobs: Sequence[PlannedJob], farm: Mapping[str, JobStatus], client: ApiClient
+) -> Iterator[tuple[JobStatus, OutputPattern]]:
+    """The other jobs of this machine that are still writing their files."""
+    updates = [job.update for job in jobs if job.update]
+    own = {
+        *(one.job.job for update in updates for one in update.continued),
+        *(one for update in updates for one in update.superseded),
+    }
+    for status in farm.values():
+        is_writing = status.delivery in UNDER_WAY or status.state is JobState.RUNNING
+        if (
+            is_writing
+            and status.destination
+            and status.job not in own
+            and status.verdict is not Verdict.REPLACED
+        ):
+            detail = client.delivery(status.job)
+            if detail.destination is not None:
+                yield (
+                    status,
+                    OutputPattern(
+                        Path(detail.folder), detail.stem, detail.extensions, detail.destination.beside
+                    ),
+                )
+
+
+def _reads(job: PlannedJob, outputs: _Outputs, mistakes: Mistakes) -> dict[_Writer, str]:
+    """The other jobs whose files a shot reads, each with one such file."""
+    assert job.update is not None
+    recipe, prepared = job.update.recipe, job.scene.prepared
+    found = {writer: one.path for one in recipe.inputs if (writer := outputs.writer_of(one.path))}
+    for pattern in recipe.scan.get("patterns", ()):
+        found |= outputs.matching(pattern)
+    found.pop(job, None)
+    for error in prepared.lacking if prepared else ():
+        writers = [
+            {one: file for one, file in outputs.matching(pattern).items() if one is not job}
+            for pattern in wanted(error)
+        ]
+        found |= {one: file for each in writers for one, file in each.items()}
+        is_enough = any if error.details.get("any_one") else all
+        if not (is_enough(writers) or job.spec.wait_for_files):
+            mistakes.add(error)
+    return found
+
+
+def _waiting(job: PlannedJob, read: Mapping[_Writer, str]) -> PlannedJob:
+    """Raises ReadsOldFrames if it has to wait, but its scene cannot be read again later."""
+    if job.update is None:
+        return job
+    shots = [
+        one for one in dict.fromkeys((*job.after, *read)) if isinstance(one, PlannedJob) and one.has_work
+    ]
+    others = (*job.update.waits_on_farm, *(one for one in read if isinstance(one, JobStatus)))
+    is_late = job.spec.wait_for_files and (job.has_work or job.scene.is_late)
+    is_lacking = bool(job.scene.prepared and job.scene.prepared.lacking)
+    if not (shots or others or is_late or is_lacking):
+        return job
+    if not job.scene.can_wait:
+        for writer in (one for one in read if one in shots or one in others):
+            raise ReadsOldFrames(name=job.name, file=read[writer], other=writer.name)
+        return job  # the scheduler holds it back
+    update = replace(
+        job.update, waits_for=tuple(shots), waits_on_farm=tuple(dict.fromkeys(others)), is_deferred=True
+    )
+    return replace(job, update=replace(update, left=(), stays_stale=False))

@@ -1,0 +1,106 @@
+"""The steps that only an update takes when it is submitted: continuing jobs, deferring shots, and movies of written frames."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+
+from mesh.api.bodies.core import JobAction, PendingRequest
+from mesh.api.bodies.plans import ShotPlan
+from mesh.api.client import ApiClient
+from mesh.api.convert import to_json
+from mesh.api.errors import RefusedByNode
+from mesh.api.terms import JobTerms
+from mesh.engines.movie_options import frame_name
+from mesh.jobs.kinds.movie.sources import FrameSource
+from mesh.jobs.kinds.movie.wish import MovieWish
+from mesh.jobs.planning.movies import planned_source
+from mesh.jobs.planning.plan import PlannedJob, ShotUpdate
+from mesh.jobs.results.outputs import DEFAULT_FOLDER
+from mesh.jobs.spec.options import with_absolute_paths
+from mesh.jobs.submission import pending_request
+from mesh.media.settings import ViewTransform
+from mesh.model.delivery import Destination
+from mesh.model.status import JobState
+from mesh.model.traits import Picture
+from mesh.scenes.pack import SceneFile
+
+
+def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate) -> None:
+    """Cancel the shot's older versions, and have its identical jobs render and write what is missing."""
+    for older in update.superseded:
+        with suppress(RefusedByNode):  # it has just ended
+            client.act(older, JobAction.CANCEL)
+    for status, frames, is_due in update.continued:
+        if (status.movie or status).state is JobState.FAILED or status.frames_failed:
+            with suppress(RefusedByNode):  # it was cancelled
+                client.act(status.job, JobAction.RETRY)
+        if not is_due:
+            assert job.destination is not None
+            own = Destination(status.destination, update=True, within=job.destination.within)
+            client.deliver(status.job, replace(job.destination, frames=frames) if frames else own)
+
+
+def awaited_jobs(
+    update: ShotUpdate, shots: Mapping[PlannedJob, ShotPlan], ids: Mapping[PlannedJob, Sequence[str]]
+) -> list[str]:
+    """The jobs that a deferred shot waits for. A cancelled job only writes what it has, and the node waits for that by itself."""
+    jobs = [one.job for one in update.waits_on_farm if one.state is not JobState.CANCELLED]
+    for other in update.waits_for:
+        continued = other.update.continued if other.update else ()
+        cancelled = {one.job.job for one in continued if one.job.state is JobState.CANCELLED}
+        parts = shots[other].jobs if other in shots else ()
+        jobs += [one for one in (*ids.get(other, ()), *parts) if one not in cancelled]
+    return jobs
+
+
+def deferred_request(job: PlannedJob, after: Sequence[str], waits_for: Sequence[str]) -> PendingRequest:
+    """The request with which the node updates one shot later. `after` are the jobs of the same request that the user has named."""
+    scene, spec, target = job.scene, job.spec, job.scene.target
+    assert scene.wish is not None
+    chosen = {scene.engine.scene_option: target.scene} if target.scene else {}
+    spec = replace(
+        spec,
+        files=(os.path.abspath(target.file),),
+        name=target.name,
+        options=spec.options | chosen,
+        deliver=scene.wish.wish.name_after_scene,
+        after=(*spec.after, *after),
+        start_at=scene.terms.start_at,
+    )
+    if not spec.new_version:  # it keeps the version folder that it has been given
+        spec = replace(spec, output=job.output or DEFAULT_FOLDER, scene_output=False)
+    elif not spec.scene_output:
+        spec = replace(spec, output=spec.output or DEFAULT_FOLDER)
+    shown = job.destination and replace(job.destination, output=os.path.abspath(str(job.pattern)))
+    terms = replace(scene.terms, after=tuple(dict.fromkeys(waits_for)), destination=shown)
+    request = pending_request(replace(scene.wish, name=job.name, terms=terms))
+    return replace(request, frames=scene.frames, spec=to_json(with_absolute_paths(spec)))
+
+
+def written_frames(job: PlannedJob, wish: MovieWish) -> tuple[FrameSource, MovieWish]:
+    """The shot's frames as files, for a movie that no job has all frames of. The scene still gives their rate and their view."""
+    prepared, terms = job.scene.prepared, job.scene.terms
+    assert prepared is not None
+    source = planned_source(replace(job, frames=job.scene.frames), prepared)
+    ending = (wish.frame_file or "".join(source.picture.files[:1]) or "*.png")[1:]
+    paths = [job.pattern.folder / (job.pattern.file_name(frame) + ending) for frame in source.frames]
+    extension = paths[0].suffix.lower()
+    files = tuple(
+        SceneFile(frame_name(at, extension), path, path.stat().st_size) for at, path in enumerate(paths)
+    )
+    view = (
+        source.view if source.picture.files else ViewTransform()
+    )  # a PNG of the built-in renderer has its look
+    source = replace(
+        source,
+        picture=Picture(*source.size, files=(f"*{extension}",)),
+        view=view,
+        has_look=True,
+        files=files,
+        config_files=tuple(file for file in prepared.files if file.tree_path in view.files),
+        terms=JobTerms(terms.priority, terms.category, site=terms.site),
+    )
+    return source, replace(wish, frame_file="")

@@ -1,0 +1,327 @@
+"""`--update` for one shot: leaves out what is current, continues identical jobs, and lists what it may not replace."""
+
+from __future__ import annotations
+
+import os
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+
+from mesh.api.client import ApiClient
+from mesh.jobs.planning.file_states import Comparison, FileState, State
+from mesh.jobs.planning.plan import Continued, PlannedJob, ShotUpdate
+from mesh.jobs.planning.recognising import rebuild_recipe, recognise_copies, recognise_results
+from mesh.jobs.planning.shot_recipes import part_recipe, shot_recipe
+from mesh.jobs.results.outputs import OutputPattern, name_key
+from mesh.jobs.results.ownership import Owners
+from mesh.jobs.results.receipts import look_key, real_file
+from mesh.jobs.results.recipes import Recipe, Records
+from mesh.jobs.results.shortfall import obsolete_frames
+from mesh.jobs.submission import known_builds
+from mesh.model.delivery import UNDER_WAY, DeliveryState
+from mesh.model.frames import format_frames, frames_in_words, parse_frames
+from mesh.model.kinds import Kind
+from mesh.model.status import ENDED, JobState, JobStatus
+from mesh.model.verdict import Verdict
+from mesh.model.words import listed
+
+_NEEDED = (State.MISSING, State.STALE)
+_NAMED_FILES = 3
+
+
+class Updater:
+    """Serves one request. It knows the farm's jobs as they were when it was created."""
+
+    def __init__(self, records: Records, owners: Owners, client: ApiClient | None, resumes: str = "") -> None:
+        """`resumes` is as in `Caller`."""
+        self.records, self._owners, self._client = records, owners, client
+        self._mesh = client.status() if client else None
+        self.jobs = {job.job: job for job in self._mesh.jobs if job.job != resumes} if self._mesh else {}
+        self._at: dict[str, list[JobStatus]] = defaultdict(list)
+        """This machine's jobs by their destinations, newest first."""
+        self._waiting: dict[str, list[JobStatus]] = defaultdict(list)
+        """The same for the requests that are not jobs yet."""
+        for job in self.jobs.values():
+            if job.destination:
+                (self._at if job.submitter_node else self._waiting)[_key(job.destination)].append(job)
+
+    def has_shot(self, name: str, pattern: OutputPattern) -> bool:
+        """Whether a job of this name has written to a destination, or is going to."""
+        is_known = any(job.name == name for job in self._at.get(_key(pattern), ()))
+        return is_known or bool(self.records.written_by(os.path.realpath(pattern.folder), name))
+
+    def update(self, job: PlannedJob) -> PlannedJob:
+        """Return the job with only the frames, movies and package that have to be submitted."""
+        look = "" if job.scene.files else look_key(job.scene.look)
+        shot = Comparison(self.records, self.jobs, shot_recipe(job, self.records), look)
+        here = self._at.get(_key(job.pattern), [])
+        states, leftovers = self._frame_states(job, shot, here)
+        work = _Work(job, states)
+        self._find_overtaken(work, shot, here)
+        identical = [one for one in here if not (one.successor or shot.why_stale(one.job))]
+        for status in identical:
+            self._continue(work, status)
+        source = next((one for one in identical if self._offers(one).issuperset(job.scene.frames)), None)
+        parts = [output for output in job.parts if self._needs_part(work, shot, output)]
+        has_all = source is not None or work.needed == set(job.scene.frames)
+        if parts and not has_all and (reason := _why_not_from_files(job, parts, states)):
+            work.reasons.append(reason)
+            work.needed, work.continued = (
+                set(job.scene.frames),
+                [one for one in work.continued if not one.frames],
+            )
+        if job.scene.prepared is not None and not job.scene.prepared.lacking:
+            with suppress(OSError):
+                shot.refresh(states)
+        holders = list(
+            {one.receipt.job: None for one in states if one.receipt and one.state is State.CURRENT}
+        )
+        stuck = "" if work.is_stale else next(filter(None, map(shot.outdated_source, holders)), "")
+        left = [*_left(job, work.kept(), leftovers, work.needed)]
+        left += [f"it stays outdated, because it depends on {stuck}. Update that job too"] if stuck else []
+        older = (
+            one
+            for one in (*here, *self._waiting.get(_key(job.pattern), ()))
+            if one.state not in ENDED and shot.is_version(one.job) and one not in identical
+        )
+        update = ShotUpdate(
+            shot.today,
+            tuple(job.parts),
+            listed(dict.fromkeys(work.reasons)),
+            work.is_stale,
+            tuple(work.continued),
+            tuple(one.job for one in older if set(job.scene.frames).issuperset(parse_frames(one.frames))),
+            source.job if source else "",
+            next(iter(holders), ""),
+            tuple(left),
+            bool(stuck) or any(one.state is State.PROTECTED for one in work.kept()),
+            self._other_build(job, holders),
+        )
+        written = work.needed - work.blocked
+        destination = job.destination and replace(
+            job.destination, frames="" if written == work.needed else format_frames(written)
+        )
+        return replace(
+            job,
+            frames=tuple(sorted(work.needed)),
+            destination=destination,
+            movies=tuple(movie for movie in job.movies if movie.output in parts),
+            package=job.package if job.package and job.package.output in parts else None,
+            update=update,
+        )
+
+    # --- frames ---------------------------------------------------------------------------------------
+
+    def _frame_states(
+        self, job: PlannedJob, shot: Comparison, here: Sequence[JobStatus]
+    ) -> tuple[list[FileState], list[FileState]]:
+        if self._client is not None:
+            for status in here:
+                if status.name == job.name and self.records.recipe(status.job) is None:
+                    rebuild_recipe(self._client, self.records, status, shot.today)
+        states, leftovers = shot.frame_states(job.pattern, job.scene.frames)
+        if self._recognise(job.pattern.folder, states, (one for one in here if shot.is_version(one.job))):
+            states, leftovers = shot.frame_states(job.pattern, job.scene.frames)
+        return self._with_rerenders(job.pattern, states), leftovers
+
+    def _recognise(self, folder: Path, states: Iterable[FileState], versions: Iterable[JobStatus]) -> bool:
+        """Returns whether any file was in doubt."""
+        doubtful = [one for one in states if one.state is State.PROTECTED]
+        for status in versions if doubtful and self._client else ():
+            frames = {one.frame for one in doubtful if not (one.receipt and one.receipt.job == status.job)}
+            if self._client and (frames := frames.intersection(parse_frames(status.frames))):
+                recognise_results(self._client, self._owners, status, frames)
+                self.records.refresh()
+                doubtful = [one for one in doubtful if self.records.holder(one.path) is None]
+                if not doubtful:
+                    return True
+        if unknown := [one for one in doubtful if self.records.receipts.newest(one.path) is None]:
+            with suppress(OSError):
+                recognise_copies(self.records, os.path.realpath(folder), unknown)
+            self.records.refresh()
+        return bool(doubtful)
+
+    def _with_rerenders(self, pattern: OutputPattern, states: list[FileState]) -> list[FileState]:
+        """A file is stale if its frame has been rendered again since, or was found incorrect."""
+        old: set[tuple[str, int]] = set()
+        for job in {one.receipt.job for one in states if one.receipt and one.state is State.CURRENT}:
+            status = self.jobs.get(job)
+            is_here = status in self._at.get(_key(pattern), ())
+            if (
+                status is None
+                or self._client is None
+                or (is_here and status.delivery is DeliveryState.DELIVERED)
+            ):
+                continue
+            frames = set(parse_frames(status.frames))
+            if is_here:
+                written = self._client.delivery(job).written
+                frames.difference_update(parse_frames(written) if written else ())
+            requests = self._client.results(job, 0).rerenders
+            old.update(
+                (job, frame) for frame in obsolete_frames(self.records.receipts, pattern, frames, requests)
+            )
+        return [
+            one._replace(state=State.STALE, reason="it was rendered again")
+            if one.receipt and one.state is State.CURRENT and (one.receipt.job, one.frame) in old
+            else one
+            for one in states
+        ]
+
+    def _find_overtaken(self, work: _Work, shot: Comparison, here: Sequence[JobStatus]) -> None:
+        """Unfinished jobs are going to write some of the files."""
+        busy = {one.job: one for one in here if one.state not in ENDED or one.delivery in UNDER_WAY}
+        owners = (
+            self._owners.of("", work.job.pattern, work.job.scene.frames, strict=False).others if busy else {}
+        )
+        for job, frames in owners.items():
+            if (status := busy.get(job)) is None or self._client is None:
+                continue
+            written = self._client.delivery(job).written
+            frames.difference_update(parse_frames(written) if written else ())
+            if not shot.why_stale(job):
+                if frames and status.delivery in UNDER_WAY:
+                    work.take(status, frames, is_due=True)
+            elif shot.is_version(job):
+                work.needed |= frames - work.blocked
+                work.reasons += [shot.why_stale(job)] if frames else []
+                work.is_stale |= bool(frames)
+            else:
+                work.protect(frames, f"the job {status.name} is going to write")
+
+    def _offers(self, job: JobStatus) -> set[int]:
+        """The frames that a job has rendered or still can."""
+        if job.state is not JobState.CANCELLED:
+            return set(parse_frames(job.frames))
+        done = self._client.job(job.job).done if self._client else ""
+        return set(parse_frames(done) if done else ())
+
+    def _continue(self, work: _Work, job: JobStatus) -> None:
+        if work.needed and (frames := work.needed & self._offers(job)):
+            work.take(job, frames, is_due=False)
+
+    def _other_build(self, job: PlannedJob, holders: Iterable[str]) -> str:
+        builds = known_builds(job.scene.engine.name, (), self._mesh) if self._mesh else ()
+        recipes = filter(None, map(self.records.recipe, holders))
+        return next((one.build for one in recipes if builds and one.build not in ("", *builds)), "")
+
+    # --- movies and packages --------------------------------------------------------------------------
+
+    def _needs_part(self, work: _Work, shot: Comparison, output: Path) -> bool:
+        """Whether a movie or a package has to be submitted."""
+        path = real_file(output.absolute())
+        part = Comparison(self.records, self.jobs, part_recipe(work.job, output, self.records), shot=shot)
+        here = self._at.get(_key(path), [])
+        for status in here:
+            self._adopt_part(status, part.today)
+        found = part.state(1, path)
+        if self._recognise(output.parent, [found], (one for one in here if one.kind is Kind.MOVIE)):
+            found = part.state(1, path)
+        if found.state is State.CURRENT and work.is_stale:
+            found = found._replace(state=State.STALE)
+        for status in here if not work.is_stale or not work.needed else ():
+            is_due = status.delivery in UNDER_WAY
+            is_lost = status.state is JobState.CANCELLED or status.successor or part.why_stale(status.job)
+            can_restore = status.kind is Kind.MOVIE or status.verdict is not Verdict.REPLACED
+            if not is_lost and (is_due or (found.state in _NEEDED and can_restore)):
+                work.continued.append(Continued(status, "", is_due))
+                work.reasons += (
+                    [f"{output.name} is missing"] if found.state is State.MISSING and not is_due else []
+                )
+                return False
+        if found.state not in _NEEDED:
+            work.parts.append(found)
+            return False
+        if not work.is_stale and (found.receipt or not work.needed):
+            work.reasons.append(
+                f"{output.name}: {found.reason}" if found.reason else f"{output.name} is missing"
+            )
+        return True
+
+    def _adopt_part(self, job: JobStatus, today: Recipe) -> None:
+        """The options of a movie of an earlier release are not known, so it counts as a stale version."""
+        if self.records.recipe(job.job) is None and job.kind is Kind.MOVIE:
+            with suppress(OSError):
+                self.records.save(job.job, Recipe(today.name, today.options, today.inputs, today.folder))
+
+
+class _Work:
+    """What is to be done for one shot, as far as that is decided."""
+
+    def __init__(self, job: PlannedJob, states: list[FileState]) -> None:
+        self.job, self._states = job, states
+        self.parts: list[FileState] = []
+        self.continued: list[Continued] = []
+        self._due: set[int] = set()
+        self.needed = {one.frame for one in states if one.state in _NEEDED}
+        self.blocked = {one.frame for one in states if one.state is State.PROTECTED} - self.needed
+        """The frames of which no file may be written."""
+        self.is_stale = any(one.reason for one in states if one.state in _NEEDED)
+        self.reasons = [one.reason for one in states if one.state in _NEEDED and one.reason][:1]
+        if self.needed and not self.reasons:
+            is_new = self.needed == set(job.scene.frames) and not any(one.receipt for one in states)
+            verb = "is" if len(self.needed) == 1 else "are"
+            self.reasons = [
+                "not rendered yet" if is_new else f"{frames_in_words(self.needed)} {verb} missing"
+            ]
+
+    def take(self, job: JobStatus, frames: set[int], *, is_due: bool) -> None:
+        self.continued.append(Continued(job, format_frames(frames), is_due))
+        self.needed -= frames
+        self._due |= frames if is_due else set()
+
+    def protect(self, frames: set[int], reason: str) -> None:
+        self.needed, self.blocked = self.needed - frames, self.blocked | frames
+        self._states = [
+            one._replace(state=State.PROTECTED, reason=reason) if one.frame in frames else one
+            for one in self._states
+        ]
+
+    def kept(self) -> list[FileState]:
+        """The files that stay as they are, although they are not current."""
+        frames = (one for one in self._states if one.frame not in self._due)
+        return [one for one in (*frames, *self.parts) if one.state in (State.RETOUCHED, State.PROTECTED)]
+
+
+def _why_not_from_files(job: PlannedJob, parts: Sequence[Path], states: Iterable[FileState]) -> str:
+    """No job has all frames. A movie can be made from their files instead, but a package follows a job."""
+    is_package = job.package is not None and job.package.output in parts
+    has_pictures = bool(job.scene.files) or ".png" in job.pattern.endings
+    if is_package or not has_pictures or any(one.state is State.PROTECTED for one in states):
+        return f"{parts[-1].name} needs frames that the farm no longer has"
+    return ""
+
+
+def _left(
+    job: PlannedJob, kept: Iterable[FileState], leftovers: Iterable[FileState], rendered: set[int]
+) -> Iterator[str]:
+    groups: dict[str, list[FileState]] = defaultdict(list)
+    for one in kept:
+        groups[one.reason].append(one)
+    for reason, files in groups.items():
+        if reason:
+            yield f"--update leaves {_names(files)}, because {reason} {_them(files)}. Use --overwrite to replace {_them(files)}"
+        else:
+            yield f"--update leaves {_names(files)}, because somebody has changed {_them(files)}"
+    if files := [one for one in leftovers if one.frame not in rendered]:
+        frames = frames_in_words({one.frame for one in files})
+        yield f"--update leaves {_names(files)} ({frames}) from an earlier version of {job.name}. This request does not write {_them(files)}"
+
+
+def _names(files: Sequence[FileState]) -> str:
+    paths = sorted(one.path for one in files)
+    names = [paths[0], *(os.path.relpath(path, os.path.dirname(paths[0])) for path in paths[1:_NAMED_FILES])]
+    more = frames_in_words({one.frame for one in files})
+    return listed(
+        [*names, f"{len(paths) - _NAMED_FILES} more files of {more}"] if paths[_NAMED_FILES:] else names
+    )
+
+
+def _them(files: Sequence[FileState]) -> str:
+    return "them" if files[1:] else "it"
+
+
+def _key(destination: object) -> str:
+    return name_key(real_file(str(destination)))

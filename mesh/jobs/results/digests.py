@@ -1,0 +1,77 @@
+"""The SHA-256 of files on this machine. A file is read again only if its mark has changed (`mesh/blocks/marks.py`).
+
+A folder stands for a package. Its XML files hold the checksums of the others, so only those are read.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import stat
+from collections.abc import Iterable
+from contextlib import suppress
+from pathlib import Path
+
+from mesh.blocks.marks import is_settled, key_of, mark_from
+from mesh.jobs.results.line_log import log_at
+from mesh.system import files
+
+_MAX_CACHE_BYTES = 64 << 20
+
+
+def mark_at(path: str, *, settled: bool = False) -> str:
+    """Empty if there is no such file. With `settled`, also if it has changed so recently that it could do so again unnoticed."""
+    try:
+        status = os.stat(path)
+        if stat.S_ISDIR(status.st_mode):
+            marks = [mark_at(str(file), settled=settled) for file in _package_files(path)]
+            return hashlib.sha256(" ".join(marks).encode()).hexdigest()[:32] if marks and all(marks) else ""
+    except (OSError, ValueError):
+        return ""
+    is_usable = stat.S_ISREG(status.st_mode) and (not settled or is_settled(status))
+    return key_of(path, mark_from(status)) if is_usable else ""
+
+
+def read_digest(path: str) -> str:
+    """Empty if the file cannot be read."""
+    try:
+        if os.path.isdir(path):
+            found = _package_files(path)
+            parts = [read_digest(str(one)) if one.suffix == ".xml" else one.stat().st_size for one in found]
+            return hashlib.sha256(ascii(parts).encode()).hexdigest() if found else ""
+        if not os.path.isfile(path):  # opening a pipe would block
+            return ""
+        with open(path, "rb") as file:
+            return hashlib.file_digest(file, "sha256").hexdigest()
+    except (OSError, ValueError):
+        return ""
+
+
+def _package_files(folder: str) -> list[Path]:
+    is_package = os.path.isfile(os.path.join(folder, "ASSETMAP.xml"))
+    return sorted(filter(Path.is_file, Path(folder).glob("[!.]*"))) if is_package else []
+
+
+class Digests:
+    """Remembers them in one file of the data folder, which may be lost."""
+
+    def __init__(self, cache: Path) -> None:
+        self._log = log_at(cache)
+
+    def of(self, paths: Iterable[str]) -> dict[str, tuple[str, str]]:
+        """Return each file's mark and digest. The mark is empty if it may not stand for that digest."""
+        found, new, known = {}, [], None
+        for path in paths:
+            known = self._log.read() if known is None else known
+            mark = mark_at(path, settled=True)
+            digest = next(known.newest_first(mark), [""])[0] if mark else ""
+            if not digest:
+                digest = read_digest(path)
+                mark = mark if digest and mark == mark_at(path) else ""
+                new += [(mark, [digest])] if mark else []
+            found[path] = mark, digest
+        with suppress(OSError):
+            self._log.append(new)
+            if new and self._log.path.stat().st_size > _MAX_CACHE_BYTES:
+                files.remove(self._log.path)
+        return found

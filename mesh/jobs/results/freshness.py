@@ -1,0 +1,141 @@
+"""Derives from receipts and recipes whether files are current. Nothing here is ever marked (docs/design/receipts.md)."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import field
+
+from mesh.jobs.results.outputs import OutputPattern, name_key
+from mesh.jobs.results.receipts import Receipt, real_file
+from mesh.jobs.results.recipes import Input, Recipe, Records
+from mesh.lazy.dataclasses import dataclass
+
+
+@dataclass(slots=True)
+class Trace:
+    """What the records say about the files that a job has read. Jobs are named by their IDs in hex."""
+
+    replaced_by: str = ""
+    """A job that has replaced one of those files."""
+    outdated_source: str = ""
+    """A job that has written one of them, and has itself read a file that was replaced."""
+    sources: dict[str, str] = field(default_factory=dict)
+    """All jobs that it was made from, each with the direct source that leads there."""
+    folders: set[str] = field(default_factory=set)
+    """The `name_key` of the output folders in which a write can change this."""
+
+
+def trace(records: Records, job: str, exists: Callable[[str], bool]) -> Trace:
+    """Follow a job's inputs through the jobs that wrote them, including deleted ones. This touches no output disk but shared volumes."""
+    found, waiting = Trace(), [job]
+    for reader in waiting:
+        recipe = records.recipe(reader)
+        for source, has_replaced in _sources(records, recipe, found.folders, exists) if recipe else ():
+            if has_replaced and reader == job:
+                found.replaced_by = source
+            elif has_replaced:
+                found.outdated_source = found.sources[reader]
+            elif source not in found.sources:
+                found.sources[source] = found.sources.get(reader, source)
+                waiting += [source] if source != job else []
+    return found
+
+
+def _sources(
+    records: Records, recipe: Recipe, folders: set[str], exists: Callable[[str], bool]
+) -> Iterator[tuple[str, bool]]:
+    """Yield each job that has written an input, and whether it has changed that file since it was read."""
+    shot = records.recipe(recipe.shot)
+    for start in {*(os.path.dirname(one.path) for one in recipe.inputs), shot.folder if shot else ""}:
+        folder = start
+        while folder and name_key(folder) not in folders:
+            folders.add(name_key(folder))
+            folder = os.path.dirname(folder)
+    for read in recipe.inputs:
+        if receipt := records.receipts.newest(read.path):
+            yield receipt.job, receipt.unix_ms != read.receipt_ms and receipt.digest != read.digest
+    if shot is not None and not exists(recipe.shot):  # otherwise the graph of jobs knows
+        yield recipe.shot, False
+        for _, (newest, *older) in records.receipts.below(shot.folder) if shot.folder else ():
+            shown = next((one for one in older if one.job == recipe.shot), newest)
+            if (
+                newest.job != recipe.shot
+                and newest.digest != shown.digest
+                and newest.unix_ms > recipe.unix_ms
+            ):
+                yield newest.job, True
+
+
+def differences(records: Records, old: Recipe, new: Recipe) -> Iterator[str]:
+    """Yield the reasons why two recipes may give other results. Each names a file or an option."""
+    # A moved project has other paths. Names change if a file outside the scene's folder is added.
+    by_name, by_path = (
+        {one.name: one for one in old.inputs if one.name},
+        {one.path: one for one in old.inputs},
+    )
+    unmatched = dict.fromkeys(old.inputs)
+    for now in new.inputs:
+        then = by_name.get(now.name) or by_path.get(now.path)
+        if then is not None:
+            unmatched.pop(then, None)
+        if not now.name:
+            continue
+        if then is None or not _is_same(records, then, now):
+            if now.exists and then and then.exists:
+                yield f"{now.name} changed"
+            elif now.exists or (then and then.exists):
+                yield f"{now.name} {'was added' if now.exists else 'is missing'}"
+    yield from (f"{then.name} is no longer used" for then in unmatched if then.name and then.exists)
+    yield from changed_inputs(records, (one for one in old.inputs if not one.name))
+    for option in dict.fromkeys((*new.options, *old.options)):  # last, because a scene sets some of them
+        if new.options.get(option) != old.options.get(option):
+            yield f"--{option} changed"
+
+
+def _is_same(records: Records, then: Input, now: Input) -> bool:
+    if then.mark and then.mark == now.mark:
+        return True
+    first, second = (one if one.digest else records.with_digests([one])[0] for one in (then, now))
+    return bool(first.digest) and first.digest == second.digest
+
+
+def changed_inputs(records: Records, inputs: Iterable[Input]) -> Iterator[str]:
+    """Yield a reason for each input that is different on the disk now."""
+    for then in inputs:
+        if not records.is_unchanged(then):
+            change = (
+                "was added" if not then.exists else "changed" if os.path.exists(then.path) else "is missing"
+            )
+            yield f"{then.name or os.path.basename(then.path)} {change}"
+
+
+def frame_files(pattern: OutputPattern, frames: Iterable[int]) -> Iterator[tuple[int, str]]:
+    """Yield the real path of each known file of these frames."""
+    patterns = [(os.path.realpath(one.folder), one) for one in pattern.with_others()]
+    for frame in frames:
+        for folder, one in patterns:
+            name = one.file_name(frame)
+            yield from ((frame, os.path.join(folder, name + ending)) for ending in one.endings)
+
+
+def versions_among(records: Records, files: Iterable[tuple[int, str]]) -> list[tuple[Receipt, set[int]]]:
+    """Group frames by the version of the shot that has written their files. The version that was written last comes first."""
+    by_job: dict[str, tuple[Receipt, set[int]]] = {}
+    for frame, path in files:
+        if receipt := records.receipts.newest(real_file(path)):
+            by_job.setdefault(receipt.job, (receipt, set()))[1].add(frame)
+    versions: list[tuple[Receipt, set[int]]] = []
+    for receipt, frames in sorted(by_job.values(), key=lambda one: -one[0].unix_ms):
+        same = (one for one in versions if are_alike(records, receipt.job, one[0].job))
+        if (found := next(same, None)) is None:
+            versions.append((receipt, frames))
+        else:
+            found[1].update(frames)
+    return versions
+
+
+def are_alike(records: Records, job: str, other: str) -> bool:
+    """Whether two jobs are known to have the same recipe."""
+    first, second = records.recipe(job), records.recipe(other)
+    return job == other or bool(first and second and not any(differences(records, first, second)))

@@ -1,0 +1,106 @@
+"""A file of keyed records that several processes append to, and that each reads only once.
+
+A line is a key, a tab, a checksum and the record, in JSON. Lines that are damaged or cut off count as absent.
+Every method blocks while the disk hangs.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import stat
+import threading
+import zlib
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from functools import lru_cache
+from pathlib import Path
+from typing import Any
+
+from mesh.jobs.results.claims import ClaimRecord, open_like
+from mesh.system import files
+
+_MAX_BYTES = 256 << 20
+"""Only the end of a longer file is read."""
+_HEAD_BYTES = 256
+
+
+class LineLog:
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        self._lock = threading.Lock()
+        self._lines: dict[bytes, list[bytes]] = {}
+        self._head, self._offset = b"", 0
+
+    def append(self, records: Iterable[tuple[str, Sequence[object]]], *, sync: bool = False) -> None:
+        """Raises OSError."""
+        data = b"".join(_line(key, record) for key, record in records)
+        if not data:
+            return
+        with ClaimRecord(self.path.parent).appending():  # on NFS, two appends at once overwrite each other
+            if os.path.lexists(self.path) and not self._is_plain():
+                raise OSError(None, f"{self.path} is not a plain file")
+            with self.path.open("ab") as file:
+                file.write(b"\n" + data)  # this ends a line that a crash has cut off
+                if sync:
+                    files.sync_file(file)
+            open_like(self.path.parent, self.path)
+
+    def read(self) -> LineLog:
+        """Take in what was appended since the last call. A file that cannot be read counts as empty."""
+        with self._lock:
+            try:
+                self._read()
+            except OSError:
+                self._lines, self._head, self._offset = {}, b"", 0
+        return self
+
+    def __bool__(self) -> bool:
+        return bool(self._lines)
+
+    def names(self) -> Iterator[str]:
+        for key in list(self._lines):
+            with suppress(ValueError, RecursionError):
+                if isinstance(text := json.loads(key), str):
+                    yield text
+
+    def newest_first(self, key: str) -> Iterator[Any]:
+        coded = json.dumps(key).encode()
+        for line in reversed(self._lines.get(coded, ())):
+            if line[:8] == _checksum(coded, line[8:]):
+                with suppress(ValueError, RecursionError):
+                    yield json.loads(line[8:])
+
+    def _is_plain(self) -> bool:
+        """Any user of a share may have put a link or a pipe here."""
+        found = self.path.lstat()
+        return stat.S_ISREG(found.st_mode) and found.st_nlink == 1 and not self.path.parent.is_symlink()
+
+    def _read(self) -> None:
+        if not self._is_plain():
+            raise OSError
+        with self.path.open("rb") as file:
+            head, size = file.read(_HEAD_BYTES), file.seek(0, os.SEEK_END)
+            if size < self._offset or not head.startswith(self._head):  # it was deleted and begun again
+                self._lines, self._offset = {}, 0
+            start = file.seek(max(self._offset, size - _MAX_BYTES))
+            data = file.read(size - start)
+        whole = data[: data.rfind(b"\n") + 1]
+        for line in filter(None, whole.split(b"\n")):
+            key, _, rest = line.partition(b"\t")
+            self._lines.setdefault(key, []).append(rest)
+        self._head, self._offset = head, start + len(whole)
+
+
+@lru_cache(maxsize=64)
+def log_at(path: Path) -> LineLog:
+    return LineLog(path)
+
+
+def _line(key: str, record: Sequence[object]) -> bytes:
+    coded, body = json.dumps(key).encode(), json.dumps(record, separators=(",", ":")).encode()
+    return b"%b\t%b%b\n" % (coded, _checksum(coded, body), body)
+
+
+def _checksum(key: bytes, body: bytes) -> bytes:
+    return b"%08x" % zlib.crc32(body, zlib.crc32(key))

@@ -1,0 +1,162 @@
+"""Receipts: which result of which job each written file holds (docs/design/receipts.md).
+
+They are appended to a log in the record of their output folder, beside its claims. Paths are real and absolute, so that reading
+receipts touches no output disk, unless that is a shared volume.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import time
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import NamedTuple
+
+from mesh.api.convert import to_json
+from mesh.config.volumes import Volume
+from mesh.jobs.results.claims import RECEIPTS, SHARED_RECORD, local_record
+from mesh.jobs.results.digests import mark_at
+from mesh.jobs.results.line_log import LineLog, log_at
+from mesh.jobs.results.mounts import is_shared
+from mesh.jobs.results.outputs import name_key
+from mesh.model.look import Look
+
+
+class Receipt(NamedTuple):
+    """Later releases may append fields."""
+
+    job: str
+    frame: int
+    digest: str
+    """The file's SHA-256."""
+    mark: str = ""
+    """The file's mark when it had that digest, or empty if that is not known."""
+    result: str = ""
+    """The digest of the result that it was made from, if there was a single one."""
+    epoch: int = 0
+    """As in `ResultEntry`."""
+    look: str = ""
+    """See `look_key`."""
+    unix_ms: int = 0
+
+
+def look_key(look: Look) -> str:
+    """It stays the same if a later release adds a field."""
+    default = to_json(Look())
+    chosen = {name: value for name, value in to_json(look).items() if value != default[name]}
+    return hashlib.sha256(json.dumps(chosen, sort_keys=True).encode()).hexdigest()[:12] if chosen else ""
+
+
+def real_file(file: str | Path) -> str:
+    """An output file replaces a link of its name, so only its folder is resolved."""
+    folder, name = os.path.split(file)
+    return os.path.join(os.path.realpath(folder), name)
+
+
+class Receipts:
+    """It reads each log when it first needs it, so `refresh` it to see later writes. Every method blocks."""
+
+    def __init__(self, local: Path | None, volumes: Sequence[Volume] = ()) -> None:
+        """The arguments are as for `Owners`."""
+        self._local, self._volumes = local, volumes
+        self._logs: dict[str, list[tuple[str, LineLog | None, LineLog | None]]] = {}
+
+    def add(
+        self, folder: str | Path, written: Iterable[tuple[str | Path, Receipt]], *, is_read: bool = True
+    ) -> None:
+        """Record files in or below an output folder. `is_read` means that this machine has computed their digests.
+
+        A full disk must not stop the frames, so this raises nothing. Files without a receipt count as the user's.
+        """
+        real, now, lines = os.path.realpath(folder), time.time_ns() // 1_000_000, []
+        for file, receipt in written:
+            path = real_file(file)
+            receipt = receipt._replace(mark=mark_at(path) if is_read else "", unix_ms=now)  # noqa: PLW2901
+            # A subfolder may be a link to another disk.
+            record = real if Path(path).is_relative_to(real) else os.path.dirname(path)
+            lines.append((record, name_key(Path(path).relative_to(record).as_posix()), receipt))
+        for record in {record for record, _, _ in lines}:
+            own = [line[1:] for line in lines if line[0] == record]
+            with suppress(OSError):
+                if self._local is not None:
+                    log_at(local_record(self._local, record) / RECEIPTS).append(own, sync=True)
+            with suppress(OSError):
+                if os.path.isdir(shared := Path(record, SHARED_RECORD)) or self._is_shared(record):
+                    log_at(shared / RECEIPTS).append(own)
+        self.refresh()
+
+    def refresh(self) -> None:
+        self._logs = {}
+
+    def newest(self, path: str) -> Receipt | None:
+        """Of any machine. It may stop a write or cause a render, but must not allow anything."""
+        return self._newest(path, with_shared=True)
+
+    def own(self, path: str) -> Receipt | None:
+        """The newest of this machine."""
+        return self._newest(path, with_shared=False)
+
+    def below(self, folder: str) -> Iterator[tuple[str, list[Receipt]]]:
+        """Yield each file that was written for an output folder, with its receipts, newest first."""
+        for prefix, local, shared in self._logs_above(folder):
+            for name in dict.fromkeys(
+                name for log in (local, shared) if log and not prefix for name in log.names()
+            ):
+                if history := list(_receipts(shared, name)) or list(_receipts(local, name)):
+                    yield name, history
+
+    def elsewhere(self, name: str, digest: str, folder: str) -> LineLog | None:
+        """Find the log of a folder from which this file of `folder` may have been copied or moved. This reads all logs."""
+        if self._local is None or not digest:
+            return None
+        for path in set(self._local.glob(f"*/{RECEIPTS}")) - {local_record(self._local, folder) / RECEIPTS}:
+            with suppress(OSError):
+                if digest.encode() in path.read_bytes() and with_digest(log_at(path).read(), name, digest):
+                    return log_at(path)
+        return None
+
+    def _newest(self, path: str, *, with_shared: bool) -> Receipt | None:
+        folder, name = os.path.split(path)
+        found: list[Receipt] = []
+        for prefix, local, shared in self._logs_above(folder):
+            key = name_key(prefix + name)
+            # A volume's log has the writes of all machines in their order, whatever their clocks say.
+            receipt = next(_receipts(shared if with_shared else None, key), None)
+            found += filter(None, [receipt or next(_receipts(local, key), None)])
+        return max(found, key=lambda receipt: receipt.unix_ms, default=None)
+
+    def _logs_above(self, folder: str) -> list[tuple[str, LineLog | None, LineLog | None]]:
+        """The local and the shared log of this folder and of those above it, each with the path from there to here."""
+        if folder not in self._logs:
+            parent, name = os.path.split(folder)
+            above = self._logs_above(parent) if name else []
+            logs = [(f"{prefix}{name}/", local, shared) for prefix, local, shared in above]
+            local = _read(local_record(self._local, folder)) if self._local else None
+            shared = _read(Path(folder, SHARED_RECORD)) if self._is_shared(folder) else None
+            self._logs[folder] = [("", local, shared), *logs] if local or shared else logs
+        return self._logs[folder]
+
+    def _is_shared(self, folder: str) -> bool:
+        return bool(self._volumes) and is_shared(folder, folder, self._volumes)
+
+
+def with_digest(log: LineLog, name: str, digest: str) -> Receipt | None:
+    return next((receipt for receipt in _receipts(log, name_key(name)) if receipt.digest == digest), None)
+
+
+def _read(record: Path) -> LineLog | None:
+    return log_at(record / RECEIPTS).read() if os.path.exists(record / RECEIPTS) else None
+
+
+_TYPES = tuple(map(type, Receipt("", 0, "")))
+
+
+def _receipts(log: LineLog | None, key: str) -> Iterator[Receipt]:
+    for fields in log.newest_first(key) if log else ():
+        if isinstance(fields, list) and tuple(map(type, fields[: len(_TYPES)])) == _TYPES:
+            receipt = Receipt(*fields[: len(_TYPES)])
+            if len(receipt.job) == 64 and not receipt.job.strip("0123456789abcdef"):
+                yield receipt

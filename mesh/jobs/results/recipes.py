@@ -1,0 +1,237 @@
+"""Recipes: the files and options that each job of this machine was made from (docs/design/receipts.md).
+
+The planner saves a recipe as a draft, and the node files it under the job's ID before the job exists. Every method blocks.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import secrets
+import threading
+import time
+import zlib
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import field, fields, replace
+from pathlib import Path
+from typing import NamedTuple
+
+from mesh.api.convert import Json
+from mesh.blocks.record_file import RecordFile
+from mesh.config.load import load_config
+from mesh.config.paths import Paths
+from mesh.config.volumes import Volume
+from mesh.jobs.results.digests import Digests, mark_at
+from mesh.jobs.results.receipts import Receipt, Receipts
+from mesh.lazy.dataclasses import dataclass
+from mesh.system import files
+
+_KEY = re.compile("[0-9a-f]{64}")
+_UNUSED_SECONDS = 60 * 86400.0
+_CHANGING = threading.Lock()
+
+
+class Input(NamedTuple):
+    name: str
+    """Its path in the job's scene, or its part in a movie. It is empty for a file that was found only while rendering."""
+    path: str
+    """Its real path."""
+    mark: str = ""
+    digest: str = ""
+    """The node fills it in after the submission. Without a mark or a digest, the file did not exist."""
+    receipt_ms: int = 0
+    """The time of the file's newest receipt when it was read."""
+
+    @property
+    def exists(self) -> bool:
+        return bool(self.mark or self.digest)
+
+
+@dataclass(frozen=True, slots=True)
+class Recipe:
+    name: str
+    """That of the shot, or the file name of a movie or a package."""
+    options: dict[str, Json] = field(default_factory=dict)
+    """Those that affect the result, by their flags. Options that have their default are left out."""
+    inputs: tuple[Input, ...] = ()
+    folder: str = ""
+    """The real path of its output folder, if it has one."""
+    shot: str = ""
+    """For a movie or a package, the ID of a job that has rendered its frames."""
+    scan: dict[str, Json] = field(default_factory=dict)
+    """What the planner knows without opening the scene again, as long as the inputs are unchanged."""
+    build: str = ""
+    unix_ms: int = 0
+
+
+def _encode(recipe: Recipe) -> bytes:
+    return zlib.compress(
+        json.dumps({one.name: getattr(recipe, one.name) for one in fields(recipe)}).encode(), 1
+    )
+
+
+def _decode(data: bytes) -> Recipe:
+    """Fields of later releases are ignored."""
+    given = json.loads(zlib.decompress(data))
+    given["inputs"] = tuple(Input(*row[: len(Input._fields)]) for row in given["inputs"])
+    return Recipe(**{one.name: given[one.name] for one in fields(Recipe)})
+
+
+class Records:
+    """This machine's recipes, with its receipts and digests. It reads each once, so use a new one to see later changes."""
+
+    def __init__(self, paths: Paths, volumes: Sequence[Volume] = ()) -> None:
+        self._folder = paths.recipes
+        self.receipts = Receipts(paths.owners, volumes)
+        self.digests = Digests(paths.recipes / "digests")
+        self._read: dict[str, Recipe | None] = {}
+        self._written: dict[str, dict[str, dict[str, Receipt]]] = {}
+
+    @classmethod
+    def of(cls, paths: Paths) -> Records:
+        return cls(paths, load_config(paths.config_file).paths)
+
+    # --- recipes --------------------------------------------------------------------------------------
+
+    def recipe(self, job: str) -> Recipe | None:
+        """None also if the record is damaged. The job's files then count as the user's."""
+        if job not in self._read:
+            self._read[job] = self._file(job).read_if_intact() if _KEY.fullmatch(job) else None
+        return self._read[job]
+
+    def save(self, job: str, recipe: Recipe) -> None:
+        """Raises OSError."""
+        self._file(job).write(recipe)
+        self._read[job] = recipe
+        if key := recipe.scan.get("key"):
+            files.write(self._folder / f"{key}.latest", job.encode())
+
+    def draft(self, recipe: Recipe) -> str:
+        """Return the value for `JobTerms.recipe`. It is empty if this process cannot write to the data folder."""
+        with suppress(OSError):
+            self._file(key := secrets.token_hex(32)).write(recipe)
+            return key
+        return ""
+
+    def file(self, draft: str, job: str, build: str) -> Recipe | None:
+        """Give a job its draft, unless that is in another data folder. Raises OSError."""
+        if (recipe := self.recipe(draft)) is not None:
+            self.save(job, replace(recipe, build=build, unix_ms=time.time_ns() // 1_000_000))
+            files.remove(self._file(draft).path)
+        return recipe
+
+    def update_inputs(self, job: str, inputs: Iterable[Input]) -> None:
+        """Add inputs to a job's recipe, or replace those of the same name and path. Raises OSError."""
+        with _CHANGING:
+            if recipe := self._file(job).read_if_intact():
+                merged = {one[:2]: one for one in (*recipe.inputs, *inputs)}
+                self._file(job).write(replace(recipe, inputs=tuple(merged.values())))
+
+    def add_digests(self, job: str) -> None:
+        """Raises OSError."""
+        if inputs := [one for one in (self.recipe(job) or Recipe("")).inputs if one.mark and not one.digest]:
+            self.update_inputs(job, self.with_digests(inputs))
+
+    def latest(self, key: str) -> str:
+        """The last job whose `Recipe.scan` has this key, or an empty string."""
+        with suppress(OSError, ValueError):
+            return (self._folder / f"{key}.latest").read_text("ascii")
+        return ""
+
+    def forget_unused(self, jobs: Collection[str]) -> None:
+        """Remove the old recipes of jobs that are gone, unless they still describe a file."""
+        old = [
+            path
+            for path in self._folder.glob("*.recipe")
+            if path.stem not in jobs and time.time() - path.stat().st_mtime > _UNUSED_SECONDS
+        ]
+        recipes = {path.stem: self._file(path.stem).read_if_intact() for path in old}
+        folders = {recipe.folder for recipe in recipes.values() if recipe and recipe.folder}
+        used = {history[0].job for folder in folders for _, history in self.receipts.below(folder)}
+        for path in old:
+            if path.stem not in used:
+                key = (recipe := recipes[path.stem]) and recipe.scan.get("key")
+                if key and self.latest(key) == path.stem:
+                    files.remove(self._folder / f"{key}.latest")
+                files.remove(path)
+
+    def _file(self, job: str) -> RecordFile[Recipe]:
+        return RecordFile(self._folder / f"{job}.recipe", _encode, _decode)
+
+    # --- files ----------------------------------------------------------------------------------------
+
+    def inputs(self, named: Iterable[tuple[str, str | Path]]) -> tuple[Input, ...]:
+        """Describe files as they are now. Only those are read whose marks will not be enough later."""
+        real_folders: dict[str, str] = {}
+        found = []
+        for name, file in named:
+            folder, base = os.path.split(file)
+            if folder not in real_folders:
+                real_folders[folder] = os.path.realpath(folder)
+            path = (
+                os.path.realpath(file) if os.path.islink(file) else os.path.join(real_folders[folder], base)
+            )
+            mark, receipt, digest = mark_at(path, settled=True), self.receipts.newest(path), ""
+            if receipt is not None:
+                digest = self.digest(path, self.receipts.own(path))
+            elif not mark:
+                digest = self.digest(path)
+            found.append(Input(name, path, mark, digest, receipt.unix_ms if receipt else 0))
+        return tuple(found)
+
+    def with_digests(self, inputs: Sequence[Input]) -> tuple[Input, ...]:
+        """Fill in the digests of the files that are still as they were."""
+        read = self.digests.of(
+            one.path for one in inputs if not one.digest and one.mark and one.mark == mark_at(one.path)
+        )
+        return tuple(
+            one._replace(digest=read[one.path][1])
+            if one.path in read and read[one.path][0] == one.mark
+            else one
+            for one in inputs
+        )
+
+    def digest(self, path: str, known: Receipt | Input | None = None) -> str:
+        """The digest of a file as it is now, which is not read if it is still as `known`. Empty if there is no file."""
+        if not (mark := mark_at(path)):
+            return ""
+        if known is not None and known.digest and known.mark == mark:
+            return known.digest
+        return self.digests.of([path])[path][1]
+
+    def is_unchanged(self, then: Input) -> bool:
+        """Whether an input still has the content that the job has read."""
+        path, mark = then.path, mark_at(then.path)
+        if not (mark and then.exists):
+            return not (mark or then.exists)
+        return mark == then.mark or (
+            bool(then.digest) and self.digest(path, self.receipts.own(path)) == then.digest
+        )
+
+    def written_by(self, folder: str, shot: str) -> Mapping[str, Receipt]:
+        """The files that versions of a shot have written for an output folder, by name, each with the newest such receipt."""
+        if folder not in self._written:
+            shots = self._written[folder] = {}
+            for name, history in self.receipts.below(folder):
+                for receipt in history:
+                    if recipe := self.recipe(receipt.job):
+                        shots.setdefault(recipe.name, {}).setdefault(name, receipt)
+        return self._written[folder].get(shot, {})
+
+    def refresh(self) -> None:
+        """See later writes of files."""
+        self.receipts.refresh()
+        self._written = {}
+
+    def holder(self, path: str) -> Receipt | None:
+        """The receipt of a file that this machine has written, unless the file has changed since."""
+        receipt = self.receipts.own(path)
+        return receipt if receipt is not None and self.digest(path, receipt) == receipt.digest else None
+
+    def may_replace(self, path: str, shot: str) -> bool:
+        """Whether a version of this shot has written the file, and nobody has changed it since."""
+        receipt = self.holder(path)
+        recipe = receipt and self.recipe(receipt.job)
+        return recipe is not None and recipe.name == shot

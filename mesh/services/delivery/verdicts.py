@@ -1,0 +1,216 @@
+"""Derives what only this machine can know of its jobs, and publishes it in their VERDICT registers (docs/design/receipts.md)."""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from functools import lru_cache, partial
+from itertools import pairwise
+from pathlib import Path
+
+import trio
+
+from mesh.api.bodies.delivery import FilesOnDisk
+from mesh.jobs.results.freshness import Trace, trace
+from mesh.jobs.results.mounts import is_shared
+from mesh.jobs.results.outputs import name_key
+from mesh.jobs.results.recipes import Records
+from mesh.jobs.results.versions import without_versions
+from mesh.model.ids import JobId
+from mesh.sched.events import ActOnJob
+from mesh.sched.ledger.verdict import Cause, Findings
+from mesh.services.delivery.deliverer import Deliverer
+from mesh.services.delivery.host import DeliveryHost
+from mesh.services.delivery.on_disk import files_on_disk
+from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
+from mesh.wire.jobs import EditName
+
+_REST = 10
+"""While frames keep arriving, tracing takes about a tenth of the time."""
+
+
+class Verdicts:
+    def __init__(
+        self, host: DeliveryHost, records: Callable[[], Records], deliverers: Mapping[JobId, Deliverer]
+    ) -> None:
+        self._host, self._views, self._records, self._deliverers = host, host.views, records, deliverers
+        own = (job for job in self._views.jobs() if self._views.submitter(job) == host.me)
+        self._traces: dict[JobId, Trace | None] = dict.fromkeys(own)
+        """This machine's jobs. Until one is traced, what was published of it stands."""
+        self._names: dict[str, str] = {}
+        """The names of the jobs that the traces blame."""
+        self._due = set(self._traces)
+        self._undigested: list[JobId] = []
+        self._is_digesting = False
+        self._tracing: dict[bool, trio.Lock] = defaultdict(trio.Lock)
+        """By whether the jobs read a shared volume, which may hang."""
+        self._rest_until = 0.0
+        self._checkers = trio.CapacityLimiter(2)
+        """A page that keeps asking about a drive that hangs must not pile up threads."""
+
+    # --- recipes --------------------------------------------------------------------------------------
+
+    async def add(self, job: JobId, draft: str = "", build: str = "") -> None:
+        """Follow a job that this machine is submitting. Without its recipe, it is judged by the graph of jobs alone."""
+        with suppress(OSError):
+            if draft:
+                await in_own_thread(partial(self._records().file, draft, job.hex(), build))
+                self._undigested.append(job)
+        self._traces[job] = None
+        self._due.add(job)
+
+    async def inherit(self, job: JobId, source: JobId) -> None:
+        """A resubmitted job has the same inputs. A movie may show a newer job."""
+        records, shot, manifest = self._records(), self._views.graph.shown(job), self._views.manifest(job)
+
+        def copy() -> None:
+            if (recipe := records.recipe(source.hex())) and manifest:
+                same = replace(recipe, shot=shot.hex() if shot else recipe.shot, build=manifest.build)
+                records.save(job.hex(), same)
+
+        with suppress(OSError):
+            await in_own_thread(copy)
+        if job in self._traces:
+            await self._trace({job})
+
+    async def add_inputs(self, job: JobId, paths: Iterable[str]) -> None:
+        """Record files that were uploaded, or found to be absent, while the job was running."""
+        records = self._records()
+        with suppress(OSError):
+            found = await in_own_thread(partial(records.inputs, [("", path) for path in paths]))
+            await in_own_thread(partial(records.update_inputs, job.hex(), found))
+        self._undigested.append(job)
+        self._due.add(job)
+
+    async def _digest(self) -> None:
+        """Read the inputs of new jobs, so that a file that is only copied or touched later does not count as changed."""
+        try:
+            while self._undigested:
+                with suppress(OSError):
+                    await in_own_thread(partial(self._records().add_digests, self._undigested[0].hex()))
+                del self._undigested[0]
+        finally:
+            self._is_digesting = False
+
+    async def on_disk(self, job: JobId) -> FilesOnDisk:
+        deliverer = self._deliverers.get(job)
+        check = partial(files_on_disk, self._records(), job.hex(), deliverer and deliverer.record)
+        with trio.move_on_after(DISK_SECONDS), suppress(OSError):
+            if job in self._traces:
+                return await trio.to_thread.run_sync(check, abandon_on_cancel=True, limiter=self._checkers)
+        return FilesOnDisk()
+
+    # --- tracing --------------------------------------------------------------------------------------
+
+    async def written(self, folder: str, *, is_last: bool) -> None:
+        """Files were written to an output folder. After the last ones, the jobs that read them are judged before this returns."""
+        key = name_key(folder)
+        readers = {job for job, found in self._traces.items() if found is None or key in found.folders}
+        self._due |= readers
+        if is_last and readers:
+            with trio.move_on_after(DISK_SECONDS):
+                await self._trace(readers)
+        self.publish()
+
+    def review_shares(self) -> None:
+        """Another machine may have written to a shared volume."""
+        self._due.update(filter(self._reads_share, self._traces))
+
+    def dispatch(self, nursery: trio.Nursery, now: float) -> float:
+        """Start what is due, and return when to call this again."""
+        if self._undigested and not self._is_digesting:
+            self._is_digesting = True
+            nursery.start_soon(self._digest)
+        self.publish()
+        if self._due and now >= self._rest_until:
+            for on_share in (False, True):
+                jobs = {job for job in self._due if self._reads_share(job) is on_share}
+                if jobs and not self._tracing[on_share].locked():
+                    nursery.start_soon(self._trace, jobs)
+        return self._rest_until if self._due and now < self._rest_until else math.inf
+
+    def _reads_share(self, job: JobId) -> bool:
+        found, volumes = self._traces.get(job), self._host.volumes
+        folders = found.folders if found and volumes else ()
+        return any(is_shared(folder, folder, volumes, wait=False) for folder in folders)
+
+    async def _trace(self, jobs: set[JobId]) -> None:
+        async with self._tracing[any(map(self._reads_share, jobs))]:
+            self._due -= jobs
+            began, known = trio.current_time(), {job.hex() for job in self._views.jobs()}
+            try:
+                self._traces |= await in_own_thread(partial(self._read, jobs, known))
+            except trio.Cancelled:
+                self._due |= jobs
+                raise
+            finally:
+                self._host.revision.bump()
+            self._rest_until = trio.current_time() + min(60.0, _REST * (trio.current_time() - began))
+        self.publish()
+
+    def _read(self, jobs: set[JobId], known: set[str]) -> dict[JobId, Trace]:
+        records = self._records()
+        traces = {job: trace(records, job.hex(), known.__contains__) for job in jobs}
+        for found in traces.values():
+            for other in (found.replaced_by, *found.sources.values()):
+                if recipe := records.recipe(other):
+                    self._names[other] = recipe.name
+        return traces
+
+    # --- publishing -----------------------------------------------------------------------------------
+
+    def publish(self) -> None:
+        newer = self._newer_versions()
+        for job, found in list(self._traces.items()):
+            if self._views.manifest(job) is None:
+                if job not in self._due and found is not None:
+                    del self._traces[job]
+                continue
+            old, deliverer = self._views.findings(job), self._deliverers.get(job)
+            cause, name = (old.cause, old.name) if found is None else self._cause(job, found)
+            new = Findings(bool(deliverer and deliverer.record.overwritten()), newer.get(job), cause, name)
+            if new != old:
+                self._host.feed(ActOnJob(job, EditName.VERDICT, number=int(new.lost_files), words=new.words))
+                if cause and not old.cause and self._host.has_older_nodes():
+                    self._host.feed(ActOnJob(job, EditName.OUTDATED, words=(name,)))
+
+    def _cause(self, job: JobId, found: Trace) -> tuple[Cause | None, str]:
+        if found.replaced_by:
+            return Cause.CHANGED, self._name(found.replaced_by)
+        # Jobs that have read each other's files would keep each other outdated.
+        sources = () if job.hex() in found.sources else found.sources.items()
+        outdated = (first for one, first in sources if self._views.graph.outdated(JobId(bytes.fromhex(one))))
+        source = found.outdated_source or next(outdated, "")
+        return (Cause.INHERITED, self._name(source)) if source else (None, "")
+
+    def _name(self, job: str) -> str:
+        manifest = self._views.manifest(JobId(bytes.fromhex(job)))
+        return manifest.name if manifest else self._names.get(job, "another job")
+
+    def _newer_versions(self) -> dict[JobId, JobId]:
+        """Map each version of a shot to the next. One that has taken its files back comes after those that it took them from."""
+        shots: dict[tuple[str, ...], list[JobId]] = defaultdict(list)
+        for job, deliverer in self._deliverers.items():
+            if (
+                job in self._traces
+                and (manifest := self._views.manifest(job))
+                and not self._views.is_unlisted(job)
+            ):
+                place = deliverer.record.place
+                shots[manifest.name, manifest.submitter, _unversioned(place.real_folder, place.stem)].append(
+                    job
+                )
+        versions = (sorted(jobs, key=partial(self._age, set(jobs))) for jobs in shots.values() if jobs[1:])
+        return {old: new for jobs in versions for old, new in pairwise(jobs)}
+
+    def _age(self, versions: set[JobId], job: JobId) -> tuple[bool, int]:
+        manifest, record = self._views.manifest(job), self._deliverers[job].record
+        return versions.isdisjoint(record.ceded_to), manifest.submitted_ms if manifest else 0
+
+
+@lru_cache(maxsize=4096)
+def _unversioned(folder: str, stem: str) -> str:
+    return name_key(str(without_versions(Path(folder)) / stem))
