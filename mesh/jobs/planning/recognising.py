@@ -10,6 +10,7 @@ import os
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from mmap import ACCESS_READ, mmap
 from pathlib import Path
 
 from mesh.api.client import ApiClient
@@ -76,8 +77,24 @@ def rebuild_recipe(client: ApiClient, records: Records, job: JobStatus, today: R
             digest = hashlib.sha256()
             for chunk in client.get_blob(file.blob, job.job):
                 digest.update(chunk)
-            inputs.append(Input(file.path, paths.get(file.path, file.path), "", digest.hexdigest()))
+            path = paths.get(file.path, file.path)
+            as_saved = _compressed_digest(path, digest.digest()) if file.path in paths else ""
+            inputs.append(Input(file.path, path, "", as_saved or digest.hexdigest()))
         renderer = engine(manifest.engine)
         options = unpack(renderer.options, manifest.options, renderer.name)
         chosen = result_options(renderer, options, manifest.picture, manifest.progressive)
         records.save(job.job, Recipe(job.name, chosen, tuple(inputs), today.folder, build=job.build))
+
+
+def _compressed_digest(path: str, stored: bytes) -> str:
+    """The farm stores a .blend decompressed. If `path` is such a file with that content, return its own digest."""
+    from mesh.blocks.blend_file import ZSTD, decompress  # few requests need zstandard
+
+    with suppress(OSError, ValueError), open(path, "rb") as file:
+        if file.read(len(ZSTD)) == ZSTD:
+            content, plain = memoryview(mmap(file.fileno(), 0, access=ACCESS_READ)), hashlib.sha256()
+            for chunk in decompress(content):
+                plain.update(chunk)
+            if plain.digest() == stored:
+                return hashlib.sha256(content).hexdigest()
+    return ""
