@@ -139,7 +139,7 @@ def test_a_choice_that_makes_no_sense_is_refused(mesh: Mesh, options: list[str],
 
 def test_the_shell_is_told_of_the_states(home: Paths) -> None:
     context, option = click.Context(click.Command("jobs")), click.Option(["--state"])
-    found = States().shell_complete(context, option, "done,p")
+    found = States(JobState).shell_complete(context, option, "done,p")
     assert [one.value for one in found] == ["done,paused"]
 
 

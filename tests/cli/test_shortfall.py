@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from mesh.api.bodies.jobs import RerenderReceipt
+from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode
@@ -30,12 +31,13 @@ RESUME = ("collect", "triangle", "-o", "out/#.png", "--skip-existing")
 def rerendered(mesh, node, monkeypatch) -> None:
     """Frames 2 and 3 were rendered again, and only frame 3 has been written since."""
     mesh("submit", "triangle.gltf", "--frames", "1-4", "-o", "out/#.png")
-    for file in (Path("out/1.png"), Path("out/2.png")):
-        os.utime(file, (1e9, 1e9))
     results, requests = node.results, (Rerender("2-3", 1_000_000_001_000),)
     monkeypatch.setattr(node, "results", lambda *given: replace(results(*given), rerenders=requests))
     for job, entries in node.entries.items():
         node.entries[job] = [replace(one, epoch=requests[0].epoch * (one.frame in (2, 3))) for one in entries]
+    receipts, file = Receipts(Paths.locate().owners), os.path.realpath("out/3.png")
+    receipts.add("out", [(file, receipts.own(file)._replace(epoch=requests[0].epoch))])
+    os.utime("out/2.png", (1e9, 1e9))
 
 
 @pytest.mark.parametrize("is_complete", [True, False])
@@ -71,7 +73,7 @@ def test_the_node_is_not_asked_to_keep_such_a_file(mesh, rerendered) -> None:
     Path("out").rename("copy")
     outcome = mesh("collect", "triangle", "-o", "copy/#.png", "--skip-existing", "--deliver")
     assert outcome.code == ExitCode.FRAMES_FAILED
-    assert "files of frame 2 in" in outcome.err
+    assert "files of frames 2-3 in" in outcome.err  # a moved file has no receipt
 
 
 def test_the_file_of_another_job_is_not_called_obsolete(mesh, home, rerendered) -> None:
@@ -98,7 +100,7 @@ def test_submitting_names_the_stale_files_that_it_keeps(mesh, node, rerendered, 
 
 def test_submitting_with_overwrite_replaces_a_stale_file(mesh, rerendered) -> None:
     again = ("submit", "triangle.gltf", "-o", "out/#.png", "--frames", "2")
-    assert "Use --overwrite instead" in mesh(*again, "--skip-existing").err
+    assert "Use --update instead" in mesh(*again, "--skip-existing").err
     assert mesh(*again, "--overwrite").code == ExitCode.DONE
     assert Path("out/2.png").stat().st_mtime > 1e9
 

@@ -13,10 +13,12 @@ import trio
 
 from mesh.api.bodies.delivery import WrittenFrames
 from mesh.config.delivery import DeliveryConfig
+from mesh.config.paths import Paths
 from mesh.config.volumes import Volume
 from mesh.engines.protocol import Existing
 from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.ownership import SHARED_RECORD, Owners
+from mesh.jobs.results.recipes import Recipe, Records
 from mesh.model.delivery import DeliveryState
 from mesh.model.ids import JobId, short
 from mesh.sched.events import ActOnJob, DeleteJob, RerenderFrames
@@ -454,7 +456,9 @@ def test_replacing_the_files_of_a_deleted_job_outdates_its_comp(desk: Desk, name
     desk.render(b"o")
     desk.wait()
     comp = desk.submit(1, None, "comp")
-    desk.bench.tell(ActOnJob(comp, EditName.AFTER, words=(plate.hex(),)))
+    records = Records(Paths(desk.home.parent, desk.home.parent))
+    draft = records.draft(Recipe("comp", inputs=records.inputs([("1.png", desk.out / "1.png")])))
+    desk.call(desk.deliveries.verdicts.add, comp, draft)
     desk.render(b"c")
     desk.bench.tell(DeleteJob(plate))
     desk.submit(1, desk.destination(output=str(desk.out / name), overwrite=True), "plate")

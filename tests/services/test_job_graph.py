@@ -291,7 +291,7 @@ def test_part_of_a_shot_does_not_replace_its_movie_but_all_of_it_later_does(stud
 
     part, movies, notes = studio.resubmit(shot, "40-48")
     assert (movies, "is not made again" in notes) == ([], True)
-    assert "encode the folder" in studio.outdated(movie)
+    assert "submit its shot again with --update" in studio.outdated(movie)
 
     whole, (longer,), _ = studio.resubmit(part, "1-60")
     options = unpack(MovieOptions, studio.views.manifest(longer).options, "movie")

@@ -5,8 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from mesh.api.bodies.delivery import DeliveryDetail, WrittenFrames
+from mesh.config.paths import Paths
+from mesh.jobs.results.recipes import Records
 from mesh.model.delivery import Destination
 from mesh.model.ids import JobId
+from mesh.services.delivery.on_disk import files_on_disk
 
 
 @dataclass
@@ -17,6 +20,9 @@ class FakeDeliveries:
 
     def detail(self, job: JobId, _after: int) -> DeliveryDetail:
         return self.details.get(job, DeliveryDetail())
+
+    async def on_disk(self, job: JobId):
+        return files_on_disk(Records(Paths.locate()), job.hex(), self.detail(job, 0))
 
     async def deliver(self, _job: JobId, destination: Destination) -> None:
         self.asked.append(destination)

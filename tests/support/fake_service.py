@@ -170,7 +170,7 @@ class FakeService:
                 return NodeId(bytes.fromhex(node.node))
         raise UnknownNode(text=text)
 
-    def find_job(self, text: str, *, reading: bool = False) -> JobId:
+    def find_job(self, text: str, *, reading: bool = False, newest: bool = False) -> JobId:
         for job, begun in self.became.items():
             if job.hex().startswith(text):
                 return begun
@@ -277,7 +277,9 @@ class FakeService:
 
     async def submit(self, request: SubmitRequest) -> SubmitReceipt:
         job = JobId(hashlib.sha256(repr((len(self.requests), request)).encode()).digest())
-        self.requests.append(request)
+        self.requests.append(
+            replace(request, terms=replace(request.terms, recipe=""))
+        )  # a draft's name is random
         self.render(job, request)
         return SubmitReceipt(job, ("render2",))
 

@@ -69,7 +69,7 @@ class Comparison:
         recipe, status = self._records.recipe(job), self._jobs.get(job)
         if recipe is None:
             return "it is not known what it was made from"
-        if recipe.inputs is not self.today.inputs:
+        if recipe.options is not self.today.options:  # they are one recipe if the scan was skipped
             found = list(islice(differences(self._records, recipe, self.today), _MAX_REASONS + 1))
             if found:
                 return listed([*found[:_MAX_REASONS], *["more"] * len(found[_MAX_REASONS:])])

@@ -14,8 +14,8 @@ from mesh.model.rerenders import Rerender, Rerenders
 
 
 class ObsoleteFiles(MeshError):
-    """The files of {frames} in {pattern} were written before a rerender, and --skip-existing keeps them. Replace them
-    with `{command}`."""
+    """The files of {frames} in {pattern} were written before a rerender, as far as the receipts tell, and --skip-existing
+    keeps them. Replace them with `{command}`."""
 
     kind = "ObsoleteFiles"
     exit_code = ExitCode.FRAMES_FAILED

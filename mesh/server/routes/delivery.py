@@ -17,7 +17,7 @@ async def delivery(call: Call) -> DeliveryDetail:
 
 
 async def on_disk(call: Call) -> FilesOnDisk:
-    return await call.service.deliveries.verdicts.on_disk(call.job())
+    return await call.service.deliveries.on_disk(call.job())
 
 
 async def deliver(call: Call) -> JobStatus:

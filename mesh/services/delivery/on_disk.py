@@ -6,20 +6,23 @@ import os
 from itertools import islice
 from pathlib import Path
 
-from mesh.api.bodies.delivery import FilesOnDisk
+from mesh.api.bodies.delivery import DeliveryDetail, FilesOnDisk
 from mesh.engines.payloads.complete import is_complete
 from mesh.jobs.results.freshness import changed_inputs, frame_files
+from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.recipes import Records
 from mesh.model.frames import format_frames
-from mesh.services.delivery.record import DeliveryRecord, frames_in
+from mesh.services.delivery.record import frames_in
 
 _MAX_CHANGES = 5
 
 
-def files_on_disk(records: Records, job: str, record: DeliveryRecord | None) -> FilesOnDisk:
+def files_on_disk(records: Records, job: str, detail: DeliveryDetail) -> FilesOnDisk:
     """It blocks, and reads the files whose marks have changed."""
     missing, edited = set(), set()
-    for frame, path in frame_files(record.place.pattern, frames_in(record.written)) if record else ():
+    others = detail.destination.beside if detail.destination else ()
+    pattern = OutputPattern(Path(detail.folder), detail.stem, detail.extensions, others)
+    for frame, path in frame_files(pattern, frames_in(detail.written)) if detail.written else ():
         receipt = records.receipts.own(path)
         if receipt is not None and records.digest(path, receipt) == receipt.digest:
             continue

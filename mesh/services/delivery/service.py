@@ -14,7 +14,7 @@ from weakref import WeakValueDictionary
 
 import trio
 
-from mesh.api.bodies.delivery import DeliveredFrame, DeliveryDetail, WrittenFrames
+from mesh.api.bodies.delivery import DeliveredFrame, DeliveryDetail, FilesOnDisk, WrittenFrames
 from mesh.api.bodies.exports import ShotPackageRequest
 from mesh.config.paths import Paths
 from mesh.engines.protocol import Existing
@@ -140,6 +140,9 @@ class Deliveries:
             self._recent[-1][0] if self._recent else after,
             record.left,
         )
+
+    async def on_disk(self, job: JobId) -> FilesOnDisk:
+        return await self.verdicts.on_disk(job, self.detail(job, 0))
 
     # --- choosing a destination -----------------------------------------------------------------------
 

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import trio
 
-from mesh.api.bodies.delivery import FilesOnDisk
+from mesh.api.bodies.delivery import DeliveryDetail, FilesOnDisk
 from mesh.jobs.results.freshness import Trace, trace
 from mesh.jobs.results.mounts import is_shared
 from mesh.jobs.results.outputs import name_key
@@ -95,9 +95,8 @@ class Verdicts:
         finally:
             self._is_digesting = False
 
-    async def on_disk(self, job: JobId) -> FilesOnDisk:
-        deliverer = self._deliverers.get(job)
-        check = partial(files_on_disk, self._records(), job.hex(), deliverer and deliverer.record)
+    async def on_disk(self, job: JobId, detail: DeliveryDetail) -> FilesOnDisk:
+        check = partial(files_on_disk, self._records(), job.hex(), detail)
         with trio.move_on_after(DISK_SECONDS), suppress(OSError):
             if job in self._traces:
                 return await trio.to_thread.run_sync(check, abandon_on_cancel=True, limiter=self._checkers)

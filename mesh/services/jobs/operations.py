@@ -128,7 +128,7 @@ class NodeJobOperations:
             labels = tuple(label(part) for part in own if kind_of(part.manifest) is not Kind.SEGMENTS)
             warnings = tuple(filter(None, map(self._unwritten, filter(None, (self._views.job(job), *own)))))
             deleted.append(DeletedJob(job.hex(), short(job), name, labels, warnings))
-        self._link_successors(doomed)
+        self._keep_links(doomed)
         for job in doomed:
             self._node.feed(sched.DeleteJob(job))
         for job in doomed:
@@ -138,14 +138,25 @@ class NodeJobOperations:
         await self._node.disk.records_written()
         return DeletedJobs(tuple(deleted))
 
-    def _link_successors(self, doomed: Collection[JobId]) -> None:
-        """A chain of resubmissions stays connected when a job in its middle is deleted."""
-        graph = self._views.graph
-        earlier = dict.fromkeys(one for job in doomed for one in graph.downstream(job) if one not in doomed)
-        for job, chain in [(job, graph.successors(job)) for job in earlier]:
-            kept = [one for one in chain if one not in doomed]
-            if kept and chain[0] in doomed and self._node.rights.steers(self._views.submitter(job)):
-                self._node.feed(sched.ActOnJob(job, EditName.SUCCESSOR, words=(kept[0].hex(),)))
+    def _keep_links(self, doomed: Collection[JobId]) -> None:
+        """A chain of resubmissions stays connected, and a machine that is off still learns of a rerender for its movie."""
+        graph, node = self._views.graph, self._node
+        related = dict.fromkeys(one for job in doomed for one in graph.downstream(job) if one not in doomed)
+        for view, chain in [(one, graph.successors(one.job)) for one in map(self._views.job, related) if one]:
+            if not node.rights.steers(view.submitter):
+                continue
+            if chain and chain[0] in doomed and (kept := [one for one in chain if one not in doomed]):
+                node.feed(sched.ActOnJob(view.job, EditName.SUCCESSOR, words=(kept[0].hex(),)))
+            is_behind = view.submitter != node.me and view.state is not JobState.DONE
+            if (
+                (inputs := view.manifest.inputs)
+                and inputs.job in doomed
+                and is_behind
+                and self._views.rerenders(view.job)
+            ):
+                node.feed(
+                    sched.ActOnJob(view.job, EditName.OUTDATED, words=(node.directory.job_name(inputs.job),))
+                )
 
     def _parts_to_delete(self, jobs: Collection[JobId]) -> dict[JobId, JobId]:
         """Map each part that goes with the jobs to one of them. A bake stays if another job reads it, or a user asked for it."""
