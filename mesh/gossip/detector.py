@@ -16,7 +16,7 @@ from mesh.gossip.events import (
 )
 from mesh.gossip.myself import Myself
 from mesh.gossip.outbox import Outbox
-from mesh.gossip.probing import Prober, Verdict
+from mesh.gossip.probing import Prober, ProbeVerdict
 from mesh.gossip.states import Fact
 from mesh.gossip.suspicions import Outcome, Suspicions
 from mesh.gossip.syncing import Syncer
@@ -78,9 +78,13 @@ class Detector:
         """The time for answers to a probe is over."""
         handle, verdict = self._prober.verdict(number_of(token), firing, now)
         target = self._table.get(handle)
-        if target is None or self._myself.leaving or verdict in (Verdict.PENDING, Verdict.OUR_FAULT):
+        if (
+            target is None
+            or self._myself.leaving
+            or verdict in (ProbeVerdict.PENDING, ProbeVerdict.OUR_FAULT)
+        ):
             return
-        if verdict is Verdict.FAILED_ONCE and self._table.state(handle) is NodeState.ALIVE:
+        if verdict is ProbeVerdict.FAILED_ONCE and self._table.state(handle) is NodeState.ALIVE:
             self._prober.probe(target, [], now, second=True)
         elif self._table.is_live(handle):
             self._outcome(handle, self._suspicions.accuse(target, now), now)

@@ -29,7 +29,7 @@ _MOST_HELPING = 1024
 _MOST_PROBES = 64
 
 
-class Verdict(Enum):
+class ProbeVerdict(Enum):
     PENDING = "pending"
     FAILED = "failed"
     """Nobody could reach it, though we could reach others."""
@@ -174,13 +174,13 @@ class Prober:
         if ping.probe in self._probes:
             self._probes[ping.probe].second = True
 
-    def verdict(self, number: int, firing: Firing, now: float) -> tuple[Handle, Verdict]:
+    def verdict(self, number: int, firing: Firing, now: float) -> tuple[Handle, ProbeVerdict]:
         """The time of a probe is over."""
         probe = self._probes[number]
         if firing is Firing.LATE:
             self._awareness.add(1)
             self._outbox.timer(Clock.VERDICT, now + probe.patience, number)
-            return probe.target, Verdict.PENDING
+            return probe.target, ProbeVerdict.PENDING
         self._close(number)
         blames_us = probe.asked - len(probe.answered) if probe.asked and self._config.nacks else 1
         if probe.target not in self._table.workers:  # they end in batches, which include the helpers
@@ -188,10 +188,10 @@ class Prober:
         silence = now - self._heard_anyone
         cut_off = probe.asked >= 2 and not probe.answered and self._heard_anyone < probe.sent
         if cut_off and silence < self._config.isolation:
-            return probe.target, Verdict.OUR_FAULT
+            return probe.target, ProbeVerdict.OUR_FAULT
         if self._config.second_chance and not probe.second:
-            return probe.target, Verdict.FAILED_ONCE
-        return probe.target, Verdict.FAILED
+            return probe.target, ProbeVerdict.FAILED_ONCE
+        return probe.target, ProbeVerdict.FAILED
 
     def acked(self, ack: Ack, now: float) -> Handle | None:
         """An answer came. Returns the member that it shows to be alive, if the probe still stands."""

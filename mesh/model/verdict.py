@@ -26,7 +26,7 @@ class Verdict(StrEnum):
     RESUBMITTED = "resubmitted"
 
 
-class Facts(Protocol):
+class VerdictFacts(Protocol):
     """The fields of `JobStatus` that decide."""
 
     @property
@@ -50,7 +50,7 @@ _OF_DELIVERY = {
 }
 
 
-def judge(state: str, job: Facts) -> tuple[Verdict, str]:
+def judge(state: str, job: VerdictFacts) -> tuple[Verdict, str]:
     """Return the verdict, and its reason if the word alone does not explain it. `state` is a `JobState`."""
     has_lost = bool(job.lost_files or job.overwritten) and job.delivery not in UNDER_WAY
     if state == "done" and job.successor:

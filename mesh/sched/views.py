@@ -23,7 +23,7 @@ from mesh.sched.frame_views import frame_views
 from mesh.sched.graph import JobGraph
 from mesh.sched.ledger.chains import is_broken
 from mesh.sched.ledger.phases import NodePhases
-from mesh.sched.ledger.verdict import Findings, findings_in
+from mesh.sched.ledger.verdict import SubmitterFindings, findings_in
 from mesh.sched.notifications import JobResult
 from mesh.sched.progressive.figures import with_figures
 from mesh.sched.reuse import twins_of_replaced
@@ -153,7 +153,7 @@ class Views:
     def is_unlisted(self, job_id: JobId) -> bool:
         return self._core.jobs[job_id].edits.number(EditName.UNLISTED) == 1
 
-    def findings(self, job_id: JobId) -> Findings:
+    def findings(self, job_id: JobId) -> SubmitterFindings:
         job = self._core.jobs[job_id]
         return findings_in(job.edits, job.submitter)
 

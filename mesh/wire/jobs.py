@@ -60,7 +60,7 @@ class EditName(OpenEnum):
     PART_OF = "part-of", Feature.JOB_GRAPH  # words: the job whose request also created this one, in hex
     OPENED = "opened", Feature.JOB_GRAPH  # nothing: the job waited for its files until this write
     UNAFFECTED = "unaffected", Feature.JOB_GRAPH  # words: dependents that had not used its frames yet, in hex
-    OUTDATED = "outdated", Feature.JOB_GRAPH  # words: the name of a job that changed, and was then deleted
+    OUTDATED = "outdated", Feature.JOB_GRAPH  # words: the name of a job that has changed its files
     OVERWRITTEN = "overwritten", Feature.JOB_GRAPH  # number: 1 if it was done when its files were replaced
     VERDICT = "verdict", Feature.VERDICTS  # see `mesh/sched/ledger/verdict.py`
     # These four replace the fields of `JobControls`.

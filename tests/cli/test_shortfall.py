@@ -17,7 +17,7 @@ from mesh.errors import ExitCode
 from mesh.jobs.results import shortfall
 from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.ownership import Owners
-from mesh.jobs.results.receipts import Receipt, Receipts
+from mesh.jobs.results.receipts import FileReceipt, Receipts
 from mesh.model.delivery import DeliveryState
 from mesh.model.rerenders import Rerender
 from tests.support.joining_writer import JoiningWriter
@@ -63,7 +63,7 @@ def test_the_clock_of_a_file_server_does_not_decide_which_files_are_obsolete(tmp
     for frame, epoch in ((1, 0), (2, request.epoch)):
         (file := tmp_path / f"{frame}.png").touch()
         os.utime(file, (modified, modified))
-        receipts.add(tmp_path, [(file, Receipt("ab" * 32, frame, "digest", epoch=epoch))])
+        receipts.add(tmp_path, [(file, FileReceipt("ab" * 32, frame, "digest", epoch=epoch))])
 
     pattern = OutputPattern(tmp_path, "#", (".png",))
     assert shortfall.obsolete_frames(receipts, pattern, (1, 2), [request]) == {1}

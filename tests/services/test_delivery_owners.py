@@ -18,7 +18,7 @@ from mesh.config.volumes import Volume
 from mesh.engines.protocol import Existing
 from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.ownership import SHARED_RECORD, Owners
-from mesh.jobs.results.recipes import Recipe, Records
+from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.model.delivery import DeliveryState
 from mesh.model.ids import JobId, short
 from mesh.sched.events import ActOnJob, DeleteJob, RerenderFrames
@@ -457,7 +457,7 @@ def test_replacing_the_files_of_a_deleted_job_outdates_its_comp(desk: Desk, name
     desk.wait()
     comp = desk.submit(1, None, "comp")
     records = Records(Paths(desk.home.parent, desk.home.parent))
-    draft = records.draft(Recipe("comp", inputs=records.inputs([("1.png", desk.out / "1.png")])))
+    draft = records.draft(JobRecipe("comp", inputs=records.inputs([("1.png", desk.out / "1.png")])))
     desk.call(desk.deliveries.verdicts.add, comp, draft)
     desk.render(b"c")
     desk.bench.tell(DeleteJob(plate))

@@ -9,5 +9,8 @@ rules.py       what must hold after every step
 studio.py      one week's files, commands and watched folder
 farm.py        the two nodes, which the weeks share
 model.py       who owns which file, by the manual's rules; it imports nothing of the product
+film.py        a film's week: shots with shared assets, and what a clean render gives
+film_steps.py  what people do to the film
+film_rules.py  what must hold for its verdicts and its updates
 painter.py     the renderer, whose pixels identify the scene's version and the frame
 """

@@ -30,7 +30,7 @@ def _run(arguments: argparse.Namespace) -> int:
                 replay(farm, arguments.replay)
                 print("the week has passed")
                 return 0
-            taken = generate(farm, seeds, arguments.steps)
+            taken = generate(farm, seeds, arguments.steps, film=arguments.film)
     except WeekFailed as failure:
         print(failure)
         return 1
@@ -48,6 +48,7 @@ def main() -> int:
         "--seed", type=int, default=1, help="of the first week; the others take the following seeds"
     )
     parser.add_argument("--steps", type=int, default=STEPS_A_WEEK, help="in each week")
+    parser.add_argument("--film", action="store_true", help="keep a film up to date with --update")
     parser.add_argument("--real", action="store_true", help="use real processes and the real clock")
     parser.add_argument("--jobs", type=int, default=1, help="processes, each with its own two nodes")
     parser.add_argument("--replay", metavar="STEPS", help="the text that a failure has printed")

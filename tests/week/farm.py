@@ -29,6 +29,7 @@ _POLL_SECONDS = 0.1
 class Farm:
     command = "python -m tests.week --real"
     """Runs weeks on such a farm."""
+    makes_packages = True
 
     def __init__(self, root: Path, nodes: dict[str, NodeProcess], stack: ExitStack) -> None:
         self.root, self.nodes, self._stack = root, nodes, stack
@@ -97,6 +98,8 @@ class Farm:
 
 class VirtualFarm(Farm):
     command = "python -m tests.week"
+    makes_packages = False
+    """Their encoders and writers are processes."""
     looks_at_every_change = False
     """That also finds a success that is reported a moment too early, but doubles the cost."""
 

@@ -10,8 +10,10 @@ from collections.abc import Iterable
 from contextlib import closing
 from random import Random
 
-from tests.week import rules
+from tests.week import film_rules, rules
 from tests.week.farm import DISKS, Farm
+from tests.week.film import Film
+from tests.week.film_steps import FILM_STEPS
 from tests.week.steps import STEPS
 from tests.week.studio import Studio
 
@@ -25,9 +27,11 @@ class WeekFailed(Exception):
 
 
 class Week:
-    def __init__(self, farm: Farm, disk: str) -> None:
-        self.studio = Studio(farm, disk)
-        self._lines = [f"start(disk={disk!r})"]
+    def __init__(self, farm: Farm, disk: str, film: bool = False, package: bool = False) -> None:
+        """The week of a `film` has its own steps and rules."""
+        self.studio = Film(farm, disk, package=package) if film else Studio(farm, disk)
+        self.steps = FILM_STEPS if film else STEPS
+        self._lines = [f"start(disk={disk!r}{', film=True' * film}{', package=True' * package})"]
 
     def take(self, name: str, arguments: dict[str, object]) -> None:
         """Take a step and check the rules. Raises WeekFailed."""
@@ -38,9 +42,9 @@ class Week:
         studio.farm.set_conditions(model.take, model.broken)
         try:
             job = {"job": model.jobs[arguments["job"]]} if "job" in arguments else {}
-            STEPS[name].function(studio, **arguments | job)
+            self.steps[name].function(studio, **arguments | job)
             model.run_until_idle()
-            rules.check(studio)
+            (film_rules.settle if isinstance(studio, Film) else rules.check)(studio)
         except Exception as error:
             text = shlex.quote("\n".join(self._lines).replace("'", '"'))
             raise WeekFailed(
@@ -62,15 +66,20 @@ def replay(farm: Farm, text: str) -> None:
             week.take(name, arguments)
 
 
-def generate(farm: Farm, seeds: Iterable[int], steps: int = STEPS_A_WEEK) -> Counter[str]:
+def generate(
+    farm: Farm, seeds: Iterable[int], steps: int = STEPS_A_WEEK, *, film: bool = False
+) -> Counter[str]:
     """Run a week for each seed, and return how often each step was taken. Raises WeekFailed."""
     taken: Counter[str] = Counter()
     for random in map(Random, seeds):
-        with closing(Week(farm, random.choice(DISKS))) as week:
-            for _ in range(steps):
-                choices = {name: step.choices(week.studio) for name, step in STEPS.items()}
-                names = [name for name in STEPS if all(choices[name].values())]
-                (name,) = random.choices(names, [STEPS[name].weight for name in names])
+        with closing(Week(farm, random.choice(DISKS), film, film and farm.makes_packages)) as week:
+            for index in range(steps):
+                choices = {name: step.choices(week.studio) for name, step in week.steps.items()}
+                names = [name for name in week.steps if all(choices[name].values())]
+                (name,) = random.choices(names, [week.steps[name].weight for name in names])
+                arguments = {key: random.choice(values) for key, values in choices[name].items()}
+                if film and index in (0, steps - 1):
+                    name, arguments = "update", {}
                 taken[name] += 1
-                week.take(name, {key: random.choice(values) for key, values in choices[name].items()})
+                week.take(name, arguments)
     return taken

@@ -4,7 +4,7 @@ They are the scene's version, the frame, the take, and the version and take of t
 number of the step in which the frame is rendered, so a frame that is rendered again looks different.
 
 Arguments: CONDITIONS SCENE FRAME OUTPUT [hang]. CONDITIONS holds the take and the frames that fail. SCENE holds the version and,
-for a comp, the path of its plate. This runs once for each frame, so it imports little.
+for a comp, the path of its plate, or that of an asset whose version counts sixteen times. This runs once for each frame, so it imports little.
 """
 
 import sys
@@ -48,6 +48,8 @@ def main(conditions, scene, frame, output, hangs=""):
         time.sleep(600 if hangs else 0)
         sys.exit("this frame is broken for now")
     version, *plate = _read(scene).decode().split()
+    if plate and plate[0].endswith(".txt"):
+        version, plate = int(version) + 16 * int(_read(f"{scene.rpartition('/')[0]}/{plate[0]}")), []
     below = values_in_png(_read(f"{scene.rpartition('/')[0]}/{plate[0]}")) if plate else (0, 0, 0)
     with open(output, "wb") as file:
         file.write(png_of((int(version), int(frame), take, below[0], below[2])))

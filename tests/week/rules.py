@@ -14,6 +14,7 @@ from mesh.model.kinds import Kind
 from mesh.model.status import JobState, JobStatus
 from mesh.ui.delivered import delivered_cell
 from tests.support.real_nodes import PATIENCE
+from tests.week.film_rules import views_agree
 from tests.week.model import DESK, SKIP, Job, Model
 from tests.week.routes import watched_status
 from tests.week.studio import Studio, Violation
@@ -184,7 +185,12 @@ def _masked(text: str) -> str:
     return re.sub(r"\d[\d:]*", "#", text)
 
 
+def all_views_give_the_same_verdict(_studio: Studio, seen: Observation) -> Iterator[str]:
+    return views_agree(seen.views)
+
+
 RULES = (
+    all_views_give_the_same_verdict,
     is_idle,
     files_are_their_owners,
     outdated_jobs_are_marked,

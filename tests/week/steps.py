@@ -48,11 +48,13 @@ class Step:
 STEPS: dict[str, Step] = {}
 
 
-def step(weight: int, **arguments: Choices) -> Callable[[Callable[..., None]], Callable[..., None]]:
+def step(
+    weight: int, steps: dict[str, Step] = STEPS, **arguments: Choices
+) -> Callable[[Callable[..., None]], Callable[..., None]]:
     """An argument named `job` is drawn and printed as the job's number, and the function gets the model's `Job`."""
 
     def register(function: Callable[..., None]) -> Callable[..., None]:
-        STEPS[function.__name__] = Step(function, weight, arguments)
+        steps[function.__name__] = Step(function, weight, arguments)
         return function
 
     return register

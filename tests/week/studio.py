@@ -130,7 +130,7 @@ class Studio:
         """The content of every frame and movie in the week's folder."""
         patterns = ("*/[!.]*/[!.]*.png", "*/out/v*/[!.]*.png", "*/[!.]*.mp4", "*/v*/[!.]*.mp4")
         found = (file for pattern in patterns for file in self.folder.glob(pattern))
-        return {file.relative_to(self.folder).as_posix(): _content(file.read_bytes()) for file in found}
+        return {file.relative_to(self.folder).as_posix(): content_of(file.read_bytes()) for file in found}
 
 
 def name_of(request) -> str:
@@ -138,7 +138,7 @@ def name_of(request) -> str:
 
 
 @lru_cache(maxsize=1000)
-def _content(data: bytes) -> object:
+def content_of(data: bytes) -> object:
     if data.startswith(b"\x89PNG"):
         return Stamp(*values_in_png(data))
     with av.open(BytesIO(data)) as movie:

@@ -13,8 +13,8 @@ from typing import NamedTuple
 from mesh.engines.payloads.complete import is_complete
 from mesh.jobs.results.freshness import differences, frame_files, trace
 from mesh.jobs.results.outputs import OutputPattern, name_key
-from mesh.jobs.results.receipts import Receipt
-from mesh.jobs.results.recipes import Recipe, Records
+from mesh.jobs.results.receipts import FileReceipt
+from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.model.status import JobStatus
 from mesh.model.words import listed
 
@@ -36,7 +36,7 @@ class FileState(NamedTuple):
     path: str
     state: State
     reason: str = ""
-    receipt: Receipt | None = None
+    receipt: FileReceipt | None = None
 
 
 class Comparison:
@@ -46,11 +46,11 @@ class Comparison:
         self,
         records: Records,
         jobs: Mapping[str, JobStatus],
-        today: Recipe,
+        today: JobRecipe,
         look: str = "",
         shot: Comparison | None = None,
     ) -> None:
-        """`look` is as in `Receipt`."""
+        """`look` is as in `FileReceipt`."""
         self._records, self._jobs, self.today, self._look, self._shot = records, jobs, today, look, shot
         self._reasons: dict[str, str] = {}
 
@@ -124,7 +124,7 @@ class Comparison:
                 )
         return states, others
 
-    def _written(self, folder: str, known: set[str]) -> Iterator[tuple[str, Receipt]]:
+    def _written(self, folder: str, known: set[str]) -> Iterator[tuple[str, FileReceipt]]:
         for name, history in self._records.written_by(folder, self.today.name).items():
             path = os.path.normpath(os.path.join(folder, name))
             if name_key(path) not in known and not name.startswith(("..", "/")):

@@ -18,7 +18,7 @@ from mesh.engines.protocol import Existing
 from mesh.jobs.kinds.movie.wish import MovieWish
 from mesh.jobs.planning.targets import SceneTarget
 from mesh.jobs.results.outputs import OutputPattern
-from mesh.jobs.results.recipes import Recipe
+from mesh.jobs.results.recipes import JobRecipe
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.submission import JobWish, Prepared
 from mesh.lazy.dataclasses import dataclass
@@ -48,7 +48,7 @@ class InspectedScene:
     prepared: Prepared | None = None
     is_late: bool = False
     """The node inspects the scene, once its files exist."""
-    known: Recipe | None = None
+    known: JobRecipe | None = None
     """It stands in for `prepared` if nothing has changed since an earlier job's scan."""
     is_upload: bool = False
 
@@ -112,7 +112,7 @@ class Continued(NamedTuple):
 class ShotUpdate:
     """What `--update` has decided for a shot, besides the frames, movies and package that it submits."""
 
-    recipe: Recipe
+    recipe: JobRecipe
     parts: tuple[Path, ...]
     """All its movies and its package, including the current ones."""
     reason: str = ""

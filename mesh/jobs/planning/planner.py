@@ -48,7 +48,7 @@ from mesh.jobs.results.outputs import (
     work_folder,
 )
 from mesh.jobs.results.ownership import DestinationBusy, FramesComing, Owners
-from mesh.jobs.results.recipes import Recipe, Records
+from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.results.versions import existing_versions, in_version, next_version, versions_folder
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
 from mesh.jobs.spec.options import ARCHIVE, chosen_scenes, is_container
@@ -213,7 +213,7 @@ class Planner:
         job = self._place(scene, version)
         assert job is not None, "the scene is valid"
         if scene.is_late:
-            return replace(job, update=ShotUpdate(Recipe(job.name), tuple(job.parts)))
+            return replace(job, update=ShotUpdate(JobRecipe(job.name), tuple(job.parts)))
         is_known = scene.known is not None and not has_new_files(job, self.records, scene.known)
         if is_known or scene.known is None:
             job = self._updater.update(job)

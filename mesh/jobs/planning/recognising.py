@@ -25,7 +25,7 @@ from mesh.jobs.results.collection import Collector
 from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.receipts import with_digest
-from mesh.jobs.results.recipes import Input, Recipe, Records
+from mesh.jobs.results.recipes import Input, JobRecipe, Records
 from mesh.model.status import JobStatus
 from mesh.system.staging import staging_folder
 
@@ -68,7 +68,7 @@ def recognise_results(client: ApiClient, owners: Owners, job: JobStatus, frames:
                 continue  # its files stay the user's
 
 
-def rebuild_recipe(client: ApiClient, records: Records, job: JobStatus, today: Recipe) -> None:
+def rebuild_recipe(client: ApiClient, records: Records, job: JobStatus, today: JobRecipe) -> None:
     """Give a job of an earlier release a recipe, from the scene that the farm has kept. `today` says where its files are."""
     with suppress(MeshError):
         plan, paths = client.plan(job.job), {one.name: one.path for one in today.inputs}
@@ -83,7 +83,7 @@ def rebuild_recipe(client: ApiClient, records: Records, job: JobStatus, today: R
         renderer = engine(manifest.engine)
         options = unpack(renderer.options, manifest.options, renderer.name)
         chosen = result_options(renderer, options, manifest.picture, manifest.progressive)
-        records.save(job.job, Recipe(job.name, chosen, tuple(inputs), today.folder, build=job.build))
+        records.save(job.job, JobRecipe(job.name, chosen, tuple(inputs), today.folder, build=job.build))
 
 
 def _compressed_digest(path: str, stored: bytes) -> str:

@@ -21,7 +21,7 @@ from mesh.engines.support.folders import walk_files
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob
 from mesh.jobs.results.freshness import changed_inputs
 from mesh.jobs.results.receipts import look_key, real_file
-from mesh.jobs.results.recipes import Input, Recipe, Records
+from mesh.jobs.results.recipes import Input, JobRecipe, Records
 from mesh.jobs.spec.job_spec import SHARED, JobSpec, is_built_in_config
 from mesh.jobs.spec.options import FIELDS
 from mesh.model.frames import format_frames
@@ -33,16 +33,16 @@ from mesh.system.changes import change_times_ns
 def result_options(
     engine: Engine[Any], options: object, picture: Picture, still: Progressive | None
 ) -> dict[str, Json]:
-    """Return `Recipe.options`."""
+    """Return `JobRecipe.options`."""
     limits = {"time-limit": still.time_limit, "noise-limit": still.noise_limit} if still else {}
     chosen = {"engine": engine.name, "resolution": (picture.width, picture.height), **limits}
     return dict(to_json(chosen | dict(engine.result_options(options))))
 
 
-def shot_recipe(job: PlannedJob, records: Records) -> Recipe:
+def shot_recipe(job: PlannedJob, records: Records) -> JobRecipe:
     scene, prepared = job.scene, job.scene.prepared
     if prepared is None:
-        return scene.known or Recipe(scene.name)
+        return scene.known or JobRecipe(scene.name)
     plan, spec = prepared.plan, scene.spec
     named = [(file.tree_path, file.local) for file in prepared.files if not is_temporary(file.local)]
     others = [
@@ -74,10 +74,10 @@ def shot_recipe(job: PlannedJob, records: Records) -> Recipe:
         "surplus": _surplus(job, records, prepared.patterns or (), inputs, prepared.scanned_ns),
     }
     options = result_options(prepared.engine, plan.options, plan.picture, prepared.terms.progressive)
-    return Recipe(prepared.name, options, inputs, folder, scan=to_json(scan))
+    return JobRecipe(prepared.name, options, inputs, folder, scan=to_json(scan))
 
 
-def part_recipe(job: PlannedJob, output: Path, records: Records) -> Recipe:
+def part_recipe(job: PlannedJob, output: Path, records: Records) -> JobRecipe:
     """The recipe of the job's movie or package at `output`, without its `shot`."""
     is_package = job.package is not None and output == job.package.output
     options: dict[str, Json] = {"frames": format_frames(job.scene.frames), "view": look_key(job.scene.look)}
@@ -88,7 +88,7 @@ def part_recipe(job: PlannedJob, output: Path, records: Records) -> Recipe:
         named += [(f"--{flag} {os.path.basename(file)}", file) for file in files if is_path]
         options[flag] = [*options.get(flag, ()), count if is_path else text]
     path = real_file(output.absolute())
-    return Recipe(os.path.basename(path), options, records.inputs(named), os.path.dirname(path))
+    return JobRecipe(os.path.basename(path), options, records.inputs(named), os.path.dirname(path))
 
 
 def _movie_options(spec: JobSpec) -> Iterator[tuple[str, str, bool]]:
@@ -139,7 +139,7 @@ def scan_key(scene: InspectedScene) -> str:
     return _digest(facts)
 
 
-def unchanged_scan(scene: InspectedScene, records: Records) -> Recipe | None:
+def unchanged_scan(scene: InspectedScene, records: Records) -> JobRecipe | None:
     """The recipe of the last job of this request, if its inputs are unchanged. `has_new_files` must be asked too."""
     key = scan_key(scene)
     recipe = records.recipe(records.latest(key)) if key else None
@@ -148,7 +148,7 @@ def unchanged_scan(scene: InspectedScene, records: Records) -> Recipe | None:
     return replace(recipe, name=recipe.scan["name"])
 
 
-def has_new_files(job: PlannedJob, records: Records, recipe: Recipe) -> bool:
+def has_new_files(job: PlannedJob, records: Records, recipe: JobRecipe) -> bool:
     """Whether any file has appeared or vanished where the scene looks for its files."""
     scan: Mapping[str, Json] = recipe.scan
     return bool(scan["surplus"] != _surplus(job, records, scan["patterns"], recipe.inputs))

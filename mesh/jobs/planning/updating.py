@@ -17,7 +17,7 @@ from mesh.jobs.planning.shot_recipes import part_recipe, shot_recipe
 from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.receipts import look_key, real_file
-from mesh.jobs.results.recipes import Recipe, Records
+from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.results.shortfall import obsolete_frames
 from mesh.jobs.submission import known_builds
 from mesh.model.delivery import UNDER_WAY, DeliveryState
@@ -240,11 +240,11 @@ class Updater:
             )
         return True
 
-    def _adopt_part(self, job: JobStatus, today: Recipe) -> None:
+    def _adopt_part(self, job: JobStatus, today: JobRecipe) -> None:
         """The options of a movie of an earlier release are not known, so it counts as a stale version."""
         if self.records.recipe(job.job) is None and job.kind is Kind.MOVIE:
             with suppress(OSError):
-                self.records.save(job.job, Recipe(today.name, today.options, today.inputs, today.folder))
+                self.records.save(job.job, JobRecipe(today.name, today.options, today.inputs, today.folder))
 
 
 class _Work:
@@ -305,9 +305,13 @@ def _left(
             yield f"--update leaves {_names(files)}, because {reason} {_them(files)}. Use --overwrite to replace {_them(files)}"
         else:
             yield f"--update leaves {_names(files)}, because somebody has changed {_them(files)}"
-    if files := [one for one in leftovers if one.frame not in rendered]:
-        frames = frames_in_words({one.frame for one in files})
-        yield f"--update leaves {_names(files)} ({frames}) from an earlier version of {job.name}. This request does not write {_them(files)}"
+    for is_old, what in (
+        (True, f"from an earlier version of {job.name}"),
+        (False, "from an earlier request"),
+    ):
+        if files := [one for one in leftovers if one.frame not in rendered and bool(one.reason) is is_old]:
+            frames = frames_in_words({one.frame for one in files})
+            yield f"--update leaves {_names(files)} ({frames}) {what}. This request does not write {_them(files)}"
 
 
 def _names(files: Sequence[FileState]) -> str:

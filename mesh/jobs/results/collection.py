@@ -27,7 +27,7 @@ from mesh.jobs.results.outstanding import Outstanding
 from mesh.jobs.results.ownership import FileTaken, Owners
 from mesh.jobs.results.polling import MAX_PAUSE, MIN_PAUSE, Pause, Poller
 from mesh.jobs.results.reader import PATIENCE_SECONDS, PayloadsLost, ResultReader
-from mesh.jobs.results.receipts import Receipt, look_key, real_file
+from mesh.jobs.results.receipts import FileReceipt, look_key, real_file
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.frames import FrameSet, format_frames, parse_frames
 from mesh.model.ids import Digest
@@ -329,7 +329,8 @@ class Collector:
         result = "" if others else first.pixels.hex()
         look = "" if self._picture and self._picture.files else look_key(self.look)
         receipts = (
-            (file, Receipt(self.job, frame, digest, "", result, first.epoch, look)) for file, digest in files
+            (file, FileReceipt(self.job, frame, digest, "", result, first.epoch, look))
+            for file, digest in files
         )
         if self.owners is not None:
             self.owners.receipts().add(self.pattern.folder, receipts, is_read=is_read)

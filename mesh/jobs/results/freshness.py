@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import field
 
 from mesh.jobs.results.outputs import OutputPattern, name_key
-from mesh.jobs.results.receipts import Receipt, real_file
-from mesh.jobs.results.recipes import Input, Recipe, Records
+from mesh.jobs.results.receipts import FileReceipt, real_file
+from mesh.jobs.results.recipes import Input, JobRecipe, Records
 from mesh.lazy.dataclasses import dataclass
 
 
@@ -43,7 +43,7 @@ def trace(records: Records, job: str, exists: Callable[[str], bool]) -> Trace:
 
 
 def _sources(
-    records: Records, recipe: Recipe, folders: set[str], exists: Callable[[str], bool]
+    records: Records, recipe: JobRecipe, folders: set[str], exists: Callable[[str], bool]
 ) -> Iterator[tuple[str, bool]]:
     """Yield each job that has written an input, and whether it has changed that file since it was read."""
     shot = records.recipe(recipe.shot)
@@ -67,7 +67,7 @@ def _sources(
                 yield newest.job, True
 
 
-def differences(records: Records, old: Recipe, new: Recipe) -> Iterator[str]:
+def differences(records: Records, old: JobRecipe, new: JobRecipe) -> Iterator[str]:
     """Yield the reasons why two recipes may give other results. Each names a file or an option."""
     # A moved project has other paths. Names change if a file outside the scene's folder is added.
     by_name, by_path = (
@@ -119,13 +119,13 @@ def frame_files(pattern: OutputPattern, frames: Iterable[int]) -> Iterator[tuple
             yield from ((frame, os.path.join(folder, name + ending)) for ending in one.endings)
 
 
-def versions_among(records: Records, files: Iterable[tuple[int, str]]) -> list[tuple[Receipt, set[int]]]:
+def versions_among(records: Records, files: Iterable[tuple[int, str]]) -> list[tuple[FileReceipt, set[int]]]:
     """Group frames by the version of the shot that has written their files. The version that was written last comes first."""
-    by_job: dict[str, tuple[Receipt, set[int]]] = {}
+    by_job: dict[str, tuple[FileReceipt, set[int]]] = {}
     for frame, path in files:
         if receipt := records.receipts.newest(real_file(path)):
             by_job.setdefault(receipt.job, (receipt, set()))[1].add(frame)
-    versions: list[tuple[Receipt, set[int]]] = []
+    versions: list[tuple[FileReceipt, set[int]]] = []
     for receipt, frames in sorted(by_job.values(), key=lambda one: -one[0].unix_ms):
         same = (one for one in versions if are_alike(records, receipt.job, one[0].job))
         if (found := next(same, None)) is None:

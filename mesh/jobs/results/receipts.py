@@ -25,7 +25,7 @@ from mesh.jobs.results.outputs import name_key
 from mesh.model.look import Look
 
 
-class Receipt(NamedTuple):
+class FileReceipt(NamedTuple):
     """Later releases may append fields."""
 
     job: str
@@ -65,7 +65,7 @@ class Receipts:
         self._logs: dict[str, list[tuple[str, LineLog | None, LineLog | None]]] = {}
 
     def add(
-        self, folder: str | Path, written: Iterable[tuple[str | Path, Receipt]], *, is_read: bool = True
+        self, folder: str | Path, written: Iterable[tuple[str | Path, FileReceipt]], *, is_read: bool = True
     ) -> None:
         """Record files in or below an output folder. `is_read` means that this machine has computed their digests.
 
@@ -91,15 +91,15 @@ class Receipts:
     def refresh(self) -> None:
         self._logs = {}
 
-    def newest(self, path: str) -> Receipt | None:
+    def newest(self, path: str) -> FileReceipt | None:
         """Of any machine. It may stop a write or cause a render, but must not allow anything."""
         return self._newest(path, with_shared=True)
 
-    def own(self, path: str) -> Receipt | None:
+    def own(self, path: str) -> FileReceipt | None:
         """The newest of this machine."""
         return self._newest(path, with_shared=False)
 
-    def below(self, folder: str) -> Iterator[tuple[str, list[Receipt]]]:
+    def below(self, folder: str) -> Iterator[tuple[str, list[FileReceipt]]]:
         """Yield each file that was written for an output folder, with its receipts, newest first."""
         for prefix, local, shared in self._logs_above(folder):
             for name in dict.fromkeys(
@@ -118,9 +118,9 @@ class Receipts:
                     return log_at(path)
         return None
 
-    def _newest(self, path: str, *, with_shared: bool) -> Receipt | None:
+    def _newest(self, path: str, *, with_shared: bool) -> FileReceipt | None:
         folder, name = os.path.split(path)
-        found: list[Receipt] = []
+        found: list[FileReceipt] = []
         for prefix, local, shared in self._logs_above(folder):
             key = name_key(prefix + name)
             # A volume's log has the writes of all machines in their order, whatever their clocks say.
@@ -143,7 +143,7 @@ class Receipts:
         return bool(self._volumes) and is_shared(folder, folder, self._volumes)
 
 
-def with_digest(log: LineLog, name: str, digest: str) -> Receipt | None:
+def with_digest(log: LineLog, name: str, digest: str) -> FileReceipt | None:
     return next((receipt for receipt in _receipts(log, name_key(name)) if receipt.digest == digest), None)
 
 
@@ -151,12 +151,12 @@ def _read(record: Path) -> LineLog | None:
     return log_at(record / RECEIPTS).read() if os.path.exists(record / RECEIPTS) else None
 
 
-_TYPES = tuple(map(type, Receipt("", 0, "")))
+_TYPES = tuple(map(type, FileReceipt("", 0, "")))
 
 
-def _receipts(log: LineLog | None, key: str) -> Iterator[Receipt]:
+def _receipts(log: LineLog | None, key: str) -> Iterator[FileReceipt]:
     for fields in log.newest_first(key) if log else ():
         if isinstance(fields, list) and tuple(map(type, fields[: len(_TYPES)])) == _TYPES:
-            receipt = Receipt(*fields[: len(_TYPES)])
+            receipt = FileReceipt(*fields[: len(_TYPES)])
             if len(receipt.job) == 64 and not receipt.job.strip("0123456789abcdef"):
                 yield receipt

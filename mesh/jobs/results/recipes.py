@@ -15,6 +15,7 @@ import zlib
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import field, fields, replace
+from itertools import accumulate
 from pathlib import Path
 from typing import NamedTuple
 
@@ -24,12 +25,14 @@ from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.config.volumes import Volume
 from mesh.jobs.results.digests import Digests, mark_at
-from mesh.jobs.results.receipts import Receipt, Receipts
+from mesh.jobs.results.receipts import FileReceipt, Receipts
 from mesh.lazy.dataclasses import dataclass
 from mesh.system import files
 
 _KEY = re.compile("[0-9a-f]{64}")
 _UNUSED_SECONDS = 60 * 86400.0
+_READ_AT_ONCE, _COST_OF_OPENING = 64 << 20, 256 << 10
+"""Bytes. The first inputs, which include the scene, are often saved again before the node has read them."""
 _CHANGING = threading.Lock()
 
 
@@ -50,7 +53,7 @@ class Input(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Recipe:
+class JobRecipe:
     name: str
     """That of the shot, or the file name of a movie or a package."""
     options: dict[str, Json] = field(default_factory=dict)
@@ -66,17 +69,23 @@ class Recipe:
     unix_ms: int = 0
 
 
-def _encode(recipe: Recipe) -> bytes:
+def _size(path: str) -> int:
+    with suppress(OSError):
+        return os.path.getsize(path)
+    return 0
+
+
+def _encode(recipe: JobRecipe) -> bytes:
     return zlib.compress(
         json.dumps({one.name: getattr(recipe, one.name) for one in fields(recipe)}).encode(), 1
     )
 
 
-def _decode(data: bytes) -> Recipe:
+def _decode(data: bytes) -> JobRecipe:
     """Fields of later releases are ignored."""
     given = json.loads(zlib.decompress(data))
     given["inputs"] = tuple(Input(*row[: len(Input._fields)]) for row in given["inputs"])
-    return Recipe(**{one.name: given[one.name] for one in fields(Recipe)})
+    return JobRecipe(**{one.name: given[one.name] for one in fields(JobRecipe)})
 
 
 class Records:
@@ -86,8 +95,8 @@ class Records:
         self._folder = paths.recipes
         self.receipts = Receipts(paths.owners, volumes)
         self.digests = Digests(paths.recipes / "digests")
-        self._read: dict[str, Recipe | None] = {}
-        self._written: dict[str, dict[str, dict[str, Receipt]]] = {}
+        self._read: dict[str, JobRecipe | None] = {}
+        self._written: dict[str, dict[str, dict[str, FileReceipt]]] = {}
 
     @classmethod
     def of(cls, paths: Paths) -> Records:
@@ -95,27 +104,32 @@ class Records:
 
     # --- recipes --------------------------------------------------------------------------------------
 
-    def recipe(self, job: str) -> Recipe | None:
+    def recipe(self, job: str) -> JobRecipe | None:
         """None also if the record is damaged. The job's files then count as the user's."""
         if job not in self._read:
             self._read[job] = self._file(job).read_if_intact() if _KEY.fullmatch(job) else None
         return self._read[job]
 
-    def save(self, job: str, recipe: Recipe) -> None:
+    def save(self, job: str, recipe: JobRecipe) -> None:
         """Raises OSError."""
         self._file(job).write(recipe)
         self._read[job] = recipe
         if key := recipe.scan.get("key"):
             files.write(self._folder / f"{key}.latest", job.encode())
 
-    def draft(self, recipe: Recipe) -> str:
+    def draft(self, recipe: JobRecipe) -> str:
         """Return the value for `JobTerms.recipe`. It is empty if this process cannot write to the data folder."""
         with suppress(OSError):
+            unread = [one for one in recipe.inputs if one.mark and not one.digest]
+            sizes = accumulate(_size(one.path) + _COST_OF_OPENING for one in unread)
+            now = [one for one, total in zip(unread, sizes, strict=True) if total <= _READ_AT_ONCE]
+            read = dict(zip(now, self.with_digests(now), strict=True))
+            recipe = replace(recipe, inputs=tuple(read.get(one, one) for one in recipe.inputs))
             self._file(key := secrets.token_hex(32)).write(recipe)
             return key
         return ""
 
-    def file(self, draft: str, job: str, build: str) -> Recipe | None:
+    def file(self, draft: str, job: str, build: str) -> JobRecipe | None:
         """Give a job its draft, unless that is in another data folder. Raises OSError."""
         if (recipe := self.recipe(draft)) is not None:
             self.save(job, replace(recipe, build=build, unix_ms=time.time_ns() // 1_000_000))
@@ -131,11 +145,13 @@ class Records:
 
     def add_digests(self, job: str) -> None:
         """Raises OSError."""
-        if inputs := [one for one in (self.recipe(job) or Recipe("")).inputs if one.mark and not one.digest]:
+        if inputs := [
+            one for one in (self.recipe(job) or JobRecipe("")).inputs if one.mark and not one.digest
+        ]:
             self.update_inputs(job, self.with_digests(inputs))
 
     def latest(self, key: str) -> str:
-        """The last job whose `Recipe.scan` has this key, or an empty string."""
+        """The last job whose `JobRecipe.scan` has this key, or an empty string."""
         with suppress(OSError, ValueError):
             return (self._folder / f"{key}.latest").read_text("ascii")
         return ""
@@ -157,7 +173,7 @@ class Records:
                     files.remove(self._folder / f"{key}.latest")
                 files.remove(path)
 
-    def _file(self, job: str) -> RecordFile[Recipe]:
+    def _file(self, job: str) -> RecordFile[JobRecipe]:
         return RecordFile(self._folder / f"{job}.recipe", _encode, _decode)
 
     # --- files ----------------------------------------------------------------------------------------
@@ -193,7 +209,7 @@ class Records:
             for one in inputs
         )
 
-    def digest(self, path: str, known: Receipt | Input | None = None) -> str:
+    def digest(self, path: str, known: FileReceipt | Input | None = None) -> str:
         """The digest of a file as it is now, which is not read if it is still as `known`. Empty if there is no file."""
         if not (mark := mark_at(path)):
             return ""
@@ -210,7 +226,7 @@ class Records:
             bool(then.digest) and self.digest(path, self.receipts.own(path)) == then.digest
         )
 
-    def written_by(self, folder: str, shot: str) -> Mapping[str, Receipt]:
+    def written_by(self, folder: str, shot: str) -> Mapping[str, FileReceipt]:
         """The files that versions of a shot have written for an output folder, by name, each with the newest such receipt."""
         if folder not in self._written:
             shots = self._written[folder] = {}
@@ -225,7 +241,7 @@ class Records:
         self.receipts.refresh()
         self._written = {}
 
-    def holder(self, path: str) -> Receipt | None:
+    def holder(self, path: str) -> FileReceipt | None:
         """The receipt of a file that this machine has written, unless the file has changed since."""
         receipt = self.receipts.own(path)
         return receipt if receipt is not None and self.digest(path, receipt) == receipt.digest else None

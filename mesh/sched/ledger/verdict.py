@@ -25,7 +25,7 @@ class Cause(StrEnum):
     """Such a job is outdated."""
 
 
-class Findings(NamedTuple):
+class SubmitterFindings(NamedTuple):
     lost_files: bool = False
     newer: JobId | None = None
     cause: Cause | None = None
@@ -36,19 +36,19 @@ class Findings(NamedTuple):
         return self.newer.hex() if self.newer else "", str(self.cause or ""), self.name
 
 
-_NOTHING = Findings()
+_NOTHING = SubmitterFindings()
 
 
-def findings_in(edits: Edits, submitter: NodeId) -> Findings:
+def findings_in(edits: Edits, submitter: NodeId) -> SubmitterFindings:
     edit = edits.get(EditName.VERDICT)
     return _read(edit.number, edit.words) if edit is not None and edit.author == submitter else _NOTHING
 
 
 @lru_cache(maxsize=4096)
-def _read(number: int, words: tuple[str, ...]) -> Findings:
+def _read(number: int, words: tuple[str, ...]) -> SubmitterFindings:
     """A cause of a later release still takes the check mark away."""
     newer, cause, name = (*words, "", "", "")[:3]
-    return Findings(
+    return SubmitterFindings(
         bool(number),
         JobId(bytes.fromhex(newer)) if re.fullmatch("[0-9a-f]{64}", newer) else None,
         (Cause.INHERITED if cause == Cause.INHERITED else Cause.CHANGED) if cause else None,

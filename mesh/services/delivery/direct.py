@@ -22,7 +22,7 @@ from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
 from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.ownership import FileTaken, Owners
-from mesh.jobs.results.receipts import Receipt, Receipts
+from mesh.jobs.results.receipts import FileReceipt, Receipts
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, JobId
 from mesh.model.manifest import Manifest
@@ -138,7 +138,7 @@ def write_frame(frame: DirectFrame, mount: str, store: BlockStore, scratch: Path
                 target.parent.mkdir(parents=True, exist_ok=True)
                 system_files.replace(file, target)
             slots.complete(frame.frame, frame.pixels, digests)
-            receipt = partial(Receipt, frame.job.hex(), frame.frame, result=frame.pixels.hex())
+            receipt = partial(FileReceipt, frame.job.hex(), frame.frame, result=frame.pixels.hex())
             written = ((folder / name, receipt(digest)) for name, digest in digests.items())
             Receipts(None).add(folder, written, is_read=False)
 

@@ -22,7 +22,7 @@ from mesh.services.delivery.place import NotMounted
 from mesh.services.delivery.succession import Successions
 from mesh.services.delivery.takeover import Takeovers
 from mesh.services.delivery.threads import in_own_thread
-from mesh.services.delivery.verdicts import Verdicts
+from mesh.services.delivery.verdicts import VerdictTracker
 
 logger = logging.getLogger(__name__)
 
@@ -42,7 +42,7 @@ class Dispatcher:
         deliverers: dict[JobId, Deliverer],
         successions: Successions,
         takeovers: Takeovers,
-        verdicts: Verdicts,
+        verdicts: VerdictTracker,
         describe: Callable[[JobStatus], JobStatus],
     ) -> None:
         self._host = host

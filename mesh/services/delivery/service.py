@@ -38,7 +38,7 @@ from mesh.services.delivery.record import DeliveryRecord, PackageOrder, frames_i
 from mesh.services.delivery.succession import Successions
 from mesh.services.delivery.takeover import Takeovers
 from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
-from mesh.services.delivery.verdicts import Verdicts
+from mesh.services.delivery.verdicts import VerdictTracker
 from mesh.services.shelf import Shelf
 
 _RECENT = 2000
@@ -62,7 +62,7 @@ class Deliveries:
         self._changing: WeakValueDictionary[tuple[JobId, str], trio.Lock] = WeakValueDictionary()
         """Requests for one job and folder add up, so they take turns. One for another folder need not wait for a hung disk."""
         records = partial(Records, Paths(folder.parent, folder.parent), host.volumes)
-        self.verdicts = Verdicts(host, records, self._deliverers)
+        self.verdicts = VerdictTracker(host, records, self._deliverers)
         self._takeovers = Takeovers(host, self._deliverers, self.verdicts)
         self._depot = Depot(
             host.me,

@@ -14,7 +14,7 @@ from mesh.sched.events import ActOnJob
 from mesh.services.delivery.deliverer import Deliverer
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.threads import DISK_SECONDS
-from mesh.services.delivery.verdicts import Verdicts
+from mesh.services.delivery.verdicts import VerdictTracker
 from mesh.wire.jobs import EditName
 
 _REVIEW_SECONDS = 120.0
@@ -22,7 +22,9 @@ _REVIEW_SECONDS = 120.0
 
 
 class Takeovers:
-    def __init__(self, host: DeliveryHost, deliverers: Mapping[JobId, Deliverer], verdicts: Verdicts) -> None:
+    def __init__(
+        self, host: DeliveryHost, deliverers: Mapping[JobId, Deliverer], verdicts: VerdictTracker
+    ) -> None:
         self._host = host
         self._deliverers = deliverers
         self._verdicts = verdicts

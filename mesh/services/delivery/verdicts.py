@@ -21,7 +21,7 @@ from mesh.jobs.results.recipes import Records
 from mesh.jobs.results.versions import without_versions
 from mesh.model.ids import JobId
 from mesh.sched.events import ActOnJob
-from mesh.sched.ledger.verdict import Cause, Findings
+from mesh.sched.ledger.verdict import Cause, SubmitterFindings
 from mesh.services.delivery.deliverer import Deliverer
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.on_disk import files_on_disk
@@ -32,7 +32,7 @@ _REST = 10
 """While frames keep arriving, tracing takes about a tenth of the time."""
 
 
-class Verdicts:
+class VerdictTracker:
     def __init__(
         self, host: DeliveryHost, records: Callable[[], Records], deliverers: Mapping[JobId, Deliverer]
     ) -> None:
@@ -170,7 +170,9 @@ class Verdicts:
                 continue
             old, deliverer = self._views.findings(job), self._deliverers.get(job)
             cause, name = (old.cause, old.name) if found is None else self._cause(job, found)
-            new = Findings(bool(deliverer and deliverer.record.overwritten()), newer.get(job), cause, name)
+            new = SubmitterFindings(
+                bool(deliverer and deliverer.record.overwritten()), newer.get(job), cause, name
+            )
             if new != old:
                 self._host.feed(ActOnJob(job, EditName.VERDICT, number=int(new.lost_files), words=new.words))
                 if cause and not old.cause and self._host.has_older_nodes():

@@ -17,7 +17,7 @@ from mesh.jobs.kinds.package.encoding import encoding_options, submit_encoding
 from mesh.jobs.kinds.package.making import PackageProgress, build_package
 from mesh.jobs.results.destination import check_within
 from mesh.jobs.results.ownership import Owners
-from mesh.jobs.results.recipes import Recipe, Records
+from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.spec.package_values import request_of
 from mesh.jobs.spec.parts import check_look
 from mesh.model.delivery import UNDER_WAY, Destination
@@ -65,7 +65,7 @@ def submit_package(client: ApiClient, owners: Owners, new: NewPackage) -> Delive
 
 def _changes(client: ApiClient, records: Records, job: str, shot: str) -> list[str]:
     """A package reads its files each time, but a movie has uploaded them once."""
-    inputs = (records.recipe(job) or Recipe("")).inputs
+    inputs = (records.recipe(job) or JobRecipe("")).inputs
     changed = [os.path.basename(one.path) for one in inputs if not records.is_unchanged(one)]
     movies = (one.name for one in client.jobs() if (one.part_of, one.kind) == (shot, Kind.MOVIE))
     if not (changed and (movie := next(movies, ""))):

@@ -49,7 +49,9 @@ def attempt(
         # The ticket is on the share before any job exists, so a node that takes over finds the jobs that were submitted.
         begun = replace(begun, ticket=begun.ticket or secrets.token_hex(12), attempts=begun.attempts + 1)
         write_status(file, begun)
-        outcome = submit(WatchRequest(config, str(file), content, begun.ticket, begun.jobs), claim.renew)
+        is_retry = before is not None and (before.sha256, before.modified) == (begun.sha256, begun.modified)
+        request = WatchRequest(config, str(file), content, begun.ticket, begun.jobs, is_retry)
+        outcome = submit(request, claim.renew)
         if outcome is None or not claim.renew():
             return None
         errors, notes = outcome.errors[:_MAX_MESSAGES], outcome.notes[:_MAX_MESSAGES]

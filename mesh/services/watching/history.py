@@ -66,6 +66,11 @@ class FileHistory:
     def is_known(self, job: WatchedJob) -> bool:
         return job.job in self._known
 
+    def stopped_job(self) -> str:
+        """The name of a job that an update would continue, which only a person should ask for."""
+        known = filter(None, (self._known.get(job.job) for job in self._listed))
+        return next((job.name for job in known if job.verdict in (Verdict.FAILED, Verdict.CANCELLED)), "")
+
     def identify(self, entry: JobEntry, prepared: Prepared, others: Sequence[Path]) -> JobIdentity:
         """A change to one of the `others`, such as a sound or a colour configuration, makes a new version too."""
         flags = [key.flag for key in keys_for(prepared.engine) if key.flag in _CONTROLS and not key.of_engine]

@@ -16,3 +16,5 @@ class WatchRequest:
     ticket: str
     jobs: tuple[WatchedJob, ...] = ()
     """The jobs that the file has had so far."""
+    is_retry: bool = False
+    """Whether nobody has saved the file since the last attempt."""

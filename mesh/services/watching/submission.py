@@ -132,6 +132,12 @@ class WatchedSubmission:
         if mistakes:
             self._is_refused = True
             return []
+        if spec.update and self._request.is_retry and (stopped := self._history.stopped_job()):
+            self._unfinished[entry] = stopped
+            self._held[entry] = (
+                f"{entry.place}: {stopped} has failed or was cancelled. Save this file again to continue."
+            )
+            return []
         if other := self._awaited_job(spec, after):
             self._unfinished[entry] = other
             self._held[entry] = (
@@ -173,13 +179,13 @@ class WatchedSubmission:
         scene = replace(scene, spec=replace(scene.spec, ticket=identity.ticket))
         job = (
             self._planner.place(scene, mistakes)
-            if identity.submitted is None
+            if identity.submitted is None or scene.spec.update
             else self._kept(scene, identity, mistakes)
         )
         is_written = (
             identity.submitted.state is WatchState.DONE if identity.submitted else job and not job.frames
         )
-        if not is_written:
+        if not is_written or (job and job.update and job.has_work):
             self._unfinished[entry] = scene.name
         return job
 
@@ -195,7 +201,7 @@ class WatchedSubmission:
             delivery, spec = self._client.delivery(job_id.hex()), scene.spec
             spec = spec.without_package() if identity.has_package else spec
             spec = spec_in_version(spec, Path(delivery.folder).name) if spec.new_version else spec
-            spec = replace(spec, deliver=False, detach=True, update=False, destination=delivery.destination)
+            spec = replace(spec, deliver=False, detach=True, destination=delivery.destination)
             job = self._planner.place(replace(scene, spec=spec), mistakes)
             return job and replace(job, frames=(), submitted_as=job_id, notes=())
         pattern = parse_output(
@@ -214,7 +220,13 @@ class WatchedSubmission:
             self._notes += (f"{note.job}: {note.text}" for note in (*one.planned.notes, *one.notes))
         for job in plan:
             identity = self._identities[job.spec.ticket]
-            if job.submitted_as is not None:
+            if (
+                job.update and job.frames and job not in submission.held
+            ):  # a new job takes the listed one's place
+                self._identities[job.spec.ticket] = replace(identity, submitted=None)
+            elif job.update and identity.submitted and self._history.is_known(identity.submitted):
+                self._history.apply_changes(identity, job.spec)
+            elif job.submitted_as is not None:
                 self._history.apply_changes(identity, job.spec)
                 if job.package is not None:
                     attach_package(self._client, job.submitted_as.hex(), job)

@@ -16,7 +16,7 @@ from mesh.jobs.kinds.movie.planning import ENTRY, ENTRY_TEXT, MoviePlan
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.jobs.kinds.movie.wish import MovieWish, finding_encoder
 from mesh.jobs.results.receipts import real_file
-from mesh.jobs.results.recipes import Recipe, Records
+from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.submission import find_build
 from mesh.scenes.pack import SceneFile as LocalFile
 from mesh.system.staging import staging_folder
@@ -29,7 +29,7 @@ def submit_movie(
     progress: Progress = lambda _transfer: None,
     *,
     attached: bool = False,
-    recipe: Recipe | None = None,
+    recipe: JobRecipe | None = None,
 ) -> MovieJobs:
     """An `attached` movie belongs to the request that created its shot, so operations on the shot reach it. `recipe` has the
     options of such a request.
@@ -40,7 +40,7 @@ def submit_movie(
     with finding_encoder(wish.output):
         build, _ = find_build(engine(ENGINE), plan.options, (), client)
     records, path = Records.of(client.paths), real_file(wish.output.absolute())
-    recipe = recipe or Recipe(os.path.basename(path), folder=os.path.dirname(path))
+    recipe = recipe or JobRecipe(os.path.basename(path), folder=os.path.dirname(path))
     frames = records.inputs(("", file.local) for file in source.files)
     recipe = replace(
         recipe, inputs=(*recipe.inputs, *frames), shot=source.job.hex() if source.job else recipe.shot

@@ -17,7 +17,7 @@ from mesh.jobs.kinds.package.results import OrderedFrames
 from mesh.jobs.kinds.package.staging import Staging, check_output, staging
 from mesh.jobs.results.digests import read_digest
 from mesh.jobs.results.reader import FramesReplaced
-from mesh.jobs.results.receipts import Receipt
+from mesh.jobs.results.receipts import FileReceipt
 from mesh.jobs.results.recipes import Records
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.status import JobStatus
@@ -112,7 +112,7 @@ def build_package(
             check_output(request)  # hours may have passed
             stage.publish()
         if verification.passed and not is_private:
-            receipt = Receipt(job, 1, read_digest(str(stage.output)))
+            receipt = FileReceipt(job, 1, read_digest(str(stage.output)))
             Records.of(client.paths).receipts.add(stage.output.parent, [(stage.output, receipt)])
     if not encoded_by:  # the encoded frames are as large as the package, and two nodes hold each of them
         with suppress(RefusedByNode):

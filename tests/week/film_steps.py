@@ -1,0 +1,228 @@
+"""What people do in a film's week. Nobody says which shots are affected: `--update` has to find that out."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from functools import partial
+
+from mesh.api.bodies.core import JobAction
+from mesh.model.kinds import Kind
+from mesh.model.status import ENDED
+from mesh.model.verdict import Verdict
+from tests.support.real_nodes import PATIENCE
+from tests.week.film import FOLDER_MOVIE, Film
+from tests.week.film_rules import settle, shot_reports, update_is_a_clean_render
+from tests.week.model import DESK, RACK
+from tests.week.routes import watched_status
+from tests.week.steps import Step, step
+from tests.week.studio import Violation
+
+FILM_STEPS: dict[str, Step] = {}
+film_step = partial(step, steps=FILM_STEPS)
+PLATES = ("hall", "yard", "van")
+SHOTS = (*PLATES, "comp", "grade")
+
+
+def _run(film: Film, machine: str, *words: object) -> tuple[int, str]:
+    command = film.start(machine, *words)
+    code = command.process.wait(4 * PATIENCE)
+    if "Traceback" in command.output():
+        raise Violation(command.output())
+    return code, command.output()
+
+
+def _submit(film: Film, names: Iterable[str], *flags: str, machine: str = DESK) -> tuple[int, str]:
+    shots = [shot for shot in film.shots.values() if shot.name in names]
+    return _run(film, machine, "submit", film.save(".some.toml", film.job_file(shots)), *flags)
+
+
+def _require(violations: Iterable[str], output: str) -> None:
+    if found := list(violations):
+        lines = (line for line in output.splitlines() if not line.startswith('{"event": "progress"'))
+        raise Violation("\n".join((*found, *lines)))
+
+
+def _can_be_read(film: Film, name: str) -> bool:
+    plate = film.shots[name].plate
+    return not plate or (film.folder / film.shots[plate].path(1)).exists()
+
+
+def _readable(film: Film) -> list[str]:
+    return [name for name in SHOTS if _can_be_read(film, name)]
+
+
+def _frames(film: Film) -> list[str]:
+    return sorted(path for path in film.files() if path.endswith(".png"))
+
+
+def _has_jobs(film: Film) -> list[str]:
+    names = {job.name for job in film.farm.clients[DESK].jobs() if job.submitter_node}
+    return [name for name in SHOTS if name in names]
+
+
+# --- updating ---------------------------------------------------------------------------------------------
+
+
+@film_step(7, only=lambda film: ["", "", *_readable(film)[::2]])
+def update(film: Film, only: str = "") -> None:
+    names, before = [only] if only else SHOTS, film.files()
+    code, output = _submit(film, names, "--update", "--json")
+    reports = shot_reports(output)
+    _require([f"it reports on {list(reports)}"] * (reports.keys() != set(names)), output)
+    _require(update_is_a_clean_render(film, before, reports), output)
+    is_stale = any(report["stays_stale"] for report in reports.values())
+    _require([f"it has exited with {code}"] * (code != is_stale and not only), output)
+
+    jobs, files = settle(film), film.files()
+    if not (only or is_stale):
+        listed = (job for job in jobs if not (job.folded or job.hidden) and job.name in names)
+        _require(
+            (f"{job.name} is still outdated" for job in listed if job.verdict is Verdict.OUTDATED), output
+        )
+    again, output = _submit(film, names, "--update", "--json")
+    actions = {report["action"] for report in shot_reports(output).values()}
+    is_same = (actions, again, film.files()) == ({"none"}, code, files)
+    _require(["a second update has done something"] * (not is_same or len(settle(film)) != len(jobs)), output)
+
+
+@film_step(
+    3,
+    shot=PLATES,
+    mishap=("cancel", "failure", "edit", "restart"),
+)
+def update_with_mishap(film: Film, shot: str = "hall", mishap: str = "cancel") -> None:
+    """The node is left to do it, and something happens before the first frame."""
+    farm, client = film.farm, film.client(DESK)
+    farm.set_rendering(False)
+    farm.set_conditions(film.model.take, [2] * (mishap == "failure"))
+    code, output = _submit(film, SHOTS, "--update", "--deliver")
+    _require(["it was refused"] * (code > 1), output)
+    if mishap == "cancel":
+        for job in client.jobs():
+            if job.name == shot and job.state not in ENDED and job.submitter_node:
+                client.act(job.job, JobAction.CANCEL)
+    elif mishap == "edit":
+        edit(film, shot)
+        _submit(film, SHOTS, "--update", "--deliver")
+    elif mishap == "restart":
+        film.restart(DESK, kill=True)
+    farm.set_rendering(True)
+    if mishap in ("edit", "restart"):
+        settle(film)
+        reports = shot_reports(_submit(film, SHOTS, "--update", "--json")[1])
+        _require(
+            (f"{name} was left: {one['reason']}" for name, one in reports.items() if one["action"] != "none"),
+            output,
+        )
+
+
+@film_step(2)
+def update_by_watched_folder(film: Film) -> None:
+    """Its status is not done before the whole film is current. The command then has nothing left to do."""
+    before = film.files()
+    film.save("job.toml", f"update = true\n{film.job_file(film.shots.values())}")
+    for _ in SHOTS * 2:
+        film.scan()
+        status = watched_status(film, ".")
+        if status["state"] not in ("waiting", "submitted"):
+            break
+        settle(film)
+    (film.folder / "job.toml").unlink()
+    settle(film)
+    reports = shot_reports(_submit(film, SHOTS, "--update", "--json")[1])
+    is_stale = any(one["stays_stale"] for one in reports.values())
+    _require(
+        [f"its state is {status['state']}"] * (status["state"] != ("failed" if is_stale else "done")),
+        str(status),
+    )
+    _require(
+        (f"{name} was left: {one['reason']}" for name, one in reports.items() if one["action"] != "none"),
+        str(status),
+    )
+    _require((f"{path} was deleted" for path in before.keys() - film.files().keys()), "")
+
+
+# --- the project changes ----------------------------------------------------------------------------------
+
+
+@film_step(5, name=(*SHOTS, "chair", "chair", "tree"), by=(1, 1, 1, -1, 0))
+def edit(film: Film, name: str, by: int = 1) -> None:
+    """With -1 it goes back to an earlier version, and with 0 it is only saved again."""
+    film.versions[name] = (film.versions[name] + by) % 15
+    film.save_source(name)
+
+
+@film_step(2, shot=SHOTS[:4], length=(1, 2, 3))
+def cut(film: Film, shot: str, length: int) -> None:
+    film.set_length(shot, length)
+
+
+@film_step(1, path=_frames)
+def retouch(film: Film, path: str) -> None:
+    film.retouch(path)
+
+
+@film_step(3, path=lambda film: sorted(film.files()))
+def delete_file(film: Film, path: str) -> None:
+    film.delete(path)
+
+
+# --- other commands ---------------------------------------------------------------------------------------
+
+
+@film_step(2, shot=_has_jobs)
+def delete_jobs(film: Film, shot: str) -> None:
+    client = film.client(DESK)
+    client.delete_jobs(*(job.job for job in client.jobs() if job.name == shot))
+
+
+@film_step(2, shot=_readable, flag=("--overwrite", "--overwrite", "--skip-existing"))
+def submit_shot(film: Film, shot: str, flag: str = "--overwrite") -> None:
+    before = film.files()
+    _, output = _submit(film, [shot], flag)
+    if flag == "--skip-existing":
+        after, own = film.files(), film.shots[shot]
+        kept = {own.path(frame): frame for frame in own.frames if own.path(frame) in before}
+        _require((f"{path} was replaced" for path in kept if after[path] != before[path]), output)
+        is_stale = any(
+            not film.is_clean(own, frame, film.rendered[path], before)
+            for path, frame in kept.items()
+            if path not in film.foreign
+        )
+        _require(["it does not propose --update"] * (is_stale and "--update" not in output), output)
+
+
+@film_step(1, shot=lambda film: [] if film.disk == "local" or film.shots["hall"].package else ["hall", "van"])
+def submit_on_other_machine(film: Film, shot: str) -> None:
+    if any(not job.submitter_node and job.state not in ENDED for job in film.farm.clients[DESK].jobs()):
+        return  # the test could not tell who writes the files of a waiting update
+    code, output = _submit(film, [shot], "--overwrite", machine=RACK)
+    _require(["it has failed"] * code, output)
+    settle(film, is_foreign=True)
+
+
+@film_step(1, shot=_has_jobs)
+def rerender(film: Film, shot: str) -> None:
+    """The name must mean the newest version, unless the other machine has a shot of that name too."""
+    jobs = [job for job in film.client(DESK).jobs() if job.name == shot and job.kind is Kind.RENDER]
+    if (
+        len({job.submitter_node for job in jobs}) == 1
+        and jobs[0].verdict is Verdict.CURRENT
+        and not jobs[0].newer_version
+    ):
+        code, output = _run(film, DESK, "rerender", shot, "--frames", "all")
+        is_own = jobs[0].destination != ""
+        _require(["it has failed"] * (is_own and bool(code or jobs[0].short not in output)), output)
+        settle(film, is_foreign=not is_own)
+
+
+@film_step(2, folder=lambda film: ["hall"] * (film.shots["hall"].path(1) in film.files()))
+def encode_folder(film: Film, folder: str = "hall") -> None:
+    files = film.files()
+    paths = [path for path in files if path.startswith(f"out/{folder}/")]
+    words = (film.folder / "out" / folder, "-o", film.folder / FOLDER_MOVIE, "--fps", 24, "--overwrite")
+    code, output = _run(film, DESK, "encode", *words)
+    is_mixed = len({film.rendered[path].version for path in paths}) > 1
+    _require(
+        ["it does not warn of mixed versions"] * (is_mixed and not code and "mixes" not in output), output
+    )
