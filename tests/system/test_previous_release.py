@@ -1,22 +1,34 @@
 """A real node of the previous release works with this one's nodes and commands."""
 
+import base64
+import io
+import json
 from contextlib import ExitStack
 
 import pytest
+from PIL import Image
 
 from mesh.api.terms import JobTerms
 from tests.integration.test_processes import check_every_pixel, submit_naps
 from tests.security.people import does
 from tests.support.real_nodes import is_done, wait_for
+from tests.system.test_lowest_versions import run
 from tools.harness.processes import LOOPBACK, start_node, wait_for_members
 from tools.releases.install import PREVIOUS, has_history, install_previous
 
 pytestmark = pytest.mark.skipif(not has_history(PREVIOUS), reason="run `git fetch --unshallow`")
 
+TEMPLATE = '[engines.command.paint]\nrun = ["sh", "{scene}", "{output}"]\noutput = ".png"\n'
+PAINT = ("--engine", "command", "--template", "paint", "--resolution", "8x8", "--frames", "1")
+RED, BLUE = (255, 0, 0), (0, 0, 255)
+
 
 @pytest.fixture(scope="module")
 def nodes(tmp_path_factory):
     folder = tmp_path_factory.mktemp("mixed")
+    for name in ("old", "new"):
+        (folder / name).mkdir()
+        (folder / name / "mesh.toml").write_text(TEMPLATE)
     with ExitStack() as stack:
         old = start_node("old", folder / "old", "--create", *LOOPBACK, python=install_previous())
         stack.callback(old.end)
@@ -39,3 +51,65 @@ def test_each_renders_for_the_other(nodes, tmp_path, submitter, renderer):
         wait_for(client, is_done(job))
         check_every_pixel(client, job, 3)
         assert client.job(job).status.max_nodes == 1
+
+
+def save_scene(file, colour):
+    picture = io.BytesIO()
+    Image.new("RGB", (8, 8), colour).save(picture, "png")
+    file.write_text(f'echo {base64.b64encode(picture.getvalue()).decode()} | base64 -d > "$1"\n')
+
+
+def colour_of(file):
+    with Image.open(file) as image:
+        return image.convert("RGB").getpixel((0, 0))
+
+
+def on_old(nodes, *words):
+    return run(install_previous(), nodes["old"], *words)
+
+
+def test_the_old_node_renders_an_update_and_shows_the_comp_of_the_replaced_plate_as_outdated(nodes, tmp_path):
+    def submit(name, *flags):
+        words = (tmp_path / f"{name}.sh", *PAINT, "-o", tmp_path / name, "--on", "old", *flags)
+        return does(nodes["new"], "submit", *words)
+
+    def outdated_on_old():
+        return {job["name"]: job["outdated"] for job in json.loads(on_old(nodes, "jobs", "--json"))}["comp"]
+
+    # given a comp that has read a plate, without --after
+    save_scene(tmp_path / "plate.sh", RED)
+    (tmp_path / "comp.sh").write_text('cp "$(dirname "$0")/plate/plate.0001.png" "$1"\n')
+    submit("plate", "--update")
+    submit("comp", "--with", "plate")
+    assert (colour_of(tmp_path / "comp/comp.0001.png"), outdated_on_old()) == (RED, "")
+
+    # when the plate is updated
+    save_scene(tmp_path / "plate.sh", BLUE)
+    assert "plate: plate.sh changed" in submit("plate", "--update")
+
+    # then the old node has rendered it, and both releases know about the comp
+    assert colour_of(tmp_path / "plate/plate.0001.png") == BLUE
+    with nodes["new"].connect() as client:
+        assert [share.name for share in client.job("plate").status.shares] == ["old"]
+        wait_for(client, lambda _: client.job("comp").status.verdict == "outdated")
+    with nodes["old"].connect() as client:
+        wait_for(client, lambda _: client.job("comp").status.outdated)
+    assert "plate was rendered again" in outdated_on_old()
+
+
+def test_a_job_that_was_overwritten_before_the_upgrade_is_replaced(nodes, tmp_path):
+    """This test comes last, because it upgrades the old node."""
+    for name, colour in (("first", RED), ("second", BLUE)):
+        save_scene(scene := tmp_path / f"{name}.sh", colour)
+        on_old(nodes, "submit", scene, *PAINT, "-o", tmp_path / "out/#.png", "--overwrite")
+    with nodes["old"].connect() as client:
+        wait_for(client, lambda _: client.job("first").status.overwritten)
+
+    nodes["old"].end()
+    upgraded = start_node("old", nodes["old"].home, *LOOPBACK)
+
+    with ExitStack() as stack:
+        stack.callback(upgraded.end)
+        client = stack.enter_context(upgraded.connect())
+        assert [client.job(name).status.verdict for name in ("first", "second")] == ["replaced", "current"]
+    assert colour_of(tmp_path / "out/1.png") == BLUE

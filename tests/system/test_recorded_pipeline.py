@@ -1,28 +1,130 @@
-"""What a release stored in `tools/releases/pipeline.py` passes the same checks in this release as in that one."""
+"""What a release stored in `tools/releases/pipeline.py` passes the same checks in this release as in that one.
 
+Its jobs get the right verdicts, and `--update` recognises their files. The tests share one farm, so those that change it come last.
+"""
+
+import json
 from contextlib import contextmanager
 
 import pytest
 
-from tests.security.people import does
+from tests.security.people import does, types
 from tests.system.recorded_studios import reopened, start
-from tools.releases.folders import recorded_farms
+from tools.releases.farm import NODES, PICTURE, digests, wait
+from tools.releases.folders import recorded_farms, unpack
 from tools.releases.pipeline_checks import CHECKS, OpenedFarm
+from tools.releases.studio import FOLDER, NAME
+
+VERDICTS = {
+    **dict.fromkeys(("plate", "hold", "pooled", "shot", "shot.mkv", "review.mp4", "shot_imf"), "current"),
+    "comp": "outdated",
+    "finished-by-member": "rendered",
+    "tonight": "paused",
+    "cancelled": "cancelled",
+}
 
 
 @pytest.fixture(scope="module", params=recorded_farms("pipeline"))
-def farm(request, blender, tmp_path_factory):
-    with reopened(request.param, tmp_path_factory.mktemp(request.param), blender) as farm:
+def release(request):
+    return request.param
 
-        @contextmanager
-        def worker(code):
-            node = start(farm, "worker", through="founder", code=code)
-            yield
-            node.end()
 
-        yield OpenedFarm(farm.facts, lambda name, *words: does(farm.nodes[name], *words), worker)
+@pytest.fixture(scope="module")
+def upgraded(release, blender, tmp_path_factory):
+    with reopened(release, tmp_path_factory.mktemp(release), blender) as upgraded:
+        yield upgraded
+
+
+@pytest.fixture(scope="module")
+def farm(upgraded):
+    @contextmanager
+    def worker(code):
+        node = start(upgraded, "worker", through="founder", code=code)
+        yield
+        node.end()
+
+    return OpenedFarm(upgraded.facts, lambda name, *words: does(upgraded.nodes[name], *words), worker)
+
+
+@pytest.fixture
+def update(upgraded):
+    def run(name, scene, *flags):
+        words = (f"{FOLDER}/{scene}", "--name", name, "-o", f"{FOLDER}/{name}", *flags)
+        return types(upgraded.nodes[NODES[0]], "submit", *words, "--update")
+
+    return run
+
+
+def times(folder):
+    return {file: file.stat().st_mtime_ns for file in folder.rglob("*") if file.is_file()}
+
+
+def job_ids(farm):
+    return {job["job"] for job in farm.ask("jobs")}
+
+
+@pytest.mark.parametrize("node", NODES[:2])
+def test_jobs_have_the_right_verdicts_on_every_machine(farm, node):
+    def verdicts():
+        return {job["name"]: job["verdict"] for job in farm.ask("jobs", node) if job["name"] in VERDICTS}
+
+    wait("the deliveries", lambda: "writing" not in verdicts().values())
+
+    assert verdicts() == VERDICTS
+
+
+def test_a_package_is_not_written_again(farm, release, tmp_path):
+    unpack(release, tmp_path)
+
+    farm.wait_for_delivery("shot_imf")
+
+    assert digests(FOLDER / "shot_imf") == digests(tmp_path / NAME / "shot_imf") != {}
+    assert (FOLDER / "published.txt").read_text() == (tmp_path / NAME / "published.txt").read_text()
+
+
+@pytest.mark.parametrize(
+    ("name", "words"),
+    [("hold", ("hold.blend",)), ("retake", ("triangle.gltf", *PICTURE))],
+    ids=["blender", "gltf"],
+)
+def test_an_update_leaves_the_files_of_an_unchanged_scene(farm, update, name, words):
+    jobs, files = job_ids(farm), times(FOLDER / name)
+
+    done = update(name, *words)
+
+    assert (done.returncode, done.stdout) == (0, f"{name}: up to date\n"), done.stderr
+    assert (job_ids(farm), times(FOLDER / name)) == (jobs, files)
 
 
 @pytest.mark.parametrize("check", CHECKS, ids=lambda check: check.__name__)
 def test_the_farm_continues(farm, check):
     check(farm)
+
+
+def test_an_update_cannot_tell_what_a_deleted_job_without_receipts_wrote(farm, update):
+    if "verdict" in farm.facts["jobs"][0]:
+        pytest.skip("this release has receipts")
+    farm.run("delete tinted")
+    jobs, files = job_ids(farm), times(FOLDER / "tinted")
+
+    done = update("tinted", "hold.blend", "--frames", "1")
+
+    assert done.returncode == 1, done.stdout + done.stderr
+    assert "cannot tell" in done.stderr
+    assert "--overwrite" in done.stderr
+    assert (job_ids(farm), times(FOLDER / "tinted")) == (jobs, files)
+
+
+def test_an_update_replaces_the_files_of_a_changed_scene(farm, update):
+    scene, before = FOLDER / "triangle.gltf", digests(FOLDER / "pooled")
+    content = json.loads(scene.read_text())
+    content["nodes"][0]["rotation"] = [0, 0, 1, 0]
+    scene.write_text(json.dumps(content))
+
+    done = update("pooled", scene.name, *PICTURE)
+
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert "pooled: triangle.gltf changed" in done.stdout
+    after = digests(FOLDER / "pooled")
+    assert {name for name in after if after[name] != before[name]} == before.keys()
+    assert [job["verdict"] for job in farm.ask("jobs") if job["name"] == "pooled"] == ["current", "replaced"]
