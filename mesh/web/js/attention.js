@@ -1,13 +1,15 @@
 /** Finds the problems of jobs and machines that somebody should look at. */
 
 import { farm } from "./farm.js";
-import { hasEnded, isHidden, shown } from "./job_status.js";
+import { hasEnded, isHidden, shown, whyOutdated } from "./job_status.js";
 import { count } from "./lib/format.js";
 
 /** @typedef {{tone: "warn" | "bad", subject: string, path: string, text: string}} Problem */
 
 /** How long a job that has ended stays on the list. */
 const RECENT_MS = 3 * 24 * 3600 * 1000;
+/** The verdicts of jobs whose problems no longer matter. */
+const OBSOLETE = ["cancelled", "replaced", "resubmitted"];
 
 /**
  * The worst come first.
@@ -15,7 +17,9 @@ const RECENT_MS = 3 * 24 * 3600 * 1000;
  */
 export function attention() {
   const since = Date.now() - RECENT_MS;
-  const jobs = farm.jobs.filter((job) => !hasEnded(job) || (job.state !== "cancelled" && job.ended_ms > since));
+  const jobs = farm.jobs.filter(
+    (job) => !job.folded && !OBSOLETE.includes(job.verdict) && (!hasEnded(job) || job.ended_ms > since),
+  );
   const problems = [...jobs.flatMap(jobProblems), ...farm.nodes.flatMap(machineProblems)];
   if (farm.alone) problems.unshift({ tone: "bad", subject: "Network", path: "/sites", text: farm.alone });
   return problems.sort((a, b) => Number(b.tone === "bad") - Number(a.tone === "bad"));
@@ -33,7 +37,7 @@ function jobProblems(job) {
     ["warn", `${path}?show=flagged`, job.frames_flagged && `${count(job.frames_flagged, "frame")} ${looks} wrong.`],
     ["warn", path, stuck || (Boolean(lacking) && `${job.machines?.summary}.`)],
     ["warn", path, job.delivery_waiting],
-    ["warn", path, !isHidden(job) && job.outdated && `It is outdated: ${job.outdated}`],
+    ["warn", path, !isHidden(job) && whyOutdated(job) && `It is outdated: ${job.verdict_reason}`],
   ]);
 }
 

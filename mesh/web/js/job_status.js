@@ -1,4 +1,4 @@
-/** How a job's state and progress are shown wherever the job appears. */
+/** How a job's verdict and progress are shown wherever the job appears. */
 
 import { farm } from "./farm.js";
 import { url } from "./lib/api.js";
@@ -6,8 +6,24 @@ import { capitalised, count, duration, number } from "./lib/format.js";
 import { Throttle } from "./lib/throttle.js";
 import { badge, progress } from "./lib/widgets.js";
 
-/** @type {Record<Api.JobStatus["state"], import("./lib/widgets.js").Tone>} */
-const TONES = { waiting: "idle", running: "busy", paused: "warn", done: "good", failed: "bad", cancelled: "idle" };
+/**
+ * The colour of each verdict, in the order in which lists sort them.
+ * @type {Record<Api.JobStatus["verdict"], import("./lib/widgets.js").Tone>}
+ */
+export const VERDICTS = {
+  running: "busy",
+  writing: "busy",
+  waiting: "idle",
+  paused: "warn",
+  held: "warn",
+  failed: "bad",
+  outdated: "warn",
+  current: "good",
+  rendered: "good",
+  replaced: "idle",
+  resubmitted: "idle",
+  cancelled: "idle",
+};
 
 /** @type {Throttle<string>} */
 const posters = new Throttle(10_000);
@@ -49,19 +65,32 @@ export function shotOf(job) {
 }
 
 /** @param {Api.JobStatus} job */
-export function stateBadge(job) {
-  const { state } = shown(job);
-  if (state === "done" && job.outdated) return badge("warn", "Outdated");
-  if (state === "done" && job.successor) return badge("idle", "Resubmitted");
-  return badge(TONES[state], capitalised(state));
+export function verdictBadge(job) {
+  return badge(VERDICTS[job.verdict], capitalised(job.verdict));
+}
+
+/**
+ * A job can be outdated before it is done. The reasons of the other verdicts are about something else.
+ * @param {Api.JobStatus} job
+ */
+export function whyOutdated(job) {
+  return ["outdated", "waiting", "running", "paused", "failed"].includes(job.verdict) ? job.verdict_reason : "";
+}
+
+/**
+ * The age of the verdict if the machine that submitted the job is off, or else an empty string.
+ * @param {Api.JobStatus} job
+ */
+export function verdictAge(job) {
+  const minutes = Math.max(1, Math.round((Date.now() - job.verdict_ms) / 60_000));
+  return job.verdict_ms ? `${duration(minutes * 60)} ago` : "";
 }
 
 /** @param {Api.JobStatus} job */
 export function jobProgress(job) {
   const failed = job.frames_failed / Math.max(1, job.frames_total);
-  const { state, fraction } = shown(job);
-  const tone = job.outdated ? "warn" : state === "failed" ? "good" : TONES[state];
-  return progress(`Progress of ${job.name}`, [tone, Math.min(fraction, 1 - failed)], ["bad", failed]);
+  const tone = job.verdict === "failed" ? "good" : VERDICTS[job.verdict];
+  return progress(`Progress of ${job.name}`, [tone, Math.min(shown(job).fraction, 1 - failed)], ["bad", failed]);
 }
 
 /** @param {Api.JobStatus} job */

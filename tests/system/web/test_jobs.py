@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 
+from PIL import Image
 from playwright.sync_api import expect
 
 from mesh.model.delivery import DeliveryState, Destination
@@ -115,6 +116,41 @@ def test_a_finished_job_is_restored_rendered_again_and_resubmitted_on_a_phone(fa
     choose(page, "Resubmit…").get_by_label("Frames").fill("7-8")
     page.keyboard.press("Enter")
     expect(page.locator("tbody .name .muted")).to_have_text(["Frames 7-8", "Frames 1-3"])
+
+
+def test_older_versions_are_folded_and_changes_on_disk_leave_the_verdict_alone(farm, pages, tmp_path):
+    def update(name, source):
+        scene = tmp_path / f"{name}.sh"
+        scene.write_text(f'cp "$3"/{source} "$2"')
+        words = ("--engine", "command", "--template", "script", "--frames", "1-2", "-o", tmp_path / name)
+        farm.mesh("submit", scene, *words, "--update", "--with", source)
+        return farm.client.job(name).status.job
+
+    for colour in ("teal", "olive"):
+        Image.new("RGB", (64, 36), colour).save(tmp_path / f"{colour}.png")
+    old = update("film-bg", "teal.png")
+    comp = update("film-comp", "film-bg/*1.png")
+    new = update("film-bg", "olive.png")
+    page = pages.visit("/jobs?q=film-")
+    expect(page.locator("tbody .badge")).to_have_text(["Current", "Outdated"])
+    page.get_by_role("button", name=re.compile(r"Show \d+ older version")).click()
+    expect(page.locator("tbody .badge")).to_have_text(["Current", "Outdated", "Replaced"])
+
+    go(page, "/")
+    problems = page.locator(".callout")
+    expect(problems.locator(f"[href$='{comp}']")).to_have_count(1)
+    expect(problems.locator(f"[href$='{old}']")).to_have_count(0)
+
+    edited, deleted = sorted((tmp_path / "film-bg").iterdir())
+    Image.new("RGB", (64, 36), "navy").save(edited)
+    deleted.unlink()
+    (tmp_path / "film-bg.sh").write_text("saved again")
+    go(page, f"/jobs/{old}")
+    page.get_by_text("Newest version").get_by_role("link").click()
+    expect(page).to_have_url(re.compile(f"{new}$"))
+    for text in ("Missing on disk: frame 2", "Edited on disk: frame 1", "Scene changed since: film-bg.sh"):
+        expect(page.locator("main")).to_contain_text(text)
+    expect(page.locator(".job-header .badge")).to_have_text("Current")
 
 
 def test_retry_and_missing_files_are_offered_when_a_job_needs_them(farm, pages):

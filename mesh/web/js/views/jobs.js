@@ -10,24 +10,26 @@ import {
   machinesText,
   shotOf,
   shown,
-  stateBadge,
   timeText,
+  VERDICTS,
+  verdictAge,
+  verdictBadge,
+  whyOutdated,
 } from "../job_status.js";
 import { h } from "../lib/dom.js";
-import { capitalised, moment, number } from "../lib/format.js";
+import { capitalised, count, moment, number } from "../lib/format.js";
 import { icon } from "../lib/icons.js";
-import { href } from "../lib/router.js";
+import { href, place, setQuery } from "../lib/router.js";
 import { empty } from "../lib/widgets.js";
 import { may } from "../session.js";
 import { List, twoLines } from "./list.js";
 
-/** @type {Api.JobStatus["state"][]} */
-const STATES = ["running", "waiting", "paused", "failed", "done", "cancelled"];
+const STATES = Object.keys(VERDICTS);
 
 /** @type {import("./list.js").Column<Api.JobStatus>[]} */
 const COLUMNS = [
   { name: "name", label: "Job", cell: drawName, order: (job) => job.name },
-  { name: "state", label: "State", cell: drawState, order: (job) => STATES.indexOf(shown(job).state) },
+  { name: "state", label: "State", cell: drawState, order: (job) => STATES.indexOf(job.verdict) },
   { name: "done", label: "Progress", cell: drawProgress, order: (job) => shown(job).fraction },
   { name: "priority", label: "Priority", cell: (job) => job.priority, order: (job) => job.priority, descending: true },
   {
@@ -56,7 +58,7 @@ export function open(signal) {
       noun: "job",
       id: (job) => job.job,
       text: (job) => `${job.name} ${job.short} ${job.submitter} ${job.engine} ${job.category} ${job.tags.join(" ")}`,
-      state: (job) => shown(job).state,
+      state: (job) => job.verdict,
       states: STATES.map((state) => [state, capitalised(state)]),
       facets: [
         { name: "category", label: "Category", all: "All categories", values: (job) => [job.category] },
@@ -68,28 +70,44 @@ export function open(signal) {
     },
     signal,
   );
-  let all = farm.jobs;
-  let listed = all.filter((job) => !isHidden(job));
+  let jobs = listedJobs();
   return {
     title: () => "Jobs",
     draw() {
-      if (all !== farm.jobs) listed = farm.jobs.filter((job) => !isHidden(job));
-      all = farm.jobs;
+      if (jobs.source !== farm.jobs) jobs = listedJobs();
+      const older = jobs.all.length - jobs.newest.length;
+      const showsOlder = place.query.has("older");
+      const onclick = () => setQuery({ older: showsOlder ? "" : "1" });
+      const fold =
+        older > 0 && h("button", { onclick }, `${showsOlder ? "Hide" : "Show"} ${count(older, "older version")}`);
       const submit = may("artist") && h("a.button", { href: href("/submit") }, "Submit a scene");
       const nothing = h("div.card", {}, empty("There are no jobs yet.", submit));
-      return [h("h1", {}, "Jobs"), listed.length > 0 ? list.draw(listed) : nothing];
+      return [
+        h("div.row", {}, h("h1.grow", {}, "Jobs"), fold),
+        jobs.all.length > 0 ? list.draw(showsOlder ? jobs.all : jobs.newest) : nothing,
+      ];
     },
   };
+}
+
+function listedJobs() {
+  const all = farm.jobs.filter((job) => !isHidden(job));
+  return { source: farm.jobs, all, newest: all.filter((job) => !job.folded) };
 }
 
 /** @param {Api.JobStatus} job */
 function drawName(job) {
   const src = latestThumbnailUrl(shotOf(job) ?? job);
   const message =
-    shown(job).waiting || job.preparing || job.delivery_waiting || (job.outdated && `outdated: ${job.outdated}`);
+    shown(job).waiting ||
+    job.preparing ||
+    job.delivery_waiting ||
+    (whyOutdated(job) && `outdated: ${job.verdict_reason}`);
   const shot = shotOf(job);
   const frames = shot ? `Movie of ${shot.name}, frames ${shown(job).frames}` : `Frames ${shown(job).frames}`;
-  const plain = [frames, job.reuse_summary, machinesText(job)].filter(Boolean).join(" · ");
+  const plain = [job.folded && "Older version", frames, job.reuse_summary, machinesText(job)]
+    .filter(Boolean)
+    .join(" · ");
   const detail = message && (job.state !== "paused" || job.scouting?.finished) ? capitalised(message) : plain;
   return h(
     "a.subject",
@@ -101,10 +119,8 @@ function drawName(job) {
 
 /** @param {Api.JobStatus} job */
 function drawState(job) {
-  return [
-    twoLines(stateBadge(job), job.frames_flagged > 0 && `${number(job.frames_flagged)} flagged`),
-    h("div.narrow-only", {}, jobProgress(job)),
-  ];
+  const notes = [job.frames_flagged > 0 && `${number(job.frames_flagged)} flagged`, verdictAge(job)];
+  return [twoLines(verdictBadge(job), notes.filter(Boolean).join(" · ")), h("div.narrow-only", {}, jobProgress(job))];
 }
 
 /** @param {Api.JobStatus} job */

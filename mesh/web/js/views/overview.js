@@ -10,8 +10,8 @@ import {
   latestThumbnailUrl,
   machinesText,
   shotOf,
-  stateBadge,
   timeText,
+  verdictBadge,
 } from "../job_status.js";
 import { h } from "../lib/dom.js";
 import { count, moment, number, siteName } from "../lib/format.js";
@@ -106,7 +106,7 @@ function drawJobs() {
   const active = farm.jobs.filter((job) => !hasEnded(job) && !isHidden(job));
   const running = active.filter((job) => job.state === "running");
   const ordered = [...running, ...active.filter((job) => job.state !== "running")];
-  const finished = farm.jobs.filter((job) => hasEnded(job) && !isHidden(job));
+  const finished = farm.jobs.filter((job) => hasEnded(job) && !isHidden(job) && !job.folded);
   const shown = [...ordered.slice(0, MAX_JOBS), ...finished.slice(0, MAX_JOBS)].slice(0, MAX_JOBS);
   if (shown.length === 0) {
     const submit = may("artist") && h("a.button", { href: href("/submit") }, "Submit a scene");
@@ -133,7 +133,7 @@ function drawJob(job) {
       h(
         "div",
         {},
-        h("div.row", {}, h("h3.grow.clip", {}, job.name), stateBadge(job)),
+        h("div.row", {}, h("h3.grow.clip", {}, job.name), verdictBadge(job)),
         jobProgress(job),
         h(
           "div.row.muted",

@@ -2,7 +2,16 @@
 
 import { jobActions } from "../../actions/jobs.js";
 import { farm } from "../../farm.js";
-import { framesText, jobProgress, shotOf, shown, stateBadge, timeText } from "../../job_status.js";
+import {
+  framesText,
+  jobProgress,
+  shotOf,
+  shown,
+  timeText,
+  verdictAge,
+  verdictBadge,
+  whyOutdated,
+} from "../../job_status.js";
 import { url } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { moment } from "../../lib/format.js";
@@ -15,6 +24,7 @@ import { FrameView } from "./frame.js";
 import { Grid } from "./grid.js";
 import { drawMachines } from "./machines.js";
 import { moviePlayer } from "./movie.js";
+import { diskReport } from "./on_disk.js";
 import { drawScouts } from "./scouts.js";
 import { Sheet } from "./sheet.js";
 import { StillView } from "./still.js";
@@ -33,6 +43,7 @@ export function open(signal, id) {
   const stillView = new StillView();
   const drawExports = exportList(signal);
   const drawMovie = moviePlayer(id, signal);
+  const drawDisk = diskReport(id, signal);
 
   /** @param {Api.JobStatus} job */
   function drawTab(job) {
@@ -55,6 +66,7 @@ export function open(signal, id) {
       return [
         drawHeader(job),
         drawMessages(job),
+        drawDisk(job),
         drawMachines(job),
         drawRelatives(job),
         drawExports((one) => one.jobs.includes(job.job)),
@@ -87,7 +99,7 @@ function drawHeader(job) {
     h(
       "div.row",
       {},
-      h("div.row.title", {}, h("h1", {}, job.name), stateBadge(job)),
+      h("div.row.title", {}, h("h1", {}, job.name), verdictBadge(job)),
       h("div.row", {}, jobActions([job]), job.frames_done > 0 && download),
     ),
     jobProgress(job),
@@ -107,12 +119,14 @@ function drawHeader(job) {
 }
 
 /**
- * Links to the job that replaces this one, to its shot and to its movies.
+ * Links to the shot's newest version, to the job that replaces this one, to its shot and to its movies.
  * @param {Api.JobStatus} job
  */
 function drawRelatives(job) {
+  const newest = farm.jobs.find((one) => one.job === job.newer_version && one.job !== job.successor);
   const successor = farm.jobs.find((one) => one.job === job.successor);
-  const movies = farm.jobs.filter((one) => one.movie?.shot === job.job && (job.successor || !one.successor));
+  const isOld = (/** @type {Api.JobStatus} */ one) => one.successor || one.folded;
+  const movies = farm.jobs.filter((one) => one.movie?.shot === job.job && (isOld(job) || !isOld(one)));
   /** @type {(label: string, other: Api.JobStatus | undefined) => ReturnType<typeof h> | undefined} */
   const link = (label, other) =>
     other &&
@@ -120,20 +134,27 @@ function drawRelatives(job) {
       "div.row",
       {},
       h("p", {}, `${label} `, h("a", { href: href(`/jobs/${other.job}`) }, other.name)),
-      stateBadge(other),
+      verdictBadge(other),
     );
-  return [link("Resubmitted as", successor), link("Movie of", shotOf(job)), movies.map((one) => link("Movie:", one))];
+  return [
+    link("Newest version:", newest),
+    link("Resubmitted as", successor),
+    link("Movie of", shotOf(job)),
+    movies.map((one) => link("Movie:", one)),
+  ];
 }
 
 /** @param {Api.JobStatus} job */
 function drawMessages(job) {
+  const lost = job.overwritten && ` (frames ${job.overwritten})`;
   /** @type {[import("../../lib/widgets.js").Tone, string, string][]} */
   const messages = [
-    ["warn", "Outdated", job.outdated],
+    ["warn", "Outdated", whyOutdated(job)],
+    ["idle", "Replaced", job.verdict === "replaced" ? job.verdict_reason + lost : ""],
+    ["idle", `As of ${verdictAge(job)}`, verdictAge(job) && "the machine that submitted this job is off"],
     ["warn", "Waiting", shown(job).waiting],
     ["busy", "Preparing", job.preparing],
     ["warn", "Not saved yet", job.delivery_waiting],
-    ["warn", "Files taken over by another job", job.overwritten && !job.successor ? `frames ${job.overwritten}` : ""],
     ["bad", "Last failure", job.frames_failed ? (job.failures.at(-1) ?? "") : ""],
     [job.frames_reused ? "good" : "idle", "Reuse", job.reuse_summary],
     ["warn", "Warning", job.warnings.join("\n")],
