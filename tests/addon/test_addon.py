@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import json
+import re
 import struct
 import sys
 import time
@@ -37,6 +38,7 @@ from mesh.addon.render_mesh.words import (
     lines_of,
     listed_jobs,
     options_in,
+    verdict_notes,
     with_commands,
 )
 from mesh.api.bodies.core import JobDetail
@@ -45,6 +47,7 @@ from mesh.api.convert import to_json
 from mesh.cli.local.addon import own_program
 from mesh.config.paths import Paths
 from mesh.model.controls import ScoutStatus
+from mesh.model.delivery import DeliveryState
 from mesh.model.ids import JobId
 from mesh.model.status import JobState
 from mesh.model.units import Grid, Unit
@@ -143,25 +146,35 @@ def test_jobs_that_are_over_are_told_apart_by_their_time() -> None:
 def test_a_rendered_job_has_a_check_mark_only_once_it_is_delivered(
     delivery: str, delivered: int, icon: str, words: str
 ) -> None:
-    job = to_json(job_status(done=24, delivery=delivery, frames_delivered=delivered))
+    job = to_json(job_status(done=24, delivery=DeliveryState(delivery), frames_delivered=delivered))
     assert (job_icon(job), delivery_words(job)) == (icon, words)
 
 
-def test_a_job_whose_files_were_replaced_or_that_was_resubmitted_has_no_check_mark() -> None:
-    job = to_json(job_status(done=24, delivery="delivered", frames_delivered=24))
-    assert job_icon(job | {"overwritten": "3"}) == job_icon(job | {"successor": "ab"}) == "RENDER_RESULT"
-    assert delivery_words(job | {"overwritten": "3"}) == "24 of 24 delivered, replaced by a newer job"
+@pytest.mark.parametrize(
+    ("changes", "icon", "word"),
+    [
+        ({}, "CHECKMARK", "rendered in"),
+        ({"overwritten": "3", "outdated": "bg was rendered again"}, "RENDER_RESULT", "rendered in"),
+        ({"successor": "ab"}, "RENDER_RESULT", "resubmitted"),
+        ({"outdated": "bg was rendered again"}, "ERROR", "outdated"),
+        ({"outdated": "bg was rendered again", "state": JobState.CANCELLED}, "REMOVE", "cancelled"),
+    ],
+)
+def test_only_a_current_job_has_a_check_mark(changes: dict[str, Any], icon: str, word: str) -> None:
+    job = to_json(job_status(done=24, delivery="delivered", frames_delivered=24, **changes))
+    assert job_icon(job) == icon
+    assert word in ended_words(job, 0)
+    assert list(verdict_notes(job, 0)) == (["Outdated: bg was rendered again"] if icon == "ERROR" else [])
+
+    of_older_node = {key: value for key, value in job.items() if not key.startswith("verdict")}
+    assert (job_icon(of_older_node) == "CHECKMARK") == (icon == "CHECKMARK")
 
 
-def test_an_outdated_job_has_no_check_mark() -> None:
-    job = to_json(job_status(done=24, delivery="delivered", outdated="bg was rendered again"))
-    assert (job_icon(job), ended_words(job, 0).endswith(", outdated")) == ("ERROR", True)
-
-
-def test_finished_single_frames_are_not_listed_and_undelivered_jobs_come_first() -> None:
+def test_finished_single_frames_and_older_versions_are_not_listed_and_undelivered_jobs_come_first() -> None:
     jobs = (
         job_status("old still", 1, 1, unlisted=True),
         job_status("delivered", 24, delivery="delivered"),
+        job_status("older version", 24, superseded=True),
         job_status("still", 0, 1, unlisted=True),
         job_status("undelivered", 24, delivery="pending"),
     )
@@ -424,6 +437,20 @@ def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Pa
     shown = [Path(animation.arrived.picture(frame)).name for frame in (2, 3, 4)]
     assert shown == ["a.02.txt", "", ""]
 
+    # An update renders nothing if nothing has changed, and is no success if it has to leave a stale file.
+    update = [*words, "--frames", "1-2", *output[2:], "--update"]
+    current = ended(Animation(farm, "note", update).begin())
+    assert (current.trouble, current.job, current.notes[0]) == ("", "", "up to date")
+    scribble(tmp_path / "note.txt", "new")
+    (tmp_path / "frames" / "a.04.txt").write_text("by hand")
+    stale = ended(Animation(farm, "note", [*words, "--frames", "1-4", *output[2:], "--update"]).begin())
+    assert (tmp_path / "frames" / "a.01.txt").read_text() == "new is 0001"
+    assert stale.trouble.startswith("Some files are not up to date")
+    assert "note.txt changed" in stale.notes
+    assert any(
+        re.match("“Only Missing.* leaves .*a.04.txt.*Output > Overwrite", text) for text in stale.notes
+    )
+
     # What goes wrong is told as the program tells it, and as the renderer does.
     missing = ended(Sending(farm, "gone", [str(tmp_path / "gone.txt"), *words[1:]], 1, "x").begin())
     assert missing.trouble.startswith(f"There is no scene file {tmp_path}/gone.txt.")
@@ -460,7 +487,7 @@ def test_the_program_that_the_user_names_comes_first(tmp_path: Path, monkeypatch
 
 def test_a_cancelled_animation_says_which_frames_are_its_own() -> None:
     assert cut_short_words("1-2,7-8,11", overwrites=True).startswith(
-        "cancelled after writing frames 1-2, 7-8, 11. To continue, delete any older frames"
+        "cancelled after writing frames 1-2, 7-8, 11. To continue, enable “Only Missing or Stale Frames”"
     )
     assert cut_short_words("3", overwrites=False).startswith(
         "cancelled after writing frame 3. Press Render Animation to render the missing"

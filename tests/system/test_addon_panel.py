@@ -81,3 +81,7 @@ def test_the_checkboxes_mix_builds_and_reuse_frames(said):
     assert said["again"]["mix_builds"]
     assert (said["untouched"], said["unticked"]) == ([], ["--no-reuse", "--mix-builds"])
     assert said["again"]["reuse_summary"] and said["again"]["reuse_summary"] in said["last panel"]
+
+
+def test_the_checkbox_for_updates_renders_no_current_frame(said):
+    assert said["update"] == ["", "", ["up to date"]]

@@ -12,7 +12,9 @@ from .errands import Sending
 from .farm import AGAIN
 from .node import NoNode, Refused
 from .program import LOOK
-from .words import ENDED, UNDER_WAY, cut_short_words, delivery_words
+from .words import ENDED, UNDER_WAY, UPDATE, cut_short_words, delivery_words
+
+_STALE = "Some files are not up to date, because the farm may not replace them. The notes below name them."
 
 
 class Animation(Sending):
@@ -24,21 +26,38 @@ class Animation(Sending):
         super().__init__(farm, name, words, **more)
         self._cursor = 0
         self._is_movie = is_movie
+        self._stale = ""
+        """The error that an update ends with if it may not replace a requested file."""
         if self._history:
             self._history.clear_logs(keep=[one.log for one in self._earlier if one.pending_file])
             self.log = self._history.new_log()
+
+    def do(self):
+        return super().do() or self._stale
 
     def _submit(self):
         while any(one.is_animation and not (one.job or one.is_over) for one in self._earlier):
             self.stage = "waiting for the previous animation to be submitted"
             time.sleep(LOOK)
-        return self._run_submit("--deliver")
+        trouble = self._run_submit("--deliver")
+        return (
+            "" if self._stale else trouble
+        )  # the command exits with 1, but it has submitted the other frames
 
     def _hear(self, event):
         if event["event"] == "closed":
             self.folder = os.path.dirname(event["output"])
-            self.notes.append("all frames already exist. Enable Output > Overwrite to render them again")
+            self.notes.append(
+                f"all frames already exist. Enable “{UPDATE}” to bring them up to date, "
+                "or Output > Overwrite to render them all again"
+            )
+        elif event["event"] == "shot":  # a job that continues or waits is shown only in the list of jobs
+            self._add_note(event["reason"])
+            self._stale = _STALE if event["stays_stale"] else ""
         super()._hear(event)
+
+    def _add_note(self, text):
+        super()._add_note(text.removeprefix(f"{self.name}: "))  # the panel adds the name
 
     def _follow(self):
         is_first = True

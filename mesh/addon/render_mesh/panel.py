@@ -33,6 +33,7 @@ from .words import (
     job_icon,
     listed_jobs,
     unsaved_words,
+    verdict_notes,
 )
 
 SHOWN = 6
@@ -69,6 +70,8 @@ class RENDER_PT_mesh(bpy.types.Panel):
             layout.operator("image.save_all_modified", text="Save All Images", icon="FILE_TICK")
         column = layout.column()
         column.prop(context.scene.render_mesh, "wait")
+        if not context.scene.render.is_movie_format:
+            column.prop(*checkbox(context.scene, "--update"))
         column.prop(context.scene.render_mesh, "reuse")
         column.operator("render_mesh.show", icon="IMAGE_DATA")
         row = column.row(align=True)
@@ -145,6 +148,8 @@ class RENDER_PT_mesh_jobs(SubPanel, bpy.types.Panel):
                 write(context, column, f"{100 * job['fraction']:.0f} % · {words}", icon="BLANK1")
             for failure in job["failures"][:2]:
                 message(context, column, failure, "ERROR")
+        for text in verdict_notes(job, time.time()):
+            note(context, column, text)
         machines.draw_for_job(context, column, job)
         if job.get("reuse_summary"):
             note(context, column, job["reuse_summary"], "FILE_REFRESH")

@@ -98,6 +98,7 @@ class Session:
         self.word = self.refusal = ""
         is_movie = scene.render.is_movie_format  # Blender then hides Overwrite, and always replaces the movie
         movie_frames, renamed = _history(scene).movie_frames(os.path.dirname(output)), ""
+        existing = "--overwrite" if is_movie or scene.render.use_overwrite else "--skip-existing"
         if is_movie:
             is_rendering = any(one.is_animation and not one.is_over for one in self.sent)
             renamed = movie_frames.other_names(scene.render.frame_path(), name, scene.name, is_rendering)
@@ -107,7 +108,7 @@ class Session:
         words = [
             *words,
             *(("--scene-output",) if is_windows_path(scene.render.filepath) else ("--output", output)),
-            "--overwrite" if is_movie or scene.render.use_overwrite else "--skip-existing",
+            "--update" if bpy.context.window_manager.render_mesh.update and not is_movie else existing,
         ]
         sending = Animation(
             self.farm, name, words, is_movie=is_movie, history=_history(scene), earlier=self.sent[:], **start

@@ -8,7 +8,7 @@ import os
 import bpy
 
 from . import session
-from .words import SETTINGS
+from .words import SETTINGS, UPDATE
 
 DEVICES = (
     ("scene", "Scene Setting", "Use the device that is set in the scene"),
@@ -200,6 +200,12 @@ class RenderMeshTrust(bpy.types.PropertyGroup):
     allow_outside: _trust(
         "Allow Outside Files",
         "Upload every file that this .blend uses, including files outside its project folder",
+    )
+    # If the scene kept this, ticking it would change the file and make every frame stale.
+    update: _trust(
+        UPDATE,
+        "Render Animation renders only the frames that are missing or were made from older files or settings. "
+        "It ignores Output > Overwrite, and replaces only frames of this shot that nobody has edited",
     )
 
 

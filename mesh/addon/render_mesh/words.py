@@ -13,11 +13,15 @@ SETTINGS = {
     "--allow-outside": "Allow Outside Files",
 }
 """What options of `mesh submit` are called in the panel."""
+UPDATE = "Only Missing or Stale Frames"
+"""The checkbox for `--update`."""
 _BUTTONS = {
     "run `mesh invite` on an admin's machine and `mesh join --code` here": (
         "ask one of its admins for an invite code and press “Join a Farm”"
     ),
     "run `mesh join --create`": "press “Start a New Farm”",
+    "Use --overwrite to replace": f"Turn off “{UPDATE}” and enable Output > Overwrite to replace",
+    "--update": f"“{UPDATE}”",
 }
 _START_NOW = "to start now, clear “Start At” and render it again"
 ENDED = ("done", "failed", "cancelled")
@@ -27,10 +31,14 @@ _ICONS = {
     "waiting": "SORTTIME",
     "running": "RENDER_ANIMATION",
     "paused": "PAUSE",
-    "done": "RENDER_RESULT",
     "failed": "ERROR",
     "cancelled": "REMOVE",
+    "writing": "IMPORT",
+    "held": "ERROR",
+    "outdated": "ERROR",
+    "current": "CHECKMARK",
 }
+"""By verdict."""
 
 
 def for_blender(text):
@@ -148,12 +156,33 @@ def at_words(job):
     return done if job["eta_seconds"] is None else f"{done}, {duration(job['eta_seconds'])} left"
 
 
+def verdict_of(job):
+    if "verdict" in job:
+        return job["verdict"]
+    # Nodes up to 0.3.0 report none.
+    is_stale = any(map(job.get, ("outdated", "overwritten", "successor")))
+    is_current = job["state"] == "done" and job.get("delivery") == "delivered" and not is_stale
+    return "current" if is_current else job["state"]
+
+
+def verdict_notes(job, now):
+    """Yield what the icon does not show: why the job is outdated, and the age of the verdict."""
+    if job.get("verdict_reason") and job["verdict"] in ("outdated", "waiting", "running", "paused", "failed"):
+        yield f"Outdated: {for_blender(job['verdict_reason'])}"
+    if job.get("verdict_ms"):
+        yield f"As of {_moment(job['verdict_ms'], now)}. The machine that submitted it is off"
+
+
+def _moment(unix_ms, now):
+    then = time.localtime(unix_ms / 1000)
+    return time.strftime("%H:%M" if then[:3] == time.localtime(now)[:3] else "%d %b %H:%M", then)
+
+
 def ended_words(job, now):
     """What tells a job that is over from others of its name: `14:05, rendered in 1:35`, with the day where that is another."""
-    sent = time.localtime(job["submitted_ms"] / 1000)
-    when = time.strftime("%H:%M" if sent[:3] == time.localtime(now)[:3] else "%d %b %H:%M", sent)
     end = f"rendered in {duration(job['elapsed_seconds'])}" if job["state"] == "done" else job["state"]
-    return f"{when}, {'outdated' if job.get('outdated') else end}"
+    end = verdict_of(job) if verdict_of(job) in ("outdated", "resubmitted") else end
+    return f"{_moment(job['submitted_ms'], now)}, {end}"
 
 
 def delivery_words(job):
@@ -166,25 +195,18 @@ def delivery_words(job):
         count = "movie delivered" if job["frames_delivered"] else "movie not delivered yet"
     elif job.get("kind") == "package":
         count = "package written" if job["frames_delivered"] else "package not written yet"
-    is_replaced = state == "replaced" or (job.get("overwritten") and not job.get("successor"))
-    return f"{count}, replaced by a newer job" if is_replaced else count
+    return f"{count}, replaced by a newer job" if verdict_of(job) == "replaced" else count
 
 
 def job_icon(job):
-    """A check mark means that the files on the disk are this job's, and that no newer job has replaced it."""
-    delivery = job.get("delivery")
-    if delivery == "held" or job.get("outdated"):
-        return "ERROR"
-    is_current = not (job.get("overwritten") or job.get("successor"))
-    if job["state"] == "done" and delivery in ("delivered", "pending") and is_current:
-        return "CHECKMARK" if delivery == "delivered" else "IMPORT"
-    return _ICONS[job["state"]]
+    return _ICONS.get(verdict_of(job), "RENDER_RESULT")
 
 
 def listed_jobs(jobs):
-    """The jobs that the panel lists, unfinished ones first. Single frames are left out once they are done or cancelled."""
+    """The jobs that the panel lists, unfinished ones first. Older versions and finished single frames are left out."""
     shown = (job for job in jobs if not (job.get("unlisted") and job["state"] in ("done", "cancelled")))
     shown = (job for job in shown if not (job.get("kind") == "segments" and job.get("part_of")))
+    shown = (job for job in shown if not job.get("folded"))
     return sorted(shown, key=lambda job: job["state"] in ENDED and job.get("delivery") not in UNDER_WAY)
 
 
@@ -209,7 +231,4 @@ def cut_short_words(frames, overwrites):
     )
     if not overwrites:
         return f"{written}. Press Render Animation to render the missing frames"
-    return (
-        f"{written}. To continue, delete any older frames in the output folder, turn off Output > "
-        "Overwrite and press Render Animation"
-    )
+    return f"{written}. To continue, enable “{UPDATE}” and press Render Animation"
