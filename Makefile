@@ -90,7 +90,9 @@ soak-arm: $(READY)
 	$(PYTHON) -m tools.arm
 soak-week: $(READY)
 	$(PYTHON) -m tests.week --weeks $(or $(WEEKS),500) --seed $(or $(SEED),1) --jobs 2
+	$(PYTHON) -m tests.week --weeks $(or $(WEEKS),500) --seed $(or $(SEED),1) --jobs 2 --film
 	$(PYTHON) -m tests.week --weeks $(or $(REAL_WEEKS),50) --seed $(or $(SEED),1) --jobs 2 --real
+	$(PYTHON) -m tests.week --weeks $(or $(REAL_WEEKS),10) --seed $(or $(SEED),1) --jobs 2 --real --film
 soak-scenes: $(READY)  ## generated scenes against Blender alone; it resumes: make soak-scenes SERIES=2
 	sh tools/system_packages.sh
 	$(PYTHON) -m tools.differential run $(SERIES)000-$(SERIES)319 --again --fill

@@ -61,7 +61,7 @@ from mesh.services.exports.service import Exports
 from mesh.services.extension import ExtensionBuilds
 from mesh.services.jobs import actions
 from mesh.services.jobs.added_dependencies import check_added_dependencies
-from mesh.services.jobs.finding import find_job, find_member, find_node
+from mesh.services.jobs.finding import find_job, find_member, find_node, last_submission_ms
 from mesh.services.jobs.history import attempt_list, result_page
 from mesh.services.jobs.opening import Opening
 from mesh.services.jobs.operations import NodeJobOperations
@@ -122,6 +122,7 @@ class NodeService:
                 node.paths,
                 lambda text: self.job(self.find_job(text, reading=True)).status,
                 lambda job: self.deliveries.detail(job, 0),
+                partial(last_submission_ms, node),
             ),
         )
         self.movies: NodeMovies = NodeMovies(node, self, self._understood)

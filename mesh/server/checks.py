@@ -53,6 +53,8 @@ def check_pending_submission(call: Call, visitor: Visitor) -> None:
     visitor.require(WebPermission.FILES)
     if call.body.spec is not None:  # it can name a movie
         visitor.require(WebPermission.FOLDERS)
+        if call.body.spec.get("update"):  # the node would plan the spec, which is not checked here
+            raise WebRefusal(reason="a waiting update can be submitted only on the control socket")
     _check_packed_job(call, visitor)
 
 

@@ -71,3 +71,10 @@ def machines_note(job: JobStatus) -> str:
 
 def frames_cell(job: JobStatus) -> str:
     return "movie" if job.movie else f"{job.frames_done}/{job.frames_total}"
+
+
+def shared_frames_note(job: JobStatus) -> str:
+    """Explains why the nodes' frames may not add up."""
+    if (shared := job.frames_done - sum(share.frames for share in job.shares)) <= 0:
+        return ""
+    return f"{'1 frame was' if shared == 1 else f'{shared} frames were'} shared by several nodes, and counted under buckets only."

@@ -62,12 +62,12 @@ class EditName(OpenEnum):
     UNAFFECTED = "unaffected", Feature.JOB_GRAPH  # words: dependents that had not used its frames yet, in hex
     OUTDATED = "outdated", Feature.JOB_GRAPH  # words: the name of a job that has changed its files
     OVERWRITTEN = "overwritten", Feature.JOB_GRAPH  # number: 1 if it was done when its files were replaced
-    VERDICT = "verdict", Feature.VERDICTS  # see `mesh/sched/ledger/verdict.py`
     # These four replace the fields of `JobControls`.
     SCOUT = "scout", Feature.JOB_CONTROLS  # number
     FRAME_TIMEOUT = "frame-timeout", Feature.JOB_CONTROLS  # number
     MAX_NODES = "max-nodes", Feature.JOB_CONTROLS  # number
     START_AT = "start-at", Feature.JOB_CONTROLS  # words: the Unix time in milliseconds; none for no wait
+    VERDICT = "verdict", Feature.VERDICTS  # see `mesh/sched/ledger/verdict.py`
 
 
 REVIVING = (EditName.RETRY, EditName.RERENDER, EditName.CONTINUE)

@@ -15,6 +15,7 @@ from mesh.cli.shared.common import print_table
 from mesh.config.paths import Paths
 from mesh.control.client import NodeConnection
 from mesh.errors import ExitCode
+from mesh.model.delivery import DeliveryState
 from mesh.model.kinds import Kind
 from mesh.model.status import JobState, JobStatus, MovieStatus
 from mesh.server.openapi import document
@@ -139,7 +140,7 @@ def test_a_choice_that_makes_no_sense_is_refused(mesh: Mesh, options: list[str],
 
 def test_the_shell_is_told_of_the_states(home: Paths) -> None:
     context, option = click.Context(click.Command("jobs")), click.Option(["--state"])
-    found = States(JobState).shell_complete(context, option, "done,p")
+    found = States().shell_complete(context, option, "done,p")
     assert [one.value for one in found] == ["done,paused"]
 
 
@@ -192,3 +193,24 @@ def test_a_movie_whose_segments_failed_is_listed_as_failed(mesh: Mesh, farm: Fak
     assert [row.split()[1:3] for row in listing.out.splitlines()[1:]] == [["a.mp4", "failed"]]
     assert not listing.err
     assert len(json.loads(mesh("jobs", "--json").out)) == 2
+
+
+def test_older_versions_are_folded_away_and_verdicts_can_be_chosen(mesh: Mesh, node, monkeypatch) -> None:
+    done = {"state": JobState.DONE, "delivery": DeliveryState.DELIVERED}
+    jobs = (
+        job_status("new", **done),
+        job_status("comp", outdated="bg was rendered again", **done),
+        job_status("old", superseded=True, lost_files=True, outdated="it no longer matters", **done),
+        job_status("away", verdict_ms=1, **done),
+    )
+    monkeypatch.setattr(node, "status", lambda: mesh_status(jobs=jobs))
+
+    def names(*words):
+        return [job.name for job in jobs if f"{job.short} " in mesh("jobs", *words).out]
+
+    assert (names(), names("--all")) == (["new", "comp", "away"], ["new", "comp", "old", "away"])
+    assert names("--state", "outdated,replaced") == ["comp", "old"]
+    listed = mesh("jobs", "--all").out
+    assert ("no longer matters" in listed, "the machine that submitted it is off" in listed) == (False, True)
+    rows = json.loads(mesh("jobs", "--json").out)
+    assert [row["verdict"] for row in rows] == ["current", "outdated", "replaced", "current"]

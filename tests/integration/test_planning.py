@@ -140,7 +140,7 @@ def test_saving_a_watched_file_renders_a_changed_scene_again_and_keeps_a_forgott
     assert [job.job for job in file.save(BG).jobs] == [first.job]
     paint("colour.png", GREEN)
     refused = file.save(BG)
-    assert (refused.state, "Add overwrite = true" in refused.errors[0]) == (WatchState.REFUSED, True)
+    assert (refused.state, "Add update = true" in refused.errors[0]) == (WatchState.REFUSED, True)
     (second,) = file.save(f"{BG}overwrite = true").jobs
     delivered(client, second.job)
     assert colour_of("plate/bg.0001.png") == GREEN
@@ -479,7 +479,7 @@ def test_a_shot_that_fails_at_once_keeps_its_movie_and_its_package(client, monke
     attach = submitting.attach_package
 
     def attach_late(client, job, *rest):
-        wait_for(client, lambda mesh: job_in(mesh, job.hex()).state is JobState.FAILED)
+        wait_for(client, lambda mesh: job_in(mesh, job).state is JobState.FAILED)
         return attach(client, job, *rest)
 
     monkeypatch.setattr(submitting, "attach_package", attach_late)
@@ -683,8 +683,8 @@ def test_a_watched_file_lists_its_package_and_cancelling_the_shot_cancels_that(n
         client.submit_spec(IMF)
     assert len(client.jobs()) == 2
     client.act(shot.job, JobAction.CANCEL)
-    status = client.job(package.job).status
-    assert (status.state, status.delivery) == (JobState.CANCELLED, DeliveryState.NONE)
+    assert client.job(package.job).status.state is JobState.CANCELLED
+    wait_for(client, lambda mesh: job_in(mesh, package.job).delivery is DeliveryState.NONE)
 
 
 @pytest.mark.parametrize(

@@ -45,3 +45,14 @@ def test_a_week_keeps_the_rules(farm, name):
 
 def test_a_generated_week_keeps_the_rules(farm):
     generate(farm, [100], steps=12)
+
+
+def test_a_film_with_a_package_is_brought_up_to_date(farm):
+    week = """
+        start(disk="local", film=True, package=True)
+        update(only="hall")
+        edit(name="chair")
+        update(only="hall")
+        delete_file(path="hall-imf")
+        update(only="hall")"""
+    replay(farm, week)

@@ -269,6 +269,14 @@ def test_scripts_commands_files_and_folders_need_the_owner_s_permission(ada, gra
 
     assert kinds(ada) == {"NotAllowedOnWeb"}
     assert "NotAllowedOnWeb" not in kinds(grace)
+    update = {"name": "n", "submitter": "s", "engine": "sleep", "options": {}, "frames": [1]}
+    update |= {
+        "scene": "/a",
+        "folder": "/",
+        "size": None,
+        "spec": {"engine": "command", "update": True},
+    }
+    assert WebUser.of(grace, "artist").post("/v1/pending-jobs", update).kind == "NotAllowedOnWeb"
 
 
 def test_an_upload_reads_nothing_outside_itself(ada, tmp_path):

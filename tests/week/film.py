@@ -66,7 +66,16 @@ class Film(Studio):
         if shot := self.shots.get(name):
             self.save(f"{name}.txt", f"{self.versions[name]} {self._input(shot)}")
         else:
-            self.save(f"lib/{name}.txt", str(self.versions[name]))
+            self._save_asset(name)
+
+    def _save_asset(self, name: str) -> None:
+        """The tree is published: each version has its own file, and a link leads to the current one."""
+        link, version = self.folder / f"lib/{name}.txt", self.versions[name]
+        if name != "tree":
+            self.save(f"lib/{name}.txt", str(version))
+            return
+        link.unlink(missing_ok=True)
+        link.symlink_to(self.save(f"lib/tree-v{version}.txt", str(version)).name)
 
     def _input(self, shot: Shot) -> str:
         return self.shots[shot.plate].path(1) if shot.plate else f"lib/{shot.asset}.txt"

@@ -65,14 +65,10 @@ def _is_busy(film: Film, job: JobStatus, jobs: Sequence[JobStatus]) -> bool:
     stopped = {one.job for one in jobs if one.state in (JobState.FAILED, JobState.CANCELLED)}
     if not job.submitter_node:
         source = film.shots[job.name].plate
-        return (
-            job.state not in ENDED
-            and not any(
-                one.job in stopped and not one.newer_version and job.name in film.with_readers([one.name])
-                for one in jobs
-                if source or one.name == job.name
-            )
-            and "deleted" not in job.waiting
+        return job.state not in ENDED and not any(
+            one.job in stopped and not one.newer_version and job.name in film.with_readers([one.name])
+            for one in jobs
+            if source or one.name == job.name
         )
     if job.part_of and job.state not in ENDED:
         owner = next((one for one in jobs if one.job == job.part_of), None)

@@ -23,7 +23,7 @@ PLATES = ("hall", "yard", "van")
 SHOTS = (*PLATES, "comp", "grade")
 
 
-def _run(film: Film, machine: str, *words: object) -> tuple[int, str]:
+def run(film: Film, machine: str, *words: object) -> tuple[int, str]:
     command = film.start(machine, *words)
     code = command.process.wait(4 * PATIENCE)
     if "Traceback" in command.output():
@@ -31,9 +31,9 @@ def _run(film: Film, machine: str, *words: object) -> tuple[int, str]:
     return code, command.output()
 
 
-def _submit(film: Film, names: Iterable[str], *flags: str, machine: str = DESK) -> tuple[int, str]:
+def submit(film: Film, names: Iterable[str], *flags: str, machine: str = DESK) -> tuple[int, str]:
     shots = [shot for shot in film.shots.values() if shot.name in names]
-    return _run(film, machine, "submit", film.save(".some.toml", film.job_file(shots)), *flags)
+    return run(film, machine, "submit", film.save(".some.toml", film.job_file(shots)), *flags)
 
 
 def _require(violations: Iterable[str], output: str) -> None:
@@ -66,7 +66,7 @@ def _has_jobs(film: Film) -> list[str]:
 @film_step(7, only=lambda film: ["", "", *_readable(film)[::2]])
 def update(film: Film, only: str = "") -> None:
     names, before = [only] if only else SHOTS, film.files()
-    code, output = _submit(film, names, "--update", "--json")
+    code, output = submit(film, names, "--update", "--json")
     reports = shot_reports(output)
     _require([f"it reports on {list(reports)}"] * (reports.keys() != set(names)), output)
     _require(update_is_a_clean_render(film, before, reports), output)
@@ -79,7 +79,7 @@ def update(film: Film, only: str = "") -> None:
         _require(
             (f"{job.name} is still outdated" for job in listed if job.verdict is Verdict.OUTDATED), output
         )
-    again, output = _submit(film, names, "--update", "--json")
+    again, output = submit(film, names, "--update", "--json")
     actions = {report["action"] for report in shot_reports(output).values()}
     is_same = (actions, again, film.files()) == ({"none"}, code, files)
     _require(["a second update has done something"] * (not is_same or len(settle(film)) != len(jobs)), output)
@@ -95,7 +95,7 @@ def update_with_mishap(film: Film, shot: str = "hall", mishap: str = "cancel") -
     farm, client = film.farm, film.client(DESK)
     farm.set_rendering(False)
     farm.set_conditions(film.model.take, [2] * (mishap == "failure"))
-    code, output = _submit(film, SHOTS, "--update", "--deliver")
+    code, output = submit(film, SHOTS, "--update", "--deliver")
     _require(["it was refused"] * (code > 1), output)
     if mishap == "cancel":
         for job in client.jobs():
@@ -103,13 +103,13 @@ def update_with_mishap(film: Film, shot: str = "hall", mishap: str = "cancel") -
                 client.act(job.job, JobAction.CANCEL)
     elif mishap == "edit":
         edit(film, shot)
-        _submit(film, SHOTS, "--update", "--deliver")
+        submit(film, SHOTS, "--update", "--deliver")
     elif mishap == "restart":
         film.restart(DESK, kill=True)
     farm.set_rendering(True)
     if mishap in ("edit", "restart"):
         settle(film)
-        reports = shot_reports(_submit(film, SHOTS, "--update", "--json")[1])
+        reports = shot_reports(submit(film, SHOTS, "--update", "--json")[1])
         _require(
             (f"{name} was left: {one['reason']}" for name, one in reports.items() if one["action"] != "none"),
             output,
@@ -129,7 +129,7 @@ def update_by_watched_folder(film: Film) -> None:
         settle(film)
     (film.folder / "job.toml").unlink()
     settle(film)
-    reports = shot_reports(_submit(film, SHOTS, "--update", "--json")[1])
+    reports = shot_reports(submit(film, SHOTS, "--update", "--json")[1])
     is_stale = any(one["stays_stale"] for one in reports.values())
     _require(
         [f"its state is {status['state']}"] * (status["state"] != ("failed" if is_stale else "done")),
@@ -179,7 +179,7 @@ def delete_jobs(film: Film, shot: str) -> None:
 @film_step(2, shot=_readable, flag=("--overwrite", "--overwrite", "--skip-existing"))
 def submit_shot(film: Film, shot: str, flag: str = "--overwrite") -> None:
     before = film.files()
-    _, output = _submit(film, [shot], flag)
+    _, output = submit(film, [shot], flag)
     if flag == "--skip-existing":
         after, own = film.files(), film.shots[shot]
         kept = {own.path(frame): frame for frame in own.frames if own.path(frame) in before}
@@ -196,7 +196,7 @@ def submit_shot(film: Film, shot: str, flag: str = "--overwrite") -> None:
 def submit_on_other_machine(film: Film, shot: str) -> None:
     if any(not job.submitter_node and job.state not in ENDED for job in film.farm.clients[DESK].jobs()):
         return  # the test could not tell who writes the files of a waiting update
-    code, output = _submit(film, [shot], "--overwrite", machine=RACK)
+    code, output = submit(film, [shot], "--overwrite", machine=RACK)
     _require(["it has failed"] * code, output)
     settle(film, is_foreign=True)
 
@@ -210,7 +210,7 @@ def rerender(film: Film, shot: str) -> None:
         and jobs[0].verdict is Verdict.CURRENT
         and not jobs[0].newer_version
     ):
-        code, output = _run(film, DESK, "rerender", shot, "--frames", "all")
+        code, output = run(film, DESK, "rerender", shot, "--frames", "all")
         is_own = jobs[0].destination != ""
         _require(["it has failed"] * (is_own and bool(code or jobs[0].short not in output)), output)
         settle(film, is_foreign=not is_own)
@@ -221,7 +221,7 @@ def encode_folder(film: Film, folder: str = "hall") -> None:
     files = film.files()
     paths = [path for path in files if path.startswith(f"out/{folder}/")]
     words = (film.folder / "out" / folder, "-o", film.folder / FOLDER_MOVIE, "--fps", 24, "--overwrite")
-    code, output = _run(film, DESK, "encode", *words)
+    code, output = run(film, DESK, "encode", *words)
     is_mixed = len({film.rendered[path].version for path in paths}) > 1
     _require(
         ["it does not warn of mixed versions"] * (is_mixed and not code and "mixes" not in output), output

@@ -110,3 +110,49 @@ def test_a_movie_is_outdated_if_its_frames_are_replaced_while_its_submitter_is_o
 @pytest.mark.parametrize("seed", range(1, 7))
 def test_a_generated_week_keeps_the_rules(farm, seed):
     generate(farm, [seed])
+
+
+FILMS = {
+    "comp_without_after": """
+        submit_shot(shot="hall")
+        submit_shot(shot="comp")
+        edit(name="chair")
+        submit_shot(shot="hall")
+        update()""",
+    "lengthened_shot_with_a_movie": """
+        update(only="yard")
+        cut(shot="yard", length=3)
+        update(only="yard")
+        delete_jobs(shot="yard")
+        delete_file(path="yard.mp4")
+        update(only="yard")""",
+    "saved_again_at_once": """
+        submit_shot(shot="van")
+        edit(name="van", by=0)
+        delete_file(path="out/van/mask.0002.png")
+        update(only="van")
+        edit(name="tree")
+        update(only="van")""",
+    "retouched_and_foreign_files": """
+        update(only="hall")
+        encode_folder()
+        retouch(path="out/hall/hall.0002.png")
+        edit(name="hall")
+        update(only="hall")
+        submit_on_other_machine(shot="hall")
+        update(only="hall")""",
+    "watched_film": """
+        update_by_watched_folder()
+        edit(name="hall")
+        update_by_watched_folder()""",
+}
+
+
+@pytest.mark.parametrize("name", FILMS)
+def test_an_update_gives_a_clean_render(farm, name):
+    replay(farm, f'start(disk="shared", film=True)\n{FILMS[name]}')
+
+
+@pytest.mark.parametrize("seed", [1, 2])
+def test_a_generated_film_keeps_the_rules(farm, seed):
+    generate(farm, [seed], 15, film=True)

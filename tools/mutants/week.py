@@ -49,4 +49,25 @@ MUTANTS = (
         "if True:",
         f"{_WEEK} trial_frame",
     ),
+    Mutant(
+        "no-receipts-are-written",
+        "jobs/results/receipts",
+        "for record in {record for record, _, _ in lines}:",
+        "for record in ():",
+        f"{_WEEK} comp_without_after",
+    ),
+    Mutant(
+        "replaced-plate-outdates-nothing",
+        "jobs/results/freshness",
+        "receipt.unix_ms != read.receipt_ms and receipt.digest != read.digest",
+        "False",
+        f"{_WEEK} comp_without_after",
+    ),
+    Mutant(
+        "update-keeps-a-short-movie",
+        "jobs/planning/file_states",
+        "if recipe.options is not self.today.options:",
+        "if recipe.inputs:",
+        f"{_WEEK} lengthened_shot",
+    ),
 )

@@ -195,7 +195,8 @@ class _Run:
             report.note(f"not finished yet: {others}; to continue rendering, start a node with `mesh join`")
         if status.outdated:
             report.note(f"{status.name} is outdated: {status.outdated}")
-            is_whole &= following.receipt is None  # `mesh collect` fetches the job that the user has named
+            # `mesh collect` fetches the job that the user has named, and a scene may read old files on purpose.
+            is_whole &= following.receipt is None or bool(status.outdated_source and not status.after)
         if status.mix_builds:  # the status that comes with results does not list the builds
             status = replace(status, builds=following.client.job(status.job).status.builds)
         report.close(Closing(status, written, collector.shown_pattern, time.monotonic() - self._started))

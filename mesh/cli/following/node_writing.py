@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 import click
 
 from mesh.api.convert import to_json
+from mesh.api.errors import RefusedByNode
 from mesh.cli.following.stuck import newest, stopped_by, why_stopped
 from mesh.control.client import Client
 from mesh.errors import ExitCode
@@ -66,7 +67,13 @@ class NodeWriting:
         self._report("submitted", text, status)
 
     def _look(self, awaited: str) -> None:
-        job = self._known.get(awaited) or self._client.job(awaited).status
+        try:
+            job = self._known.get(awaited) or self._client.job(awaited).status
+        except RefusedByNode as error:  # it was deleted, and the others continue
+            del self._told[awaited]
+            self.code = ExitCode.FRAMES_FAILED
+            click.echo(f"mesh: {error}", err=True)
+            return
         if job.successor and (job.state is not JobState.DONE or job.kind is Kind.PACKAGE):
             job = self._client.job(job.successor).status
         if outcome := self._frames_outcome(job) if _is_render(job) else self._part_outcome(job):

@@ -11,6 +11,7 @@ from mesh.cli.shared.printed import steering_command
 from mesh.model.status import JobState
 from mesh.model.verdict import Verdict
 from mesh.model.words import duration, plural
+from mesh.ui.job_rows import shared_frames_note
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -50,9 +51,8 @@ def print_closing(console: Console, closing: Closing) -> None:
         console.print(samples_table(job))
     elif job.shares:
         console.print(shares_table(job))
-        if (shared := job.frames_done - sum(share.frames for share in job.shares)) > 0:
-            were = "1 frame was" if shared == 1 else f"{shared} frames were"
-            console.print(f"{were} shared by several nodes, and counted under buckets only.", highlight=False)
+        if note := shared_frames_note(job):
+            console.print(note, highlight=False)
     if job.frames_failed:
         console.print(
             f"See the failed attempts with: mesh logs {job.short}. Retry the failed frames with: {steering_command('retry', job)}; "

@@ -28,7 +28,7 @@ from mesh.model.status import ENDED, ActivityStatus, FrameStatus, JobState, JobS
 from mesh.model.verdict import Verdict
 from mesh.model.words import duration, harmless, listed, percent, picture, plural
 from mesh.ui.delivered import delivered_cell
-from mesh.ui.job_rows import as_shown, state_word, verdict_age, why_outdated
+from mesh.ui.job_rows import as_shown, shared_frames_note, state_word, verdict_age, why_outdated
 
 _NEXT_LINE = "\n" + " " * 12
 """Continues a fact below its first line."""
@@ -191,6 +191,8 @@ def _print_job(
             [(share.name, *share.cells) for share in job.shares],
             right=("frames", "buckets", "render time", "redone"),
         )
+        if note := shared_frames_note(job):
+            click.echo(note)
     if job.warnings:
         click.echo()
         for warning in job.warnings:

@@ -5,12 +5,11 @@ from __future__ import annotations
 import sys
 from collections.abc import Sequence
 from dataclasses import replace
-from enum import StrEnum
 from typing import TYPE_CHECKING, Any
 
 import click
 
-from mesh.api.choosing import JobChoice, choose, this_user
+from mesh.api.choosing import JobChoice, this_user
 from mesh.cli.shared.common import connect, json_option, print_json, print_table
 from mesh.cli.shared.misuse import MeshCommand, slips
 from mesh.cli.shared.numbers import Whole
@@ -41,24 +40,24 @@ _NAMED = 3
 """The maximum number of jobs named in one line about a shared reason for waiting."""
 
 
-class States(click.ParamType[tuple[StrEnum, ...]]):
-    """`running,waiting`."""
+_WORDS: dict[str, JobState | Verdict] = {one.value: one for one in JobState}
+_WORDS |= {one.value: one for one in Verdict if one.value not in _WORDS}
+
+
+class States(click.ParamType[tuple[JobState | Verdict, ...]]):
+    """`running,waiting`, or verdicts such as `outdated`."""
 
     name = "STATE,..."
 
-    def __init__(self, kind: type[StrEnum]) -> None:
-        self._kind = kind
-
     def convert(
         self, value: Any, param: click.Parameter | None, ctx: click.Context | None
-    ) -> tuple[StrEnum, ...]:
+    ) -> tuple[JobState | Verdict, ...]:
         if isinstance(value, tuple):
             return value
         try:
-            return tuple(dict.fromkeys(self._kind(part.strip().lower()) for part in value.split(",")))
-        except ValueError:
-            what = "states" if self._kind is JobState else "verdicts"
-            self.fail(f"{value!r} is not a list of {what}; choose from {', '.join(self._kind)}", param, ctx)
+            return tuple(dict.fromkeys(_WORDS[part.strip().lower()] for part in value.split(",")))
+        except KeyError:
+            self.fail(f"{value!r} is not a list of states; choose from {', '.join(_WORDS)}", param, ctx)
 
     def shell_complete(
         self, _ctx: click.Context, _param: click.Parameter, incomplete: str
@@ -66,25 +65,17 @@ class States(click.ParamType[tuple[StrEnum, ...]]):
         from click.shell_completion import CompletionItem
 
         before, comma, begun = incomplete.rpartition(",")
-        return [CompletionItem(f"{before}{comma}{state}") for state in self._kind if state.startswith(begun)]
+        return [CompletionItem(f"{before}{comma}{state}") for state in _WORDS if state.startswith(begun)]
 
 
 @click.command(cls=MeshCommand, checks=True)
 @click.option(
     "--state",
     "states",
-    type=States(JobState),
+    type=States(),
     metavar=States.name,
     default=(),
-    help=f"List only jobs in one of these states: {', '.join(JobState)}.",
-)
-@click.option(
-    "--verdict",
-    "verdicts",
-    type=States(Verdict),
-    metavar="VERDICT,...",
-    default=(),
-    help=f"List only jobs with one of these verdicts: {', '.join(Verdict)}.",
+    help=f"List only jobs in one of these states, or with one of these verdicts: {', '.join(_WORDS)}.",
 )
 @click.option("--mine", is_flag=True, help="List only jobs that you submitted, from any machine.")
 @click.option(
@@ -101,8 +92,7 @@ class States(click.ParamType[tuple[StrEnum, ...]]):
 )
 @json_option
 def jobs(
-    states: tuple[JobState, ...],
-    verdicts: tuple[Verdict, ...],
+    states: tuple[JobState | Verdict, ...],
     mine: bool,
     user: str | None,
     last: int | None,
@@ -125,7 +115,7 @@ def jobs(
     Examples:
       mesh jobs --state running,waiting
       mesh jobs --mine --last 10
-      mesh jobs --verdict outdated
+      mesh jobs --state outdated
       mesh jobs --state failed --json | jq -r '.[].short'
     """
     mistakes = slips()
@@ -133,19 +123,17 @@ def jobs(
         if mine and user is not None:
             raise click.UsageError("--mine and --user cannot be used together.")
     mistakes.tell()
-    choice = JobChoice(states, this_user() if mine else user or "", last or 0)
+    verdicts = [one for one in states if isinstance(one, Verdict)]
+    choice = JobChoice(
+        tuple(one for one in states if isinstance(one, JobState)),
+        this_user() if mine else user or "",
+        last or 0,
+    )
     with connect() as client:
-        found = client.jobs(
-            choice
-            if as_json and not verdicts
-            else replace(choice, last=0)
-            if as_json
-            else replace(choice, states=(), last=0)
-        )
-    if not as_json:
-        found = choose(map(as_shown, found), JobChoice(states))
-    if verdicts:
-        found = tuple(job for job in found if job.verdict in verdicts)
+        found = client.jobs(choice if as_json and not verdicts else replace(choice, states=(), last=0))
+    found = found if as_json else tuple(map(as_shown, found))
+    if states:
+        found = tuple(job for job in found if job.state in choice.states or job.verdict in verdicts)
     hidden = older = 0
     if not (as_json or everything):
         hidden = sum(job.hidden and not RULES[job.kind].is_intermediate for job in found)

@@ -9,6 +9,7 @@ import click
 
 from mesh.api.bodies.plans import ShotPlan, UpdateAction
 from mesh.api.convert import to_json
+from mesh.cli.following.delivering import remembered
 from mesh.cli.following.node_writing import NodeWriting
 from mesh.cli.following.stuck import why_stopped
 from mesh.control.client import Client
@@ -18,6 +19,8 @@ from mesh.model.kinds import Kind
 from mesh.model.status import JobState, JobStatus
 from mesh.model.verdict import Verdict
 from mesh.model.words import harmless
+
+_LOST = (Verdict.OUTDATED, Verdict.REPLACED)
 
 
 def report_shots(shots: Iterable[ShotPlan], *, as_json: bool) -> ExitCode:
@@ -87,9 +90,12 @@ class AwaitedFilm:
         ]
         missing = set(parse_frames(shot.frames))
         for job in renders:
-            if job.verdict is not Verdict.OUTDATED and (written := self._client.delivery(job.job).written):
+            if job.verdict is Verdict.CURRENT:
+                missing.difference_update(parse_frames(job.frames))
+            elif job.verdict not in _LOST and (written := remembered(self._client, job.job).written):
                 missing.difference_update(parse_frames(written))
         if missing:
-            text = f"{shot.name} is not up to date: {frames_in_words(missing)} not written, or outdated. Run the command again."
+            lost = next((job.verdict_reason for job in renders if job.verdict in _LOST), "")
+            text = f"{shot.name} is not up to date: {lost or f'it lacks {frames_in_words(missing)}'}."
             click.echo(harmless(text), err=True)
         return ExitCode.FRAMES_FAILED if missing else ExitCode.DONE

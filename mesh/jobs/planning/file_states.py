@@ -67,7 +67,7 @@ class Comparison:
 
     def _compare(self, job: str) -> str:
         recipe, status = self._records.recipe(job), self._jobs.get(job)
-        if recipe is None:
+        if recipe is None or not recipe.options:
             return "it is not known what it was made from"
         if recipe.options is not self.today.options:  # they are one recipe if the scan was skipped
             found = list(islice(differences(self._records, recipe, self.today), _MAX_REASONS + 1))
@@ -103,6 +103,10 @@ class Comparison:
             return FileState(frame, path, State.PROTECTED, "it cannot tell what is in", own)
         if recipe.name != self.today.name:
             return FileState(frame, path, State.PROTECTED, f"the job {recipe.name} has written", own)
+        if self._shot is not None and records.shot_name(recipe) != self._shot.today.name:
+            return FileState(
+                frame, path, State.PROTECTED, f"no version of {self._shot.today.name} has written", own
+            )
         return FileState(frame, path, State.STALE, why, own)
 
     def frame_states(

@@ -126,13 +126,20 @@ class ShotUpdate:
     writer: str = ""
     """A job that has written current frames."""
     left: tuple[str, ...] = ()
-    stays_stale: bool = False
+    is_protected: bool = False
+    """Whether a requested file may be stale, and may not be replaced."""
+    is_stuck: bool = False
+    """Whether it was made from an outdated job, so that rendering it again would not help."""
     other_build: str = ""
     """The build that has rendered the current frames, if the farm no longer has it."""
     waits_for: tuple[PlannedJob, ...] = ()
     waits_on_farm: tuple[JobStatus, ...] = ()
     is_deferred: bool = False
     """Nothing else applies then. The node decides again later."""
+
+    @property
+    def stays_stale(self) -> bool:
+        return self.is_protected or self.is_stuck
 
 
 @dataclass(frozen=True, slots=True, eq=False)

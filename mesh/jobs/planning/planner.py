@@ -208,7 +208,7 @@ class Planner:
             self._client = self._resources.enter_context(self.caller.connect(scene.spec))
             if self._client is not None:
                 self._client.require_this_release("--update", since="0.4.0")
-            self._updater = Updater(self.records, self._owners, self._client, self.caller.resumes)
+            self._updater = Updater(self.records, self._owners, self._client, self.caller)
         version = self._last_version(scene, self._updater) if scene.spec.new_version else ""
         job = self._place(scene, version)
         assert job is not None, "the scene is valid"
@@ -220,7 +220,7 @@ class Planner:
         if scene.known is not None and (not is_known or job.frames or job.movies or job.package):
             return self._update(self._scan(scene, may_prepare=True))
         assert job.update is not None
-        if version and (job.update.is_stale or job.update.stays_stale) and scene.known is None:
+        if version and (job.update.is_stale or job.update.is_protected) and scene.known is None:
             whole = self._updater.update(self._place(scene) or job)
             job = replace(whole, update=whole.update and replace(whole.update, reason=job.update.reason))
         elif version:  # if it has to wait, the node looks for its version again

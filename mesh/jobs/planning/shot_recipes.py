@@ -70,6 +70,7 @@ def shot_recipe(job: PlannedJob, records: Records) -> JobRecipe:
         "beside": plan.beside,
         "output": plan.output,
         "movies": movies,
+        "is_copy": scene.is_upload or spec.checks_out or scene.wish is None,
         "patterns": prepared.patterns or (),
         "surplus": _surplus(job, records, prepared.patterns or (), inputs, prepared.scanned_ns),
     }

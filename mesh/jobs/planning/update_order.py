@@ -181,4 +181,4 @@ def _waiting(job: PlannedJob, read: Mapping[_Writer, str]) -> PlannedJob:
     update = replace(
         job.update, waits_for=tuple(shots), waits_on_farm=tuple(dict.fromkeys(others)), is_deferred=True
     )
-    return replace(job, update=replace(update, left=(), stays_stale=False))
+    return replace(job, update=replace(update, left=(), is_protected=False, is_stuck=False))

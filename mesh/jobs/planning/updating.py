@@ -10,6 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from mesh.api.client import ApiClient
+from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.file_states import Comparison, FileState, State
 from mesh.jobs.planning.plan import Continued, PlannedJob, ShotUpdate
 from mesh.jobs.planning.recognising import rebuild_recipe, recognise_copies, recognise_results
@@ -34,8 +35,8 @@ _NAMED_FILES = 3
 class Updater:
     """Serves one request. It knows the farm's jobs as they were when it was created."""
 
-    def __init__(self, records: Records, owners: Owners, client: ApiClient | None, resumes: str = "") -> None:
-        """`resumes` is as in `Caller`."""
+    def __init__(self, records: Records, owners: Owners, client: ApiClient | None, caller: Caller) -> None:
+        self._is_dry_run, resumes = caller.is_dry_run, caller.resumes
         self.records, self._owners, self._client = records, owners, client
         self._mesh = client.status() if client else None
         self.jobs = {job.job: job for job in self._mesh.jobs if job.job != resumes} if self._mesh else {}
@@ -72,11 +73,15 @@ class Updater:
                 set(job.scene.frames),
                 [one for one in work.continued if not one.frames],
             )
-        if job.scene.prepared is not None and not job.scene.prepared.lacking:
+        if job.scene.prepared is not None and not (job.scene.prepared.lacking or self._is_dry_run):
             with suppress(OSError):
                 shot.refresh(states)
         holders = list(
-            {one.receipt.job: None for one in states if one.receipt and one.state is State.CURRENT}
+            {
+                one.receipt.job: None
+                for one in states
+                if one.receipt and one.state in (State.CURRENT, State.RETOUCHED)
+            }
         )
         stuck = "" if work.is_stale else next(filter(None, map(shot.outdated_source, holders)), "")
         left = [*_left(job, work.kept(), leftovers, work.needed)]
@@ -96,7 +101,8 @@ class Updater:
             source.job if source else "",
             next(iter(holders), ""),
             tuple(left),
-            bool(stuck) or any(one.state is State.PROTECTED for one in work.kept()),
+            any(one.state is State.PROTECTED for one in work.kept()),
+            bool(stuck),
             self._other_build(job, holders),
         )
         written = work.needed - work.blocked
@@ -244,7 +250,10 @@ class Updater:
         """The options of a movie of an earlier release are not known, so it counts as a stale version."""
         if self.records.recipe(job.job) is None and job.kind is Kind.MOVIE:
             with suppress(OSError):
-                self.records.save(job.job, JobRecipe(today.name, today.options, today.inputs, today.folder))
+                self.records.save(
+                    job.job,
+                    JobRecipe(today.name, folder=today.folder, shot=job.movie.shot if job.movie else ""),
+                )
 
 
 class _Work:

@@ -169,12 +169,8 @@ class Owners:
         """The jobs that have claims in these folders or above them, as far as the records can be read."""
         real = [Path(os.path.realpath(folder)) for folder in folders]
         outputs = {one for folder in real for one in (folder, *folder.parents)}
-        return set().union(*map(self.jobs_in, outputs))
-
-    def jobs_in(self, folder: Path) -> set[str]:
-        """Like `jobs_at`, for that folder alone."""
         jobs: set[str] = set()
-        for record in self._records(folder):
+        for record in (record for folder in outputs for record in self._records(folder)):
             with suppress(OSError):
                 jobs.update(claim.job for _, claim in record.newest_first(strict=False))
         return jobs

@@ -29,7 +29,8 @@ from mesh.jobs.results.receipts import FileReceipt, Receipts
 from mesh.lazy.dataclasses import dataclass
 from mesh.system import files
 
-_KEY = re.compile("[0-9a-f]{64}")
+_DRAFT = "draft-"
+_KEY = re.compile(f"({_DRAFT})?[0-9a-f]{{64}}")
 _UNUSED_SECONDS = 60 * 86400.0
 _READ_AT_ONCE, _COST_OF_OPENING = 64 << 20, 256 << 10
 """Bytes. The first inputs, which include the scene, are often saved again before the node has read them."""
@@ -46,6 +47,8 @@ class Input(NamedTuple):
     """The node fills it in after the submission. Without a mark or a digest, the file did not exist."""
     receipt_ms: int = 0
     """The time of the file's newest receipt when it was read."""
+    link: str = ""
+    """The path by which it was found, if that is not the real one. It may lead elsewhere later."""
 
     @property
     def exists(self) -> bool:
@@ -125,16 +128,15 @@ class Records:
             now = [one for one, total in zip(unread, sizes, strict=True) if total <= _READ_AT_ONCE]
             read = dict(zip(now, self.with_digests(now), strict=True))
             recipe = replace(recipe, inputs=tuple(read.get(one, one) for one in recipe.inputs))
-            self._file(key := secrets.token_hex(32)).write(recipe)
+            self._file(key := _DRAFT + secrets.token_hex(32)).write(recipe)
             return key
         return ""
 
-    def file(self, draft: str, job: str, build: str) -> JobRecipe | None:
+    def file(self, draft: str, job: str, build: str) -> None:
         """Give a job its draft, unless that is in another data folder. Raises OSError."""
-        if (recipe := self.recipe(draft)) is not None:
+        if draft.startswith(_DRAFT) and (recipe := self.recipe(draft)):
             self.save(job, replace(recipe, build=build, unix_ms=time.time_ns() // 1_000_000))
             files.remove(self._file(draft).path)
-        return recipe
 
     def update_inputs(self, job: str, inputs: Iterable[Input]) -> None:
         """Add inputs to a job's recipe, or replace those of the same name and path. Raises OSError."""
@@ -181,7 +183,7 @@ class Records:
     def inputs(self, named: Iterable[tuple[str, str | Path]]) -> tuple[Input, ...]:
         """Describe files as they are now. Only those are read whose marks will not be enough later."""
         real_folders: dict[str, str] = {}
-        found = []
+        found, cwd = [], os.getcwd()
         for name, file in named:
             folder, base = os.path.split(file)
             if folder not in real_folders:
@@ -194,7 +196,8 @@ class Records:
                 digest = self.digest(path, self.receipts.own(path))
             elif not mark:
                 digest = self.digest(path)
-            found.append(Input(name, path, mark, digest, receipt.unix_ms if receipt else 0))
+            link = "" if (given := os.path.join(cwd, file)) == path else given
+            found.append(Input(name, path, mark, digest, receipt.unix_ms if receipt else 0, link))
         return tuple(found)
 
     def with_digests(self, inputs: Sequence[Input]) -> tuple[Input, ...]:
@@ -219,7 +222,8 @@ class Records:
 
     def is_unchanged(self, then: Input) -> bool:
         """Whether an input still has the content that the job has read."""
-        path, mark = then.path, mark_at(then.path)
+        path = os.path.realpath(then.link) if then.link else then.path
+        mark = mark_at(path)
         if not (mark and then.exists):
             return not (mark or then.exists)
         return mark == then.mark or (
@@ -246,8 +250,12 @@ class Records:
         receipt = self.receipts.own(path)
         return receipt if receipt is not None and self.digest(path, receipt) == receipt.digest else None
 
-    def may_replace(self, path: str, shot: str) -> bool:
-        """Whether a version of this shot has written the file, and nobody has changed it since."""
+    def shot_name(self, recipe: JobRecipe) -> str:
+        """For a movie or a package, the name of the shot that it shows."""
+        return shot.name if (shot := self.recipe(recipe.shot)) else ""
+
+    def may_replace(self, path: str, job: str) -> bool:
+        """Whether a version of the job's shot has written the file, and nobody has changed it since."""
         receipt = self.holder(path)
-        recipe = receipt and self.recipe(receipt.job)
-        return recipe is not None and recipe.name == shot
+        old, new = receipt and self.recipe(receipt.job), self.recipe(job)
+        return bool(old and new and (old.name, self.shot_name(old)) == (new.name, self.shot_name(new)))

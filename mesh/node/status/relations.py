@@ -27,6 +27,8 @@ def with_relations(status: JobStatus, view: JobView, views: Views, told: WaitRea
     if kind is status.kind and not is_related:
         return status  # most jobs have no relations, and a status is slow to copy
     cause, own = graph.outdated(view.job) if outdated else None, view.manifest.frames
+    # A failure stays in sight until a version has all of its frames.
+    first, last = (-1, 0) if status.state is JobState.FAILED else (0, -1)
     later = (one.frames for one in filter(None, map(views.manifest, versions)))
     status = replace(
         status,
@@ -37,7 +39,7 @@ def with_relations(status: JobStatus, view: JobView, views: Views, told: WaitRea
         outdated_source=cause.name if cause and cause.cause is Cause.INHERITED else "",
         lost_files=lost_files,
         newer_version=versions[-1].hex() if versions else "",
-        superseded=any(frames[0] <= own[-1] and own[0] <= frames[-1] for frames in later),
+        superseded=any(frames[0] <= own[last] and own[first] <= frames[-1] for frames in later),
         movie=_movie(status, view, views, told) if kind is Kind.MOVIE else None,
     )
     if status.verdict is Verdict.REPLACED and status.scouting and status.scouting.finished:

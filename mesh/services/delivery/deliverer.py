@@ -555,5 +555,4 @@ class Deliverer:
 
 def _may_replace(records: Records, job: JobId, path: str) -> bool:
     records.receipts.refresh()
-    recipe = records.recipe(job.hex())
-    return recipe is not None and records.may_replace(path, recipe.name)
+    return records.may_replace(path, job.hex())

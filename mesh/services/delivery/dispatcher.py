@@ -136,7 +136,8 @@ class Dispatcher:
 
     def _is_current(self, deliverer: Deliverer) -> bool:
         job = deliverer.record.job
-        if deliverer.due or self._host.views.manifest(job) is None:
+        # Existing hooks expect files, and a package is a folder.
+        if deliverer.due or deliverer.record.package or self._host.views.manifest(job) is None:
             return False
         return self._describe(self._host.status(job)).verdict is Verdict.CURRENT
 

@@ -24,12 +24,15 @@ def files_on_disk(records: Records, job: str, detail: DeliveryDetail) -> FilesOn
     pattern = OutputPattern(Path(detail.folder), detail.stem, detail.extensions, others)
     for frame, path in frame_files(pattern, frames_in(detail.written)) if detail.written else ():
         receipt = records.receipts.own(path)
-        if receipt is not None and records.digest(path, receipt) == receipt.digest:
+        if receipt is not None and (receipt.job != job or records.digest(path, receipt) == receipt.digest):
             continue
         if not (os.path.isdir(path) or is_complete(Path(path))):
             missing.add(frame)
-        elif receipt is not None and receipt.job == job and records.receipts.newest(path) == receipt:
+        elif receipt is not None and records.receipts.newest(path) == receipt:
             edited.add(frame)
     recipe = records.recipe(job)
-    changes = islice(changed_inputs(records, recipe.inputs if recipe else ()), _MAX_CHANGES)
+    inputs = (
+        recipe.inputs if recipe and not recipe.scan.get("is_copy") else ()
+    )  # such as an upload, which is gone
+    changes = islice(changed_inputs(records, inputs), _MAX_CHANGES)
     return FilesOnDisk(True, format_frames(missing), format_frames(edited - missing), tuple(changes))

@@ -83,7 +83,7 @@ def write_package(client: ApiClient, record: DeliveryRecord, report: Callable[[E
     if order.request.within:
         check_within(output, order.request.within)
     request = request_of(manifest.inputs.job.hex(), order.request)
-    is_allowed = records.may_replace(str(output), output.name) if order.request.update else request.overwrite
+    is_allowed = records.may_replace(str(output), job) if order.request.update else request.overwrite
     overwrite = order.is_there(record.place) or (is_allowed and not order.was_written)
     if (output / "ASSETMAP.xml").exists() and not overwrite:
         report(ExportReport(is_taken=True))

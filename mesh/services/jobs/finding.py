@@ -94,6 +94,12 @@ def find_job(
     return found[0]
 
 
+def last_submission_ms(node: Node, name: str) -> int:
+    """When this machine last submitted a job of that name, or 0."""
+    own = (node.jobs.manifest(job) for job in node.jobs.jobs() if node.jobs.submitter(job) == node.me)
+    return max((one.submitted_ms for one in own if one and one.name == name), default=0)
+
+
 def _job_ids(node: Node, pending: PendingJobs) -> dict[JobId, JobId]:
     """Map every id to its job. A job had another one in data format 1, and while it waited for its files."""
     views = node.jobs

@@ -35,6 +35,7 @@ from mesh.model.ids import DIGEST_SIZE, JobId, short
 from mesh.model.kinds import Kind
 from mesh.model.start_time import read_start
 from mesh.model.status import ENDED, FrameStatus, JobState, JobStatus
+from mesh.model.verdict import Verdict
 from mesh.node.errors import HomeUnwritable, JobHasEnded, JobWasDeleted, UnknownJob
 from mesh.node.journal.writer import unix_ms
 from mesh.node.loading import load_module
@@ -110,6 +111,8 @@ class Host:
     status: Callable[[str], JobStatus | None] = lambda _job: None
     """Looks up a job that another comes after. Raises UnknownJob."""
     delivery: Callable[[JobId], DeliveryDetail] = lambda _job: DeliveryDetail()
+    newest_ms: Callable[[str], int] = lambda _name: 0
+    """When this machine last submitted a job of that name."""
 
 
 class PendingJobs:
@@ -123,6 +126,8 @@ class PendingJobs:
         """Why each that waits does so."""
         self._tasks = ServiceTasks("waiting jobs")
         self._readers = trio.CapacityLimiter(_MAX_READERS)
+        self._finished: set[str] = set()
+        """The awaited jobs that have written their frames, and may be deleted without harm."""
         self._updaters = trio.CapacityLimiter(_MAX_UPDATERS)
         self._changing = trio.Lock()
         """Held while an existing record is read, changed and written."""
@@ -236,6 +241,8 @@ class PendingJobs:
             frame_timeout=math.ceil(request.terms.frame_timeout),
             max_nodes=request.terms.max_nodes,
             start_ms=_start_ms(request.terms.start_at),
+            superseded=bool(record.is_update and record.ended_ms)
+            and self._host.newest_ms(request.name) > record.submitted_ms,
         )
 
     def detail(self, job: JobId) -> JobDetail:
@@ -351,6 +358,14 @@ class PendingJobs:
             except NothingToFollow as error:
                 reason = f"it starts when {error.details['name']} is done, and that job is still waiting for its files"
             except (JobWasDeleted, UnknownJob):
+                if self._waits(job) and (record := self._records[job]).is_update:
+                    reason = "a job that it has waited for was deleted. Run the update again"
+                    with suppress(HomeUnwritable):
+                        await self._conclude(
+                            job,
+                            record.request,
+                            ShotPlan(request.name, UpdateAction.FAILED, reason, stays_stale=True),
+                        )
                 reason = (
                     "it cannot start, because a job that it comes after was deleted or has expired. "
                     f"Run `mesh cancel {short(job)}`, and submit it again without that job in --after"
@@ -436,35 +451,41 @@ class PendingJobs:
             if not self._waits(job) or self._records[job].request is not request:
                 return self._waiting.get(job, "")
             shot, notes = await self._read(run_update, request, job.hex(), after, host.config, host.paths)
-        async with self._changing:
-            if not (is_cancelled := not self._waits(job)):
-                record = self._records[job]
-                jobs = tuple(dict.fromkeys((*(record.outcome.jobs if record.outcome else ()), *shot.jobs)))
-                if record.request is not request:
-                    await self._keep_now(
-                        replace(
-                            record,
-                            outcome=replace(shot, action=UpdateAction.WAIT, jobs=jobs, deferred=job.hex()),
-                        )
-                    )
-                    return self._waiting.get(job, "")
-                renders = (
-                    one
-                    for one in map(host.status, shot.jobs or jobs)
-                    if one and one.kind in (Kind.RENDER, Kind.STILL)
-                )
-                started = next((JobId(bytes.fromhex(one.job)) for one in renders), None)
-                shot = replace(shot, jobs=jobs, deferred="")
-                await self._keep_now(replace(record, started=started, ended_ms=unix_ms(), outcome=shot))
-        if is_cancelled:
+        if await self._conclude(job, request, shot):
+            for text in (*(note.text for note in notes), *shot.left):
+                host.say("scene-warning", f"{request.name}: {text}", self.become(job))
+        elif not self._waits(job):  # it was cancelled meanwhile
             await self._read(cancel_jobs, host.paths, shot.jobs)
-            return ""
+        return self._waiting.get(job, "")
+
+    async def _conclude(self, job: JobId, request: PendingRequest, shot: ShotPlan) -> bool:
+        """Record what an update has done, and return whether that has ended it."""
+        host = self._host
+        async with self._changing:
+            if not self._waits(job):
+                return False
+            record = self._records[job]
+            before = record.outcome or replace(shot, frames="", jobs=())
+            made = [one for one in map(host.status, shot.jobs) if one and one.state is not JobState.CANCELLED]
+            renders = (JobId(bytes.fromhex(one.job)) for one in made if one.kind in (Kind.RENDER, Kind.STILL))
+            shot = replace(shot, jobs=tuple(dict.fromkeys((*before.jobs, *shot.jobs))))
+            record = replace(record, awaited=(*record.awaited, *(one.job for one in made)))
+            if shot.deferred and shot.frames and (shot.frames, shot.reason) == (before.frames, before.reason):
+                reason = "its frames vanish before its movie is made. Make that with `mesh encode`"
+                shot = replace(shot, action=UpdateAction.FAILED, reason=reason, stays_stale=True)
+            elif record.request is not request:
+                await self._keep_now(
+                    replace(record, outcome=replace(shot, action=UpdateAction.WAIT, deferred=job.hex()))
+                )
+                return False
+            started = None if shot.action is UpdateAction.FAILED else next(renders, None)
+            await self._keep_now(
+                replace(record, started=started, ended_ms=unix_ms(), outcome=replace(shot, deferred=""))
+            )
         self._waiting.pop(job, None)
         host.say("job-begun", f"{request.name} was compared with its files: {shot.reason}", started or job)
-        for text in (*(note.text for note in notes), *shot.left):
-            host.say("scene-warning", f"{request.name}: {text}", started or job)
         host.touch()
-        return ""
+        return True
 
     async def _read(self, function: Callable[..., T], *arguments: object) -> T:
         """A scene's share may hang. That must take no thread from the rest of the node, and not delay its shutdown."""
@@ -477,8 +498,14 @@ class PendingJobs:
         jobs: list[str] = []
         for text in request.terms.after:
             record = self._records.get(JobId(bytes.fromhex(text)))
-            jobs += record.outcome.jobs if record and record.outcome and record.is_carried_out else [text]
-        return [self._newest(one) for one in map(self._host.status, jobs) if one]
+            jobs += record.awaited if record and record.is_carried_out else [text]
+        found = []
+        for text in jobs:
+            with suppress(*(JobWasDeleted, UnknownJob) * (text in self._finished)):
+                if status := self._host.status(text):
+                    found.append(self._newest(status))
+                    self._finished.update([text] * (found[-1].verdict is Verdict.CURRENT))
+        return found
 
     def _newest(self, job: JobStatus) -> JobStatus:
         """An update cancels the older versions of its shot, including those that wait."""

@@ -25,6 +25,8 @@ class PendingRecord:
     """The job that it becomes, while that job's movie is being submitted."""
     outcome: ShotPlan | None = None
     """For an update, what it has done so far."""
+    awaited: tuple[str, ...] = ()
+    """Those of its jobs that others wait for. A job that was cancelled before only writes the frames that it has."""
 
     @property
     def is_update(self) -> bool:

@@ -1,0 +1,89 @@
+"""Cases of `--update` that the generated weeks do not reach, on their farm."""
+
+from __future__ import annotations
+
+import sys
+from contextlib import closing
+
+import pytest
+
+from tests.support.real_nodes import PATIENCE
+from tests.week.farm import virtual_farm
+from tests.week.film import Film, Shot
+from tests.week.film_rules import settle, shot_reports
+from tests.week.film_steps import SHOTS, edit, run, submit
+from tests.week.model import DESK
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
+
+
+@pytest.fixture(scope="module")
+def farm(tmp_path_factory):
+    with virtual_farm(tmp_path_factory.mktemp("updates")) as running:
+        yield running
+
+
+@pytest.fixture
+def film(farm):
+    with closing(Film(farm, "local")) as one:
+        farm.set_conditions(0, ())
+        yield one
+
+
+def test_a_dry_run_gives_each_shot_its_reason_and_changes_nothing(film):
+    submit(film, SHOTS, "--update")
+    edit(film, "chair")
+    _, output = submit(film, SHOTS, "--update", "--dry-run")
+    assert output.splitlines()[:5] == [
+        "hall: lib/chair.txt changed",
+        "yard: lib/chair.txt changed",
+        "van: up to date",
+        "comp: waits for hall",
+        "grade: waits for comp",
+    ]
+
+    submit(film, ["van"], "--update", "--dry-run", "--name", "other")
+    edit(film, "van")
+    assert submit(film, ["van"], "--update")[0] == 0
+
+
+def test_a_movie_that_the_shot_has_not_written_is_left(film):
+    submit(film, ["hall"], "--update")
+    run(film, DESK, "encode", "hall", "-o", film.folder / "yard.mp4", "--fps", 24)
+    before = film.files()["yard.mp4"]
+    code, output = submit(film, ["yard"], "--update")
+    assert (code, film.files()["yard.mp4"]) == (1, before)
+    assert "no version of yard has written it" in output
+
+
+def test_shots_that_read_each_other_are_refused(film):
+    film.shots["hall"] = Shot("hall", plate="comp")
+    code, output = submit(film, ["hall", "comp"], "--update")
+    assert (code, "read each other's files" in output, film.client(DESK).jobs()) == (2, True, ())
+
+
+def test_only_a_stale_shot_gets_a_new_version_folder(film):
+    def versions(shot):
+        return sorted(one.name for one in (film.folder / "out" / shot).iterdir())
+
+    for _ in range(2):
+        assert submit(film, ["hall", "van"], "--update", "--new-version")[0] == 0
+        edit(film, "tree")
+    assert (versions("hall"), versions("van")) == (["v001"], ["v001", "v002"])
+    jobs = [job for job in film.client(DESK).jobs() if job.name == "van"]
+    assert [job.folded for job in jobs] == [False, True]
+    assert film.client(DESK).job("van").status.job == jobs[0].job
+
+
+def test_the_command_ends_if_a_job_that_a_shot_waits_for_is_deleted(film):
+    film.farm.set_rendering(False)
+    file = film.save("two.toml", film.job_file([film.shots["hall"], film.shots["comp"]]))
+    command, client = film.start(DESK, "submit", file, "--update", "--json"), film.client(DESK)
+    next(True for _ in film.farm.moments() if "comp" in shot_reports(command.output()))
+    client.delete_jobs("hall")
+    assert command.process.wait(PATIENCE) == 1, command.output()
+    assert shot_reports(command.output())["comp"]["action"] == "failed"
+
+    film.farm.set_rendering(True)
+    assert submit(film, ["hall", "comp"], "--update")[0] == 0
+    assert [job.folded for job in settle(film) if job.name == "comp"] == [False, True]
