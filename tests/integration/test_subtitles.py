@@ -70,7 +70,7 @@ def test_a_shot_s_subtitles_stay_on_their_frames_when_it_is_resubmitted(mesh, cl
     assert in_movie("a.mp4") == {"deu": CUES, "eng": CUES[:1]}
     assert in_package("imf") == {"de subtitles": CUES, "en captions": CUES[:1]}
     if not waits:
-        os.utime("b.srt", (2e9, 2e9))
+        Path("b.srt").write_text(HELLO + BYE)
         mesh("resubmit", "bg", "--frames", "1-10")
         wait_until_delivered(client, 2)
         assert in_movie("a.mp4")["deu"] == in_package("imf")["de subtitles"] == later(CUES, 80)

@@ -276,7 +276,7 @@ def test_scripts_commands_files_and_folders_need_the_owner_s_permission(ada, gra
         "size": None,
         "spec": {"engine": "command", "update": True},
     }
-    assert WebUser.of(grace, "artist").post("/v1/pending-jobs", update).kind == "NotAllowedOnWeb"
+    assert WebUser.of(grace, "artist").post("/v1/pending-jobs", update).kind == "WebRefusal"
 
 
 def test_an_upload_reads_nothing_outside_itself(ada, tmp_path):

@@ -126,7 +126,7 @@ def update_is_a_clean_render(
                 # All files of a frame are written together, and one of the others may be protected.
                 if not (left and len(shot.files) > shot.length):
                     yield f"{path} holds {after.get(path)}, which a clean render does not give"
-            elif was_clean and after[path] != before[path] and "no longer has" not in report["reason"]:
+            elif was_clean and after[path] != before[path] and "all frames" not in report["reason"]:
                 is_whole = all(one in before for one, its in shot.files.items() if its == frame)
                 yield from [f"{path} was current, but was rendered again: {report['reason']}"] * is_whole
         if (

@@ -87,3 +87,21 @@ def test_the_command_ends_if_a_job_that_a_shot_waits_for_is_deleted(film):
     film.farm.set_rendering(True)
     assert submit(film, ["hall", "comp"], "--update")[0] == 0
     assert [job.folded for job in settle(film) if job.name == "comp"] == [False, True]
+
+
+def test_an_abandoned_version_leaves_neither_its_name_nor_its_movie_behind(film):
+    submit(film, ["yard"], "--update")
+    edit(film, "yard")
+    submit(film, ["yard"], "--update", "--deliver", "--paused")
+    edit(film, "yard", -1)
+    assert submit(film, ["yard"], "--update")[0] == 0
+    settle(film)
+    assert film.client(DESK).job("yard").status.verdict == "current"
+
+    film.farm.set_conditions(0, [2])
+    edit(film, "yard", 2)
+    assert submit(film, ["yard"], "--update")[0] == 1
+    film.farm.set_conditions(0, [])
+    edit(film, "yard")
+    assert submit(film, ["yard"], "--update")[0] == 0
+    assert {job.verdict for job in settle(film) if not (job.folded or job.hidden)} == {"current"}

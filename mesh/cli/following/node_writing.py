@@ -123,7 +123,8 @@ class NodeWriting:
         stage = "writing" if job.state is JobState.DONE else tenths
         if segments is not None:
             stage = f"{segments.frames_done} of {segments.frames_total} segments encoded"
-        waiting = job.delivery_waiting or (segments or job).waiting
+        is_progress = job.kind is Kind.PACKAGE and job.delivery is not DeliveryState.HELD
+        waiting = ("" if is_progress else job.delivery_waiting) or (segments or job).waiting
         return f"{job.name}: {stage}{f'; waiting: {waiting}' * bool(waiting)}"
 
     def _segments(self, movie: JobStatus) -> JobStatus | None:

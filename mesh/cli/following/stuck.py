@@ -48,5 +48,5 @@ def why_stopped(client: Client, shot: JobStatus | None, *parts: JobStatus) -> st
     for job in (*([stopped_by(client, shot) or shot] if shot else ()), *parts):
         if job.state in (JobState.FAILED, JobState.CANCELLED):
             retry = f" Try again with: {steering_command('retry', job)}" * (job.state is JobState.FAILED)
-            return f"{job.name} is {job.state.value}. {' '.join(job.failures[:1])}{retry}".strip()
+            return f"{job.name} {'has failed' if retry else 'is cancelled'}. {' '.join(job.failures[:1])}{retry}".strip()
     return ""

@@ -95,7 +95,7 @@ class Comparison:
             reason = "another machine has written" if newest else "it cannot tell what is in"
             return FileState(frame, path, State.PROTECTED, reason)
         why = self.why_stale(own.job) or ("" if own.look == self._look else "the view or the format changed")
-        if not why:
+        if not why and (is_held or not os.path.isdir(path)):  # a package that was changed is damaged
             return FileState(frame, path, State.CURRENT if is_held else State.RETOUCHED, "", own)
         if not is_held:
             return FileState(frame, path, State.PROTECTED, "somebody has changed", own)

@@ -12,6 +12,7 @@ from fnmatch import fnmatchcase
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 
+from mesh.api.bodies.plans import NoteKind
 from mesh.api.client import ApiClient
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.planning.clashes import ReadsOldFrames
@@ -181,4 +182,5 @@ def _waiting(job: PlannedJob, read: Mapping[_Writer, str]) -> PlannedJob:
     update = replace(
         job.update, waits_for=tuple(shots), waits_on_farm=tuple(dict.fromkeys(others)), is_deferred=True
     )
-    return replace(job, update=replace(update, left=(), is_protected=False, is_stuck=False))
+    notes = tuple(one for one in job.notes if not (is_lacking and one.kind is NoteKind.SCENE))
+    return replace(job, notes=notes, update=replace(update, left=(), is_protected=False, is_stuck=False))

@@ -97,7 +97,10 @@ class Updater:
             listed(dict.fromkeys(work.reasons)),
             work.is_stale,
             tuple(work.continued),
-            tuple(one.job for one in older if set(job.scene.frames).issuperset(parse_frames(one.frames))),
+            (
+                *(one.job for one in older if set(job.scene.frames).issuperset(parse_frames(one.frames))),
+                *work.superseded,
+            ),
             source.job if source else "",
             next(iter(holders), ""),
             tuple(left),
@@ -227,15 +230,24 @@ class Updater:
             found = part.state(1, path)
         if found.state is State.CURRENT and work.is_stale:
             found = found._replace(state=State.STALE)
-        for status in here if not work.is_stale or not work.needed else ():
+        for status in here:
             is_due = status.delivery in UNDER_WAY
             is_lost = status.state is JobState.CANCELLED or status.successor or part.why_stale(status.job)
             can_restore = status.kind is Kind.MOVIE or status.verdict is not Verdict.REPLACED
-            if not is_lost and (is_due or (found.state in _NEEDED and can_restore)):
+            recipe = self.records.recipe(status.job)
+            is_unfinished = (status.movie or status).state not in (JobState.DONE, JobState.CANCELLED)
+            if is_lost and is_unfinished and recipe and self.records.shot_name(recipe) == work.job.name:
+                work.superseded.append(status.job)
+            if (
+                not is_lost
+                and not (work.is_stale and work.needed)
+                and (is_due or (found.state in _NEEDED and can_restore))
+            ):
                 work.continued.append(Continued(status, "", is_due))
-                work.reasons += (
-                    [f"{output.name} is missing"] if found.state is State.MISSING and not is_due else []
-                )
+                if not (is_due or work.is_stale):
+                    work.reasons.append(
+                        f"{output.name}: {found.reason}" if found.reason else f"{output.name} is missing"
+                    )
                 return False
         if found.state not in _NEEDED:
             work.parts.append(found)
@@ -263,6 +275,7 @@ class _Work:
         self.job, self._states = job, states
         self.parts: list[FileState] = []
         self.continued: list[Continued] = []
+        self.superseded: list[str] = []
         self._due: set[int] = set()
         self.needed = {one.frame for one in states if one.state in _NEEDED}
         self.blocked = {one.frame for one in states if one.state is State.PROTECTED} - self.needed
@@ -299,7 +312,7 @@ def _why_not_from_files(job: PlannedJob, parts: Sequence[Path], states: Iterable
     is_package = job.package is not None and job.package.output in parts
     has_pictures = bool(job.scene.files) or ".png" in job.pattern.endings
     if is_package or not has_pictures or any(one.state is State.PROTECTED for one in states):
-        return f"{parts[-1].name} needs frames that the farm no longer has"
+        return f"{parts[-1].name} needs a job with all frames"
     return ""
 
 
@@ -311,7 +324,7 @@ def _left(
         groups[one.reason].append(one)
     for reason, files in groups.items():
         if reason:
-            yield f"--update leaves {_names(files)}, because {reason} {_them(files)}. Use --overwrite to replace {_them(files)}"
+            yield f"--update leaves {_names(files)}, because {reason} {_them(files)}. Delete {_them(files)} and update again, or use --overwrite in place of --update"
         else:
             yield f"--update leaves {_names(files)}, because somebody has changed {_them(files)}"
     for is_old, what in (
@@ -320,16 +333,14 @@ def _left(
     ):
         if files := [one for one in leftovers if one.frame not in rendered and bool(one.reason) is is_old]:
             frames = frames_in_words({one.frame for one in files})
-            yield f"--update leaves {_names(files)} ({frames}) {what}. This request does not write {_them(files)}"
+            yield f"--update leaves {_names(files)}{'' if files[_NAMED_FILES:] else f' ({frames})'} {what}. This request does not write {_them(files)}"
 
 
 def _names(files: Sequence[FileState]) -> str:
     paths = sorted(one.path for one in files)
     names = [paths[0], *(os.path.relpath(path, os.path.dirname(paths[0])) for path in paths[1:_NAMED_FILES])]
     more = frames_in_words({one.frame for one in files})
-    return listed(
-        [*names, f"{len(paths) - _NAMED_FILES} more files of {more}"] if paths[_NAMED_FILES:] else names
-    )
+    return listed([*names, f"{len(paths) - _NAMED_FILES} more ({more})"] if paths[_NAMED_FILES:] else names)
 
 
 def _them(files: Sequence[FileState]) -> str:

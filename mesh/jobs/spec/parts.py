@@ -57,7 +57,9 @@ def existing_of(spec: JobSpec) -> Existing:
     if spec.overwrite and spec.skip_existing:
         raise BadSpec(reason="--overwrite and --skip-existing cannot be used together.")
     if spec.update and (spec.overwrite or spec.skip_existing or spec.destination):
-        raise BadSpec(reason="--update cannot be used with --overwrite, --skip-existing or a `destination`.")
+        raise BadSpec(
+            reason=f"--update cannot be used with {'a `destination`' if spec.destination else '--overwrite or --skip-existing'}."
+        )
     if spec.overwrite or spec.update:
         return Existing.OVERWRITE
     return Existing.SKIP if spec.skip_existing else Existing.REFUSE

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from typing import Protocol
 
-from mesh.api.bodies.delivery import DeliveryDetail, WrittenFrames
+from mesh.api.bodies.delivery import DeliveryDetail, FilesOnDisk, WrittenFrames
 from mesh.model.delivery import Destination
 from mesh.model.ids import JobId
 
 
 class DeliveryControl(Protocol):
     def detail(self, job: JobId, after: int) -> DeliveryDetail: ...
+
+    async def on_disk(self, job: JobId) -> FilesOnDisk: ...
 
     async def deliver(self, job: JobId, destination: Destination) -> None: ...
 

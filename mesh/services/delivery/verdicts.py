@@ -192,7 +192,10 @@ class VerdictTracker:
         return manifest.name if manifest else self._names.get(job, "another job")
 
     def _newer_versions(self) -> dict[JobId, JobId]:
-        """Map each version of a shot to the next. One that has taken its files back comes after those that it took them from."""
+        """Map each version of a shot to the next. One that has taken its files back comes after those that it took them from.
+
+        One that was cancelled before it wrote anything comes first.
+        """
         shots: dict[tuple[str, ...], list[JobId]] = defaultdict(list)
         for job, deliverer in self._deliverers.items():
             if (
@@ -207,9 +210,14 @@ class VerdictTracker:
         versions = (sorted(jobs, key=partial(self._age, set(jobs))) for jobs in shots.values() if jobs[1:])
         return {old: new for jobs in versions for old, new in pairwise(jobs)}
 
-    def _age(self, versions: set[JobId], job: JobId) -> tuple[bool, int]:
+    def _age(self, versions: set[JobId], job: JobId) -> tuple[bool, bool, int]:
         manifest, record = self._views.manifest(job), self._deliverers[job].record
-        return versions.isdisjoint(record.ceded_to), manifest.submitted_ms if manifest else 0
+        is_abandoned = self._views.cancelled(job) and not (record.written or record.ceded_to)
+        return (
+            not is_abandoned,
+            versions.isdisjoint(record.ceded_to),
+            manifest.submitted_ms if manifest else 0,
+        )
 
 
 @lru_cache(maxsize=4096)
