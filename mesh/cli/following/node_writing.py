@@ -19,7 +19,8 @@ from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.model.verdict import Verdict
 from mesh.model.words import harmless, plural
 
-_PAUSE = 0.25
+_PAUSE_FOR_A_JOB, _MAX_PAUSE = 0.03, 3.0
+"""Seconds. A job's status costs the node about a millisecond."""
 
 
 class NodeWriting:
@@ -52,7 +53,7 @@ class NodeWriting:
                 if not (self._told or has_more):
                     return self.code
                 if len(self._told) > 1:  # the status of a film is long, and changes with every frame
-                    time.sleep(_PAUSE)
+                    time.sleep(min(_MAX_PAUSE, _PAUSE_FOR_A_JOB * len(mesh.jobs)))
                 mesh = self._client.wait_status(mesh.revision, 1.0)
         except KeyboardInterrupt:
             self._client.close()  # discard any response that is still in flight
