@@ -26,7 +26,8 @@ def test_a_folder_of_format_2_keeps_its_bytes_and_every_file_has_a_declared_form
     unpack(release, tmp_path)
     paths = Paths(tmp_path / node, tmp_path / node)
     before = contents(paths.home)
-    declared_by = json.loads(before.pop("formats.json", "{}")).get("release", __version__)
+    old = json.loads(before.pop("formats.json", "{}"))
+    declared_by = old["release"] if old.get("formats", {}).keys() == PARTS.keys() else __version__
 
     upgrade_identity(paths)
     upgrade_jobs(paths, CacheConfig(), load(paths.identity))

@@ -121,6 +121,8 @@ class Job:
     """Whether it was made from other frames than its source has now."""
     was_changed: bool = False
     """Whether anything has happened to its frames or files that can outdate other jobs."""
+    has_lost_plate: bool = False
+    """Whether any job has replaced the plate that it has read."""
 
     def __repr__(self) -> str:
         return f"job {self.number}"
@@ -161,7 +163,7 @@ class Job:
     @property
     def may_be_stale(self) -> bool:
         sources = filter(None, (self.after, self.shot))
-        return any(source.was_changed or source.may_be_stale for source in sources)
+        return self.has_lost_plate or any(source.was_changed or source.may_be_stale for source in sources)
 
     @property
     def is_written(self) -> bool:
@@ -384,7 +386,10 @@ class Model:
         return new
 
     def _successor(self, old: Job, machine: str) -> Job:
-        kept = {name: getattr(old, name) for name in ("version", "plate", "after", "reads_after", "is_stale")}
+        kept = {
+            name: getattr(old, name)
+            for name in ("version", "plate", "after", "reads_after", "is_stale", "has_lost_plate")
+        }
         new = old.successor = self._add(old.request, old.frames, machine, **kept)
         new.scout, new.max_nodes, new.is_early = old.scout, old.max_nodes, old.is_early
         self._ranks[new] = min(rank for job, rank in self._ranks.items() if job.newest is new)
@@ -545,6 +550,11 @@ class Model:
         """Write a file. `informed` are the machines that get to know it."""
         path = path_of(pattern, frame)
         self.files[path] = job.rendered[frame]
+        for old in self.jobs:  # receipts outlive their jobs, and need no `after`
+            old.was_changed |= old.deleted and old.output is not None and old.output.pattern == pattern
+            old.has_lost_plate |= (
+                old.plate not in (None, self.files[path]) and path == f"{old.request.shot}/{PLATE}"
+            )
         for old in self.live:
             output = old.output
             if output is None or output.pattern != pattern:

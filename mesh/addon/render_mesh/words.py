@@ -20,7 +20,7 @@ _BUTTONS = {
         "ask one of its admins for an invite code and press “Join a Farm”"
     ),
     "run `mesh join --create`": "press “Start a New Farm”",
-    "Use --overwrite to replace": f"Turn off “{UPDATE}” and enable Output > Overwrite to replace",
+    "use --overwrite in place of --update": "turn that option off and enable Output > Overwrite",
     "--update": f"“{UPDATE}”",
 }
 _START_NOW = "to start now, clear “Start At” and render it again"
