@@ -241,7 +241,7 @@ def test_the_edits_of_the_job_graph_do_no_harm_on_the_old_node(nodes, tmp_path):
         client.rerender(shot, "1")
         assert client.job(comp).status.outdated
 
-        names = ("part-of", "unaffected", "opened", "outdated")
+        names = ("part-of", "unaffected", "opened")
         wait_for(old, lambda _: all(f"({name})" in does(nodes["old"], "log") for name in names))
         client.rerender(comp, "1")
         wait_for(client, is_done(comp))

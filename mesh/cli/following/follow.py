@@ -22,10 +22,9 @@ from mesh.cli.following.following import (
     with_advice,
 )
 from mesh.cli.following.interrupting import continues
-from mesh.cli.following.node_writing import has_stopped_writing
 from mesh.cli.following.remarks import remark_sentence, unreachable_sites
 from mesh.cli.following.report import Closing
-from mesh.cli.following.stuck import newest, stopped_by
+from mesh.cli.following.stuck import has_stopped_writing, newest, stopped_by
 from mesh.cli.shared.pipes import drop_output, ending_with_reader
 from mesh.control.client import Client
 from mesh.engines.output.writer_client import WriterClient

@@ -10,12 +10,12 @@ import click
 
 from mesh.api.convert import to_json
 from mesh.api.errors import RefusedByNode
-from mesh.cli.following.stuck import newest, stopped_by, why_stopped
+from mesh.cli.following.stuck import has_stopped_writing, newest, stopped_by, why_stopped
 from mesh.control.client import Client
 from mesh.errors import ExitCode
-from mesh.model.delivery import UNDER_WAY, DeliveryState
+from mesh.model.delivery import DeliveryState
 from mesh.model.kinds import Kind
-from mesh.model.status import ENDED, JobState, JobStatus
+from mesh.model.status import JobState, JobStatus
 from mesh.model.verdict import Verdict
 from mesh.model.words import harmless, plural
 
@@ -151,10 +151,6 @@ class NodeWriting:
             }
             segments = self._segments(job)
             click.echo(json.dumps(to_json(facts | ({"segments": segments.job} if segments else {}))))
-
-
-def has_stopped_writing(job: JobStatus) -> bool:
-    return job.state in ENDED and job.delivery not in UNDER_WAY
 
 
 def _is_render(job: JobStatus) -> bool:

@@ -7,6 +7,7 @@ import re
 from mesh.api.errors import RefusedByNode
 from mesh.cli.shared.printed import steering_command
 from mesh.control.client import Client
+from mesh.model.delivery import UNDER_WAY
 from mesh.model.status import ENDED, JobState, JobStatus
 
 _SHORT_ID = re.compile(r"([0-9a-f]{4}-[0-9a-f]{4})\)?$")
@@ -31,6 +32,10 @@ def stopped_by(client: Client, job: JobStatus) -> JobStatus | None:
                 return before
             waiting.append(before)
     return None
+
+
+def has_stopped_writing(job: JobStatus) -> bool:
+    return job.state in ENDED and job.delivery not in UNDER_WAY
 
 
 def newest(client: Client, job: str) -> JobStatus:

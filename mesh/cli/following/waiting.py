@@ -9,7 +9,6 @@ import click
 
 from mesh.api.bodies.core import SubmitReceipt
 from mesh.api.bodies.movies import MovieJobs
-from mesh.cli.following.node_writing import NodeWriting
 from mesh.cli.shared.printed import collect_command
 from mesh.control.client import Client
 from mesh.engines.protocol import Existing
@@ -88,6 +87,8 @@ def wait_for_parts(client: Client, jobs: Sequence[Awaited], code: ExitCode, *, a
     ]
     if code is ExitCode.INTERRUPTED or not parts:
         return code
+    from mesh.cli.following.node_writing import NodeWriting
+
     writing = NodeWriting(client, as_json=as_json)
     writing.add(parts, [client.job(one.receipt.job.hex()).status.job for one in jobs])
     return max(code, writing.wait())

@@ -11,7 +11,6 @@ from mesh.api.bodies.plans import PlanNote, PlanStep, PlanSummary, StepKind
 from mesh.api.errors import NoNode
 from mesh.cli.shared.common import connect, print_json, print_table, telling
 from mesh.cli.shared.solo import is_farm_member
-from mesh.cli.submitting.updating import report_shots
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.errors import ExitCode, MeshError
@@ -98,6 +97,8 @@ def print_notes(notes: Iterable[PlanNote], *, names_jobs: bool = False) -> None:
 
 
 def print_plan(jobs: Sequence[PlannedJob], notes: Sequence[PlanNote]) -> None:
+    from mesh.cli.submitting.updating import report_shots
+
     steps, shots = steps_of(jobs), shots_of(jobs)
     if any(job.spec.as_json for job in jobs):
         print_json(PlanSummary(steps, (*notes, *(note for job in jobs for note in job.notes)), shots=shots))

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 
 import click
 
+from mesh.api.bodies.plans import ShotPlan
 from mesh.api.convert import to_json
 from mesh.cli.following.delivering import where_frames_go
-from mesh.cli.following.node_writing import NodeWriting
 from mesh.cli.following.waiting import Awaited, report_left, wait_for_jobs, wait_for_parts
 from mesh.cli.jobs.collect import nothing_to_write
 from mesh.cli.shared.printed import collect_command
@@ -17,7 +17,6 @@ from mesh.cli.shared.solo import any_node, for_commands, is_farm_member
 from mesh.cli.submitting.farm import NO_ANSWER, find_farm, hand_over
 from mesh.cli.submitting.planning import detach_flag, print_notes
 from mesh.cli.submitting.storing import storing_progress
-from mesh.cli.submitting.updating import AwaitedFilm, report_shots
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.errors import ExitCode, MeshError
@@ -78,7 +77,7 @@ def submit_jobs(planner: Planner, jobs: Sequence[PlannedJob]) -> ExitCode:
             nothing_to_write(None, job.pattern, job.spec.as_json)
     jobs = [job for job in jobs if job.frames or job.update]
     if not any(job.has_work or (job.update and job.update.superseded) for job in jobs):
-        return report_shots(shots_of(jobs), as_json=any(job.spec.as_json for job in jobs))
+        return _report_shots(shots_of(jobs), as_json=any(job.spec.as_json for job in jobs))
     with any_node(Paths.locate()) as (client, temporary):
         farm = temporary and is_farm_member(Paths.locate())
         if farm:
@@ -90,6 +89,14 @@ def submit_jobs(planner: Planner, jobs: Sequence[PlannedJob]) -> ExitCode:
         except KeyboardInterrupt:
             end_line_of_ctrl_c()
             raise (PerhapsSubmitted if submission.may_exist else NothingSubmitted)() from None
+
+
+def _report_shots(shots: Sequence[ShotPlan], *, as_json: bool) -> ExitCode:
+    if not shots:  # most requests update nothing, and need not load this
+        return ExitCode.DONE
+    from mesh.cli.submitting.updating import report_shots
+
+    return report_shots(shots, as_json=as_json)
 
 
 def _submit(planner: Planner, submission: PlanSubmission, jobs: Sequence[PlannedJob]) -> None:
@@ -106,7 +113,7 @@ def _submit(planner: Planner, submission: PlanSubmission, jobs: Sequence[Planned
 def _finish(client: Client, submission: PlanSubmission, *, temporary: bool, farm: bool) -> ExitCode:
     jobs, shots = submission.jobs, submission.shots
     as_json = any(job.spec.as_json for job in (*(one.planned for one in jobs), *shots))
-    updated = report_shots(shots.values(), as_json=as_json)
+    updated = _report_shots(list(shots.values()), as_json=as_json)
     for one in jobs:
         if one.planned.spec.detaches:
             stranded = temporary and not (farm and hand_over(client, one.receipt.job.hex()))
@@ -124,6 +131,8 @@ def _finish(client: Client, submission: PlanSubmission, *, temporary: bool, farm
             _check_parts_exist(one)
     awaited = [shot for job, shot in shots.items() if not job.spec.detaches]
     if awaited and code is not ExitCode.INTERRUPTED:
+        from mesh.cli.submitting.updating import AwaitedFilm
+
         code = max(code, AwaitedFilm(client, awaited, as_json=as_json).wait())
     attached = (one for one in jobs if not one.planned.spec.detaches)
     if farm and not all([hand_over(client, one.receipt.job.hex()) for one in attached]):  # noqa: C419 - each must run
@@ -210,4 +219,6 @@ def _report_detached(client: Client, job: SubmittedJob, *, stranded: bool) -> No
         click.echo(f"{planned.name} is submitted as {name}{safe}. {ends}{where_frames_go(status, command)}")
     movies = [movie.movie for movie, wish in zip(job.movies, planned.movies, strict=False) if wish.deliver]
     for part in filter(None, (*movies, job.package)):
+        from mesh.cli.following.node_writing import NodeWriting
+
         NodeWriting(client, as_json=spec.as_json).report_submitted(part.hex())

@@ -43,6 +43,8 @@ class Takeovers:
             for other in rivals:
                 await other.try_to_check_owners()
                 await other.try_to_save()
+                if other.record.package:  # its delivery says whether it was replaced
+                    other.report()
         await self._verdicts.written(deliverer.record.place.real_folder, is_last=is_last)
 
     def review_shares(self, now: float) -> float:
