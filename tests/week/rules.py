@@ -12,6 +12,7 @@ from mesh.model.frames import format_frames
 from mesh.model.ids import short
 from mesh.model.kinds import Kind
 from mesh.model.status import JobState, JobStatus
+from mesh.model.verdict import Verdict
 from mesh.ui.delivered import delivered_cell
 from tests.support.real_nodes import PATIENCE
 from tests.week.film_rules import views_agree
@@ -70,9 +71,13 @@ def is_idle(studio: Studio, seen: Observation) -> Iterator[str]:
             "started": (bool(status.submitter_node), bool(job.version)),
         }
         if not job.shot and not job.ended:
+            is_replaced = status.verdict is Verdict.REPLACED  # nobody is asked to review such a job
             shown["paused"] = (status.state is JobState.PAUSED, job.paused or job.is_scouted)
             shown["scout frames"] = (status.scout, job.scout)
-            shown["for review"] = (status.waiting.startswith("it is paused for review"), job.is_scouted)
+            shown["for review"] = (
+                status.waiting.startswith("it is paused for review"),
+                job.is_scouted and not is_replaced,
+            )
             shown["machine limit"] = (status.max_nodes, job.max_nodes)
             shown["early"] = (status.start_ms > time.time() * 1000, job.is_early)
         if job.failed:
