@@ -44,6 +44,6 @@ def note_if_stale(job: JobStatus) -> None:
     elif job.successor:
         newer = short(bytes.fromhex(job.successor))
         click.echo(f"Note: {job.name} was resubmitted as {newer}. This command uses the old job.", err=True)
-    elif job.superseded:
+    elif job.superseded and job.newer_version:  # an update that never became a job has none
         newer = short(bytes.fromhex(job.newer_version))
         click.echo(f"Note: {job.name} has a newer version, {newer}. This command uses the old one.", err=True)
