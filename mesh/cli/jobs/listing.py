@@ -212,8 +212,11 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
             click.echo(f"{_names([job])} is outdated: {job.outdated}")
         if job.reuse_summary and job.verdict not in (Verdict.RESUBMITTED, Verdict.REPLACED):
             click.echo(f"{_names([job])}: {job.reuse_summary}")
-    for reported in {job.submitter_node: job for job in shown[::-1] if job.verdict_ms}.values():
-        alike = [job for job in shown if job.verdict_ms and job.submitter_node == reported.submitter_node]
+    absent: dict[str, list[JobStatus]] = {}
+    for job in reversed(shown):
+        if job.verdict_ms:
+            absent.setdefault(job.submitter_node, []).insert(0, job)
+    for alike in absent.values():
         click.echo(f"{_names(alike)}: as of {verdict_age(max(alike, key=lambda job: job.verdict_ms))}.")
 
 

@@ -204,11 +204,7 @@ class PendingJobs:
             name=request.name,
             submitter=request.submitter,
             submitted_ms=record.submitted_ms,
-            state=JobState.FAILED
-            if record.has_failed
-            else JobState.CANCELLED
-            if record.ended_ms
-            else JobState.WAITING,
+            state=record.state,
             engine=request.engine,
             frames=format_frames(request.frames),
             frames_total=len(request.frames),
@@ -501,10 +497,14 @@ class PendingJobs:
             jobs += record.awaited if record and record.is_carried_out else [text]
         found = []
         for text in jobs:
-            with suppress(*(JobWasDeleted, UnknownJob) * (text in self._finished)):
+            try:
                 if status := self._host.status(text):
                     found.append(self._newest(status))
-                    self._finished.update([text] * (found[-1].verdict is Verdict.CURRENT))
+                    if found[-1].verdict is Verdict.CURRENT:
+                        self._finished.add(text)
+            except (JobWasDeleted, UnknownJob):
+                if text not in self._finished:
+                    raise
         return found
 
     def _newest(self, job: JobStatus) -> JobStatus:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -111,14 +111,21 @@ def plan_arrived(
         raise error
     pattern = parse_output(spec.output, scene.name, (), len(scene.frames), scene.files)
     job = PlannedJob(scene, pattern, scene.frames, spec.output, request.terms.destination, notes=tuple(notes))
+    caller = node_caller(config, paths, lambda _spec: ApiClient.connect(paths))
+    return with_package(plan_movie(job, caller, scratch_folder), caller)
+
+
+def node_caller(
+    config: NodeConfig, paths: Paths, connect: Callable[[JobSpec], AbstractContextManager[ApiClient]]
+) -> Caller:
+    """The node reads sound and subtitles in child processes."""
     environment = node_environment(paths, config.engines)
-    caller = Caller(
+    return Caller(
         paths,
-        lambda _spec: ApiClient.connect(paths),
+        connect,
         check_sound=partial(check_sound_in_child, environment),
         read_subtitles=partial(read_subtitles_in_child, environment),
     )
-    return with_package(plan_movie(job, caller, scratch_folder), caller)
 
 
 def _progressing_jobs(paths: Paths) -> list[JobStatus]:

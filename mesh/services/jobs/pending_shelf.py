@@ -9,6 +9,7 @@ from mesh.api.bodies.core import PendingRequest
 from mesh.api.bodies.plans import ShotPlan, UpdateAction
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId
+from mesh.model.status import JobState
 from mesh.services.shelf import Shelf
 
 
@@ -35,6 +36,13 @@ class PendingRecord:
     @property
     def has_failed(self) -> bool:
         return self.outcome is not None and self.outcome.action is UpdateAction.FAILED
+
+    @property
+    def state(self) -> JobState:
+        """As long as it has not become a job."""
+        if self.has_failed:
+            return JobState.FAILED
+        return JobState.CANCELLED if self.ended_ms else JobState.WAITING
 
     @property
     def is_carried_out(self) -> bool:

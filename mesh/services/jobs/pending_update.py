@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import nullcontext, suppress
 from dataclasses import replace
-from functools import partial
 
 from mesh.api.bodies.core import JobAction, PendingRequest
 from mesh.api.bodies.plans import PlanNote, ShotPlan, UpdateAction
@@ -14,13 +13,10 @@ from mesh.api.convert import from_json
 from mesh.blocks.errors import DiskFull, FileChanged
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
-from mesh.engines.sandbox.launch import node_environment
 from mesh.errors import ExitCode, MeshError
-from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.whole import plan_and_submit
 from mesh.jobs.spec.job_spec import JobSpec
-from mesh.services.sound_check import check_sound_in_child
-from mesh.services.subtitle_check import read_subtitles_in_child
+from mesh.services.jobs.pending_plan import node_caller
 
 
 def run_update(
@@ -28,17 +24,9 @@ def run_update(
 ) -> tuple[ShotPlan, tuple[PlanNote, ...]]:
     """`own` is its provisional ID, and `after` replaces the spec's. It blocks, and raises the errors that may pass."""
     spec = from_json(JobSpec, request.spec)
-    environment = node_environment(paths, config.engines)
     with ApiClient.connect(paths) as client:
-        caller = Caller(
-            paths,
-            lambda _spec: nullcontext(client),
-            config=config,
-            environment=request.environment,
-            resumes=own,
-            check_sound=partial(check_sound_in_child, environment),
-            read_subtitles=partial(read_subtitles_in_child, environment),
-        )
+        caller = node_caller(config, paths, lambda _spec: nullcontext(client))
+        caller = replace(caller, config=config, environment=request.environment, resumes=own)
         try:
             now = replace(spec, after=tuple(after), wait_for_files=False)
             summary = plan_and_submit(client, now, caller, request.submitter)
