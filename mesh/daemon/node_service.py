@@ -65,7 +65,8 @@ from mesh.services.jobs.finding import find_job, find_member, find_node, last_su
 from mesh.services.jobs.history import attempt_list, result_page
 from mesh.services.jobs.opening import Opening
 from mesh.services.jobs.operations import NodeJobOperations
-from mesh.services.jobs.pending import Host, NotBegun, NothingToFollow, PendingJobs
+from mesh.services.jobs.pending import NotBegun, PendingJobs
+from mesh.services.jobs.pending_start import Host, NothingToFollow
 from mesh.services.jobs.steering import Steering
 from mesh.services.live.service import NodeLive
 from mesh.services.machines.service import MachineService

@@ -26,7 +26,8 @@ from mesh.model.ids import Digest, JobId
 from mesh.model.status import JobState
 from mesh.node.errors import JobHasEnded
 from mesh.scenes.arrival import Arrival, FileCheck
-from mesh.services.jobs.pending import Host, NotBegun, NothingToFollow, Pauses, PendingJobs
+from mesh.services.jobs.pending import NotBegun, PendingJobs
+from mesh.services.jobs.pending_start import Host, NothingToFollow, Pauses
 from tests.support.checking import look_through_here
 
 SCENE = {

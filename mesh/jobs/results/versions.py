@@ -6,9 +6,10 @@ import os
 import re
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import lru_cache
 from pathlib import Path
 
-from mesh.jobs.results.outputs import DEFAULT_FOLDER, UnwritableFolder, names_folder
+from mesh.jobs.results.outputs import DEFAULT_FOLDER, UnwritableFolder, name_key, names_folder
 
 _VERSION = re.compile(r"v(\d{1,9})", re.IGNORECASE | re.ASCII)
 
@@ -52,6 +53,12 @@ def in_version(output: str | None, version: str) -> str:
 def without_versions(folder: Path) -> Path:
     """Return the path without its version folders, which is the same for all versions of an output."""
     return Path(*(part for part in folder.parts if not _VERSION.fullmatch(part)))
+
+
+@lru_cache(maxsize=4096)
+def shot_key(output: str) -> str:
+    """Return a text that is the same for all versions of an output file or pattern."""
+    return name_key(str(without_versions(Path(output).parent) / Path(output).name))
 
 
 def versions_of(folder: Path) -> Iterator[Path]:

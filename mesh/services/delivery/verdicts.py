@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import math
+import os
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
-from functools import lru_cache, partial
+from functools import partial
 from itertools import pairwise
-from pathlib import Path
 
 import trio
 
@@ -18,7 +18,7 @@ from mesh.jobs.results.freshness import Trace, trace
 from mesh.jobs.results.mounts import is_shared
 from mesh.jobs.results.outputs import name_key
 from mesh.jobs.results.recipes import Records
-from mesh.jobs.results.versions import without_versions
+from mesh.jobs.results.versions import shot_key
 from mesh.model.ids import JobId
 from mesh.sched.events import ActOnJob
 from mesh.sched.ledger.verdict import Cause, SubmitterFindings
@@ -204,9 +204,8 @@ class VerdictTracker:
                 and not self._views.is_unlisted(job)
             ):
                 place = deliverer.record.place
-                shots[manifest.name, manifest.submitter, _unversioned(place.real_folder, place.stem)].append(
-                    job
-                )
+                output = shot_key(os.path.join(place.real_folder, place.stem))
+                shots[manifest.name, manifest.submitter, output].append(job)
         versions = (sorted(jobs, key=partial(self._age, set(jobs))) for jobs in shots.values() if jobs[1:])
         return {old: new for jobs in versions for old, new in pairwise(jobs)}
 
@@ -218,8 +217,3 @@ class VerdictTracker:
             versions.isdisjoint(record.ceded_to),
             manifest.submitted_ms if manifest else 0,
         )
-
-
-@lru_cache(maxsize=4096)
-def _unversioned(folder: str, stem: str) -> str:
-    return name_key(str(without_versions(Path(folder)) / stem))

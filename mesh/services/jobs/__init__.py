@@ -3,7 +3,9 @@
 opening                  makes a job of a request whose files are stored
 bakes                    finds or opens the bake that a render job reads
 pending, pending_shelf   jobs that wait for their files, and what is stored of them
-pending_plan             plans such a job once its files exist
+pending_start            starts such a job once its files exist
+pending_plan             plans it
+pending_update           carries out an `--update` that has waited
 finding, history         finds the job or node that a user names; a job's results and attempts
 steering                 turns terms and changes into the scheduler's policy and edits
 added_dependencies       refuses an edit of `after` that would leave a job with old frames

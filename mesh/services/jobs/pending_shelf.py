@@ -2,15 +2,24 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
+
+import trio
 
 from mesh.api.bodies.core import PendingRequest
 from mesh.api.bodies.plans import ShotPlan, UpdateAction
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId
 from mesh.model.status import JobState
+from mesh.node.errors import HomeUnwritable
+from mesh.node.journal.writer import unix_ms
 from mesh.services.shelf import Shelf
+
+logger = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,3 +65,54 @@ class PendingShelf(Shelf[PendingRecord]):
         super().__init__(
             PendingRecord, folder, warn, "a job that was waiting for its files is lost; submit it again"
         )
+
+
+class PendingStore:
+    """`folder` has a file for each record. Those that have ended are forgotten after `keep_days`."""
+
+    def __init__(self, folder: Path, keep_days: float, warn: Callable[[str], None]) -> None:
+        self._shelf = PendingShelf(folder, warn)
+        self._deleted_shelf = PendingShelf(folder / "deleted", logger.warning)
+        self._keep_ms = round(keep_days * 86_400_000)
+        self.records = {record.job: record for record in self._shelf.stored()}
+        self.deleted = {record.job: record for record in self._deleted_shelf.stored()}
+        """Kept so that a deleted job's name does not pass to a job whose id begins with it."""
+        self.reasons: dict[JobId, str] = {}
+        """Why each job is still waiting."""
+        self.changing = trio.Lock()
+        """Held while an existing record is read, changed and written."""
+
+    def become(self, job: JobId) -> JobId:
+        """The job that `job` stands for by now; itself where it has not begun, or is none of these."""
+        record = self.records.get(job)
+        return job if record is None or record.started is None else record.started
+
+    def waits(self, job: JobId) -> bool:
+        """Whether the job has neither started nor been cancelled or deleted."""
+        return job in self.records and not self.records[job].ended_ms
+
+    async def delete(self, record: PendingRecord) -> None:
+        if record.started is None:
+            deleted = replace(record, ended_ms=unix_ms())
+            with suppress(HomeUnwritable):  # a full disk must not prevent deleting
+                await trio.to_thread.run_sync(self._deleted_shelf.keep, deleted)
+            self.deleted[record.job] = deleted
+        self._shelf.forget(record.job)
+        self.records.pop(record.job, None)
+        self.reasons.pop(record.job, None)
+
+    def forget_old(self) -> None:
+        for shelf, records in ((self._shelf, self.records), (self._deleted_shelf, self.deleted)):
+            for job, record in list(records.items()):
+                if 0 < record.ended_ms < unix_ms() - self._keep_ms:
+                    shelf.forget(job)
+                    del records[job]
+
+    async def keep_now(self, record: PendingRecord) -> None:
+        """For a job that was submitted, which must be recorded even if this service is stopping."""
+        with trio.CancelScope(shield=True):
+            await self.keep(record)
+
+    async def keep(self, record: PendingRecord) -> None:
+        await trio.to_thread.run_sync(self._shelf.keep, record)
+        self.records[record.job] = record
