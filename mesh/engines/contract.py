@@ -420,6 +420,10 @@ class Engine(ABC, Generic[Options]):
         """Renders a tiny frame on each device of the builds whose names start with `build`, for `mesh engines test`."""
         return ()
 
+    def test_quickly(self, settings: Mapping[str, object], seconds: float) -> DeviceResult | None:  # noqa: ARG002 - as above
+        """Renders the test frame on the CPU, for `mesh doctor`. Returns None if there is no result within `seconds`."""
+        return None
+
     def uses_gpu(self, build: Build, needs: Sequence[str]) -> bool:  # noqa: ARG002 - for those whose builds differ
         """Whether a job with these `needs` gets the sandbox access and the kernel cache that GPU drivers need."""
         return not {"gpu", "cuda", "optix", "hip", "oneapi", "metal"}.isdisjoint(needs)

@@ -23,6 +23,12 @@ class AddonsNeedScripts(MeshError):
     exit_code = ExitCode.USAGE
 
 
+class ScriptsBothWays(MeshError):
+    """--no-scripts cannot be used with --allow-scripts or --addon. Remove one of them."""
+
+    exit_code = ExitCode.USAGE
+
+
 def origin_of(scene: Path) -> str:
     """Return `Options.origin`, which all versions of the file at one path share."""
     return blake2b(os.fsencode(os.path.abspath(scene)), digest_size=16).hexdigest()
@@ -182,6 +188,17 @@ class Options:
         feature=Feature.REUSE,
         negatable=True,
     )
+    no_persistent_data: bool = option(
+        False,
+        "Free Cycles' data after each frame, which needs less memory. Default: keep it, unless memory runs out.",
+        feature=Feature.PERSISTENT_DATA,
+    )
+    no_scripts: bool = option(
+        False,
+        "Render a file that has scripts or Python drivers without running them, as Blender does by default.",
+        feature=Feature.EXTENSIBLE_RECORDS,
+    )
+    """Planning turns it off again, because every node renders with scripts off unless they are allowed."""
 
     @property
     def reuses(self) -> bool:
