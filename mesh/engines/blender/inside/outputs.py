@@ -7,6 +7,7 @@ the user's folder.
 
 from __future__ import annotations
 
+import linecache
 import os
 import re
 from collections.abc import Iterator
@@ -16,6 +17,7 @@ from typing import Any
 
 import bpy
 
+from .addons import is_in_profile
 from .datablocks import strips
 from .overrides import curves
 from .volumes import WINDOWS, translated
@@ -32,6 +34,13 @@ _ENDINGS = {
 }
 _FORESEEN = re.compile(r"([^{}]*/)?[^#{}/]*(#+[^#{}./]*)?")
 """Names of which it is sure what Blender makes: without templates, and without what it could take for an ending."""
+_FORMATTED = re.compile(r"\{\w+:[#.]+\}")
+"""A template with a number format, such as `{resolution_x:####}`. Its colon does not reach the file's name."""
+_TOUCHES_OUTPUT = re.compile(
+    r"""render\.filepath|frame_path|base_path|file_slots|file_output_items|File Output|OUTPUT_FILE"""
+    r"""|save_render|write_text|write_bytes|open\(.*["'][wax][bt+]*["']"""
+)
+"""Code that may move the output, or write files beside it."""
 
 
 def frame_path(scene: Any, frame: int, view: str = "") -> str:
@@ -220,13 +229,34 @@ def _send(node: Any, folder: str) -> None:
         node.base_path = folder
 
 
-def _check_names(node: Any) -> None:
+def name_fields(node: Any) -> list[tuple[Any, str]]:
+    """Return the properties that name a node's files within its folder, each with its holder."""
     if hasattr(node, "directory"):
-        names = [node.file_name, *(item.name for item in node.file_output_items)]
-    else:
-        names = [] if _is_one_file(node) else [slot.path for slot in node.file_slots]
-    for name in names:
-        if name.startswith(("/", "\\")) or ".." in name.replace("\\", "/").split("/") or ":" in name:
+        return [(node, "file_name"), *((item, "name") for item in node.file_output_items)]
+    return [] if _is_one_file(node) else [(slot, "path") for slot in node.file_slots]
+
+
+def has_formatted_names(scene: Any) -> bool:
+    """Whether a File Output node has a template with a number format. Nodes up to release 0.3.0 refuse those."""
+    return any(
+        _FORMATTED.search(getattr(*field)) for node in file_outputs(scene) for field in name_fields(node)
+    )
+
+
+def has_scripted_output() -> bool:
+    """Whether the file's scripts, or the add-ons that have handlers, may change or extend the output. No script is run for this."""
+    handlers = (one for group in bpy.app.handlers if isinstance(group, list) for one in group)
+    files = {handler.__code__.co_filename for handler in handlers if hasattr(handler, "__code__")}
+    sources = ["".join(linecache.getlines(file)) for file in files if is_in_profile(file)]
+    if any(text.use_module for text in bpy.data.texts):  # such a text may import the others
+        sources += (text.as_string() for text in bpy.data.texts)
+    return any(map(_TOUCHES_OUTPUT.search, sources))
+
+
+def _check_names(node: Any) -> None:
+    for name in (getattr(*field) for field in name_fields(node)):
+        has_drive = ":" in _FORMATTED.sub("0", name)
+        if name.startswith(("/", "\\")) or ".." in name.replace("\\", "/").split("/") or has_drive:
             raise RuntimeError(
                 f"The File Output node {node.name!r} uses the file name {name!r}, which may point outside its "
                 "folder. Change it to a plain file name in Blender."
@@ -235,7 +265,7 @@ def _check_names(node: Any) -> None:
 
 def _check_folder(node: Any, place: str) -> None:
     """Windows would take some names for a drive or a device, and shorten others."""
-    for name in re.split(r"[/\\]", place) if WINDOWS and place else ():
+    for name in re.split(r"[/\\]", _FORMATTED.sub("0", place)) if WINDOWS and place else ():
         if re.search(r'[<>:"|?*]', name) or os.path.abspath(name) != os.path.join(os.getcwd(), name):
             raise RuntimeError(
                 f"The File Output node {node.name!r} writes to a folder called {name!r}, which Windows does "
