@@ -9,7 +9,7 @@ COSTS   := $(shell command -v python3.11 || echo python3) -m tools.costs
 RUN     := $(COSTS) run
 STEP    := $(COSTS) step
 
-.PHONY: help setup demo gallery reference screenshots windowed-blender check test test-system lint run-test-system lint-ruff lint-linux lint-win32 lint-darwin lint-web format soak soak-newest soak-arm soak-tests soak-simulated soak-real soak-week soak-scenes bench clean
+.PHONY: help setup demo gallery reference screenshots windowed-blender check test test-system lint run-test-system lint-ruff lint-linux lint-win32 lint-darwin lint-web format soak soak-newest soak-arm soak-tests soak-simulated soak-real soak-week soak-scenes soak-presses extension bench clean
 help:            ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
 
@@ -27,6 +27,10 @@ demo: $(READY)   ## three nodes render an animation, one is killed, no frame is 
 
 gallery: $(READY) ## every scene at hand as a picture, and a page to look at: make gallery SCALE=0.5
 	$(PYTHON) -m tools.gallery -o gallery --scale $(or $(SCALE),1)
+
+extension: $(READY) ## the Blender extension's files for a release, in dist/: make extension PLATFORMS=windows
+	mkdir -p dist
+	cd dist && for platform in $(or $(PLATFORMS),windows macos linux); do ../$(VENV)/bin/mesh addon --standalone --platform $$platform || exit; done
 
 reference: $(READY) ## regenerate the pages on commands, settings and the API in docs/reference
 	$(PYTHON) -m tools.reference
@@ -69,7 +73,7 @@ format: $(READY) $(WEB) ## apply the fixes and the formatting of ruff and Biome
 	$(VENV)/bin/ruff format .
 	node_modules/.bin/biome check --write
 
-soak: soak-tests soak-newest soak-simulated soak-real soak-week soak-scenes soak-arm  ## many seeds, every planted bug, ARM, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
+soak: soak-tests soak-newest soak-simulated soak-real soak-week soak-scenes soak-presses soak-arm  ## many seeds, every planted bug, ARM, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
 soak-tests: $(READY) $(WEB) windowed-blender
 	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests
 	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests system
@@ -102,6 +106,12 @@ soak-scenes: $(READY)  ## generated scenes against Blender alone; it resumes: ma
 	$(PYTHON) -m tools.differential live $(SERIES)100-$(SERIES)119 --blender newest
 	$(PYTHON) -m tools.differential retakes $(SERIES)000-$(SERIES)052
 	$(PYTHON) -m tools.differential retakes $(SERIES)100-$(SERIES)109 --blender newest
+soak-presses: $(READY) windowed-blender  ## generated presses of the add-on's buttons, in three Blenders; needs root
+	sh tools/system_packages.sh
+	$(PYTHON) -m tools.harness.windowed_blender 5
+	$(PYTHON) -m tests.presses --sequences 140 --seed $(SERIES)000
+	$(PYTHON) -m tests.presses --sequences 30 --seed $(SERIES)200 --blender 4.3
+	$(PYTHON) -m tests.presses --sequences 30 --seed $(SERIES)300 --blender 5
 soak-real: $(READY)
 	$(PYTHON) -m tools.soak --minutes $(or $(MINUTES),30)
 	$(PYTHON) -m tools.spoil --seeds 1-$(or $(SPOILT),200)
@@ -110,5 +120,5 @@ bench: $(READY)  ## one benchmark beside its peers: make bench NAME=startup
 	$(PYTHON) -m tools.bench $(or $(NAME),startup)
 
 clean:           ## the environment and every cache inside this folder
-	rm -rf $(VENV) node_modules build .pytest_cache .mypy_cache .ruff_cache .hypothesis demo-output gallery .soak.json
+	rm -rf $(VENV) node_modules build dist .pytest_cache .mypy_cache .ruff_cache .hypothesis demo-output gallery .soak.json
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +

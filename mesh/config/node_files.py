@@ -19,7 +19,7 @@ def _databases(*names: str) -> list[str]:
     return [f"{name}.sqlite{part}" for name in names for part in ("", "-wal", "-shm")]
 
 
-_WITH_PROJECTS = ("checkouts", "spool")
+_WITH_PROJECTS = ("checkouts", "spool", "inbox")
 NODE_ENTRIES = (
     *("identity", "identity.key", "control", "control.address", "control.token", "web", "format-1"),
     *(
@@ -56,7 +56,7 @@ _STORE_ENTRIES = ("blocks", "files", "partial", *_databases("index", "index-file
 def node_file_test(*projects: str | Path) -> Callable[[str | Path], bool]:
     """Return a test for whether a file is the node's. It follows links to folders, but not a link to the file itself.
 
-    Uploaded projects and checkouts are kept in the data folder. The part of it that holds one of `projects` is exempt.
+    Uploaded projects, checkouts and unsaved scenes are kept in the data folder. The part of it that holds one of `projects` is exempt.
     """
     paths = Paths.locate()
     entries = {paths.config_file, *(home / name for home in paths.homes for name in NODE_ENTRIES)}

@@ -90,6 +90,11 @@ class Paths:
         return self.home / "pending"
 
     @property
+    def inbox(self) -> Path:
+        """Folder in which the Blender add-on leaves requests, with snapshots of their scenes."""
+        return self.home / "inbox"
+
+    @property
     def deliveries(self) -> Path:
         """Folder of the destinations of jobs that were submitted here."""
         return self.home / "deliveries"

@@ -24,7 +24,7 @@ from mesh.api.bodies.core import (
     SubmitReceipt,
     SubmitRequest,
 )
-from mesh.api.bodies.plans import ShotPlan
+from mesh.api.bodies.plans import InboxOutcome, ShotPlan
 from mesh.api.bodies.uploads import UploadPurpose
 from mesh.api.terms import JobChange
 from mesh.config.extension import builds_folder
@@ -327,6 +327,9 @@ class NodeService:
             terms=replace(request.terms, after=after, start_at=absolute_start(request.terms.start_at)),
         )
         return SubmitReceipt(await self.pending.add(kept), ())
+
+    async def inbox_outcome(self, request: str) -> InboxOutcome:
+        return await self.pending.inbox.outcome(request)
 
     def update_outcome(self, update: str) -> ShotPlan:
         return self.pending.outcome(update)

@@ -26,6 +26,7 @@ def services_of(
     for name, run in node.background_tasks().items():
         yield Service(name, run)
     yield Service("waiting jobs", api.pending.run)
+    yield Service("the add-on's requests", api.pending.inbox.run)
     yield Service("previews", partial(api.previews.run, in_background=stays))
     yield Service("live views", api.live.run)
     yield Service("history and notifications", monitoring.journal.run)

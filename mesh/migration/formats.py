@@ -40,7 +40,7 @@ PARTS: Mapping[str, Part] = {
     "peers": Part(2, ("identity/peers",)),
     "join": Part(2, ("join.json",)),
     "consent": Part(2, ("consent.json", "installs.json")),
-    "pending": Part(2, ("pending/**/*",)),
+    "pending": Part(2, ("pending/**/*", "inbox/**/*")),
     "deliveries": Part(2, ("deliveries/**/*", "owners/**/*")),
     "recipes": Part(2, ("recipes/*",)),
     "sources": Part(2, ("sources/*",)),

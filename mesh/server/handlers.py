@@ -35,7 +35,7 @@ from mesh.api.bodies.core import (
     SubmitReceipt,
     Withdrawn,
 )
-from mesh.api.bodies.plans import ShotPlan
+from mesh.api.bodies.plans import InboxOutcome, ShotPlan
 from mesh.api.choosing import JobChoice, choose
 from mesh.config.extension import runtime_name
 from mesh.lazy.dataclasses import dataclass
@@ -171,6 +171,10 @@ async def submit(call: Call) -> SubmitReceipt:
 
 async def submit_pending(call: Call) -> SubmitReceipt:
     return await call.service.submit_pending(call.body)
+
+
+async def inbox_outcome(call: Call) -> InboxOutcome:
+    return await call.service.inbox_outcome(call.path["request"])
 
 
 async def update_outcome(call: Call) -> ShotPlan:

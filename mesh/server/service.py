@@ -30,7 +30,7 @@ from mesh.api.bodies.jobs import (
 )
 from mesh.api.bodies.live import LiveControl
 from mesh.api.bodies.missing import FileDecision, FilesDecided, MissingList
-from mesh.api.bodies.plans import ShotPlan
+from mesh.api.bodies.plans import InboxOutcome, ShotPlan
 from mesh.api.bodies.uploads import UploadService
 from mesh.api.terms import JobChange
 from mesh.identity.roles import Role
@@ -182,6 +182,10 @@ class MeshService(Farm, Protocol):
 
     async def submit_pending(self, request: PendingRequest) -> SubmitReceipt:
         """Submit it once all files of its scene are there."""
+        ...
+
+    async def inbox_outcome(self, request: str) -> InboxOutcome:
+        """Take the new requests of the inbox, and report on one. Raises UnknownJob."""
         ...
 
     def update_outcome(self, update: str) -> ShotPlan:

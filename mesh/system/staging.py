@@ -11,8 +11,9 @@ import errno
 import os
 import shutil
 import tempfile
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from contextvars import ContextVar
 from functools import cache, partial
 from pathlib import Path
 
@@ -21,6 +22,7 @@ from mesh.system.busy import when_free
 
 PUBLISH_SECONDS = 30.0
 """How long to wait for a folder. A virus scanner needs longer for a package than for one frame."""
+_scope: ContextVar[ExitStack | None] = ContextVar("scope", default=None)
 
 
 def new_folder(parent: Path | None = None, prefix: str = "") -> Path:
@@ -52,6 +54,20 @@ def process_folder(prefix: str) -> Path:
     folder = new_folder(prefix=prefix)
     atexit.register(files.remove_tree, folder)
     return folder
+
+
+@contextmanager
+def temporary_scope() -> Iterator[None]:
+    """Lets a process that keeps running remove the files that a command would remove at its exit."""
+    with ExitStack() as stack:
+        stack.callback(_scope.reset, _scope.set(stack))
+        yield
+
+
+def remove_later(remove: Callable[[Path], object], path: Path) -> None:
+    """Call `remove` at the end of this thread's `temporary_scope`, or else when the process exits."""
+    scope = _scope.get()
+    (atexit.register if scope is None else scope.callback)(remove, path)
 
 
 def publish_file(source: Path, target: Path) -> None:

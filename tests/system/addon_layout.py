@@ -1,5 +1,6 @@
 """Runs inside Blender: records what the add-on's panels draw. It needs no window."""
 
+import sys
 from types import SimpleNamespace
 
 import bpy
@@ -34,6 +35,15 @@ class Layout:
         self.label(**{"text": title, **options})
         self.buttons.append((options.get("text") or title, operator, vars(properties)))
         return properties
+
+    def prop_enum(self, _holder, _name, value):
+        self.label(value)
+
+    def template_list(self, kind, _name, data, rows, active_data, active, **_):
+        kind = getattr(bpy.types, kind)
+        sys.modules[kind.__module__].resize()  # a script that waits keeps Blender's timers from running
+        for index, item in enumerate(getattr(data, rows)):
+            kind.draw_item(None, bpy.context, self, data, item, 0, active_data, active, index)
 
     def operator_menu_enum(self, name, _property, text):
         return self.operator(name, text=f"[{text}]")

@@ -2,7 +2,7 @@
 """Render mesh for Blender: F12, by all machines of a mesh.
 
 The add-on speaks with the node of this computer over the control API that scripts use too (`node.py`), and has the `mesh`
-program find and send the files of a scene (`program.py`). All of that is done by threads (`farm.py`, `errands.py`), which know
+program find and send the files of a scene (`program.py`). An animation is left to the node (`inbox.py`). All of that is done by threads (`farm.py`, `errands.py`), which know
 nothing of Blender; a timer takes in what they have found (`session.py`), and the render window shows it (`window.py`).
 """
 
@@ -28,6 +28,7 @@ def _parts():
         consent,
         edits,
         encoder,
+        job_list,
         joining,
         machines,
         missing_files,
@@ -62,10 +63,11 @@ def _parts():
         widgets,
         encoder,
         panel,
-        sharing,
-        machines,
-        addons,
         progressive,
+        addons,
+        machines,
+        job_list,
+        sharing,
         controls,
     )
 

@@ -1,60 +1,120 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Submits an animation, and follows it while this machine's node writes its frames. It does not use Blender.
+"""Hands an animation to this machine's node, and follows it while the node submits it and writes its frames. It does not use Blender.
 
 The node continues when Blender is closed, so nothing here is needed for the frames to arrive.
 """
 
 import os
+import threading
 import time
 from contextlib import suppress
 
 from .errands import Sending
 from .farm import AGAIN
+from .frames import frames_left
+from .inbox import Request
 from .node import NoNode, Refused
-from .program import LOOK
 from .words import ENDED, UNDER_WAY, UPDATE, cut_short_words, delivery_words
 
 _STALE = "Some files are not up to date, because the farm may not replace them. The notes below name them."
+_OLDER_NODE = (
+    "this machine still runs an older release of the farm, so keep Blender open until the job is listed. "
+    "To upgrade, press “Stop the Farm on This Machine” and then “Start Again”"
+)
+_submitting = threading.Lock()
+"""Keeps the animations for a node up to 0.3.0 in order."""
 
 
 class Animation(Sending):
     is_animation = True
 
-    def __init__(self, farm, name, words, is_movie=False, **more):
-        """`words` include the output. The animation is submitted after the `earlier` ones, so that the last one that the
-        user started gets the files."""
+    def __init__(self, farm, name, words, is_movie=False, request=None, **more):
+        """`words` include the output. `request` has the snapshot that they name, if any."""
         super().__init__(farm, name, words, **more)
+        self.request = request or Request(farm.installation)
         self._cursor = 0
         self._is_movie = is_movie
+        self._is_stored = False
         self._stale = ""
         """The error that an update ends with if it may not replace a requested file."""
+
+    def begin(self):
+        """Once this returns, the node submits the animation, whatever happens to Blender. Raises OSError."""
+        scene = self._snapshot or self._words[0]
+        # A file's time comes from the same coarse clock as those of the textures that the node compares with it.
+        is_copy = os.path.dirname(scene) == self.request.folder
+        self.request.store(self.name, self._words, os.stat(scene).st_mtime_ns if is_copy else time.time_ns())
         if self._history:
-            self._history.clear_logs(keep=[one.log for one in self._earlier if one.pending_file])
-            self.log = self._history.new_log()
+            self._history.add(self.request.id)
+        return super().begin()
 
     def do(self):
         return super().do() or self._stale
 
+    def _clean_up(self):
+        """The node removes what it has taken."""
+        if not self._is_stored:
+            self.request.remove()
+
     def _submit(self):
-        while any(one.is_animation and not (one.job or one.is_over) for one in self._earlier):
-            self.stage = "waiting for the previous animation to be submitted"
-            time.sleep(LOOK)
-        trouble = self._run_submit("--deliver")
-        return (
-            "" if self._stale else trouble
-        )  # the command exits with 1, but it has submitted the other frames
+        self._is_stored, self.stage = True, "inspecting the scene"
+        while not self._farm.is_left:
+            try:
+                outcome = self._farm.node.post(f"/v1/inbox/{self.request.id}")
+                if outcome["has_ended"]:
+                    return self._take_outcome(outcome)
+                self.stage = outcome["waiting"] or self.stage
+                if self._unwanted:
+                    with suppress(Refused):  # it has just ended
+                        self._farm.node.post(f"/v1/jobs/{self.request.id}/cancel")
+            except NoNode:
+                self.stage = "it is submitted when the farm runs on this machine again"
+                if self._unwanted and self._take_back():
+                    break
+            except Refused:
+                if self._take_back():  # nodes up to 0.3.0 have no inbox
+                    return self._submit_by_command()
+                raise
+            self._farm.wait(1.0)
+        return ""
+
+    def _take_back(self):
+        self._is_stored = not self.request.take_back()
+        return not self._is_stored
+
+    def _take_outcome(self, outcome):
+        shot = outcome["shot"]
+        if shot is None:
+            self.stage = "cancelled"
+            return ""
+        if shot["action"] == "failed":
+            return shot["reason"]
+        for text in filter(None, (*outcome["notes"], shot["reason"], *shot["left"])):
+            self._add_note(text)
+        self._stale = _STALE if shot["stays_stale"] else ""
+        if outcome["job"]:
+            self._take_job(outcome["job"])
+        elif not shot["reason"]:
+            self._note_complete()
+        return ""
+
+    def _submit_by_command(self):
+        self.notes.append(_OLDER_NODE)
+        with _submitting:
+            return self._run_submit("--deliver")
 
     def _hear(self, event):
         if event["event"] == "closed":
-            self.folder = os.path.dirname(event["output"])
-            self.notes.append(
-                f"all frames already exist. Enable “{UPDATE}” to bring them up to date, "
-                "or Output > Overwrite to render them all again"
-            )
-        elif event["event"] == "shot":  # a job that continues or waits is shown only in the list of jobs
-            self._add_note(event["reason"])
-            self._stale = _STALE if event["stays_stale"] else ""
+            self._note_complete()
         super()._hear(event)
+
+    def _note_complete(self):
+        if "--output" in self._words:
+            self.folder = os.path.dirname(self._words[self._words.index("--output") + 1])
+        self.notes.append(
+            f"all frames already exist. Enable “{UPDATE}” to bring them up to date, "
+            "or Output > Overwrite to render them all again"
+        )
 
     def _add_note(self, text):
         super()._add_note(text.removeprefix(f"{self.name}: "))  # the panel adds the name
@@ -107,7 +167,7 @@ class Animation(Sending):
             if self._is_movie:
                 self.notes.append("cancelled before the movie was made")
             elif delivery["written"]:
-                self.notes.append(cut_short_words(delivery["written"], "--overwrite" in self._words))
+                self.notes.append(cut_short_words(delivery["written"]))
         elif job["state"] == "failed":
             return " ".join(job["failures"]) or "The job failed."
         return ""
@@ -127,3 +187,25 @@ class Animation(Sending):
                     self._farm.node.post(f"/v1/jobs/{job}/cancel")
                     end = "has been cancelled"
             self.notes.append(f"an earlier job was still writing to the same files and {end}")
+
+
+class Remainder(Animation):
+    """The frames that a cancelled job has not written, rendered from the scene that the farm has stored."""
+
+    def __init__(self, farm, job, is_whole):
+        super().__init__(farm, job["name"], [""])
+        self._cancelled, self._is_whole = job, is_whole
+
+    def begin(self):
+        return Sending.begin(self)
+
+    def _submit(self):
+        self.stage, path = "submitting the remaining frames", f"/v1/jobs/{self._cancelled['job']}"
+        written = "" if self._is_whole else self._farm.node.get(f"{path}/delivery")["written"]
+        if not (frames := frames_left(self._cancelled["frames"], written)):
+            self.notes.append("all its frames are written")
+            return ""
+        answer = self._farm.node.post(f"{path}/resubmit", {"frames": frames})
+        self.notes += answer["notes"]
+        self.job = answer["status"]["job"]
+        return ""

@@ -7,19 +7,16 @@ import time
 
 
 class Arrived:
-    def __init__(self, scene):
-        """Of the file `scene`, which is about to be sent."""
+    def __init__(self, scene, sent=None):
+        """Of the file `scene`, which is about to be sent, or was at the time `sent`."""
         self._scene = scene
-        self._sent = time.time()
+        self._sent = sent or time.time()
         self._saved = stamp_of(scene)
         self._used = None
         """The stamps of what the scene uses, by path; None where they are not known."""
         self._frames = {}
         self.changed = []
         """The files that the scene uses and that were written while it was sent."""
-
-    def is_saved_again(self):
-        return stamp_of(self._scene) != self._saved
 
     def take_plan(self, plan):
         """Learn from the job's plan which files went with the scene."""
@@ -34,6 +31,11 @@ class Arrived:
             self._used = used
 
     @property
+    def is_current(self):
+        """Whether the files that the scene uses are known to be as they were sent."""
+        return self._used is not None and still_hold(self._used)
+
+    @property
     def stamps(self):
         """Of the scene and all that it uses, by path; None where they are not known."""
         return None if self._used is None else {self._scene: self._saved, **self._used}
@@ -44,9 +46,7 @@ class Arrived:
     def picture(self, frame):
         """Its file; empty where there is none, or something was written since."""
         picture, stamp = self._frames.get(frame, ("", None))
-        if stamp is None or self._used is None:
-            return ""
-        return picture if still_hold({picture: stamp, **self._used}) else ""
+        return picture if stamp and self.is_current and stamp_of(picture) == stamp else ""
 
 
 def still_hold(stamps):

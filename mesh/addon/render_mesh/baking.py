@@ -153,7 +153,8 @@ class RENDER_MESH_OT_bake(Sender, bpy.types.Operator):
             cls.poll_message_set("Save the file first. Blender keeps caches beside it")
         return bool(bpy.data.filepath) and (current() is None or current().is_over)
 
-    def send(self, scene, words, start):
+    def send(self, scene, words, _is_saved, start):
+        words = [bpy.data.filepath, *words]
         if "--device" in words:  # simulations run on processors
             del words[words.index("--device") : words.index("--device") + 2]
         bake = _bakes[bpy.data.filepath] = Bake(session.session.farm, words, scene, start)

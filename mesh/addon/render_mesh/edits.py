@@ -55,6 +55,12 @@ def is_replaced():
     return path == bpy.data.filepath and stamp_of(path) not in (stamp, None)
 
 
+def cameras(scene):
+    """Return `Take.cameras`. Markers that are bound to a camera override the scene's own."""
+    bound = sorted([marker.frame, marker.camera.name] for marker in scene.timeline_markers if marker.camera)
+    return bound or [[0, scene.camera.name if scene.camera else ""]]
+
+
 def as_opened(scene):
     """The stamp of the file that was opened, if nothing has changed since; else None."""
     then, stamp = _Seen.opened

@@ -16,7 +16,7 @@ from .farm import NotStarted
 from .frames import buckets_of, planes_of
 from .node import NoNode, Refused
 from .runtime import CannotInstall
-from .words import at_words, counted, for_blender, unforeseen
+from .words import at_words, changed_words, for_blender, unforeseen
 
 COMING = 600.0
 """Seconds that a picture may take from other nodes to this computer."""
@@ -94,8 +94,6 @@ class Sending(Errand):
         """The same files give the same pictures. But what was missing may be there later, and a script may read anything."""
         self.notes = []
         """What people should know of the scene."""
-        self.warning = ""
-        """Why the job may not show the scene as it was when the button was pressed."""
         self.libraries = ()
         """The real paths of the .blend files that the scene links."""
         self.folder = ""
@@ -107,14 +105,11 @@ class Sending(Errand):
         self.content = None
         """All that the picture of a single frame depends on, once that is known."""
         self.arrived = Arrived(words[0])
-        self.has_command = False
-        """`mesh submit` has started, and continues if Blender is closed."""
-        self.log = ""
-        """The file that keeps the messages of that command, if any."""
+        self._has_changed_files = False
         self._earlier = earlier
         self._words = words
         self._snapshot = words[2] if words[1:2] == ["--snapshot"] else ""
-        """The temporary copy that is sent in place of the saved file, if any."""
+        """The temporary copy that is sent in place of the artist's file, if any."""
         self._frame = frame
         self._picture = picture
         self._code = code
@@ -122,9 +117,8 @@ class Sending(Errand):
         self._history = history
 
     @property
-    def pending_file(self):
-        """The .blend that is being submitted, or None once that has ended."""
-        return None if self.job or self.is_over else self._snapshot or self._words[0]
+    def is_submitting(self):
+        return not (self.job or self.is_over)
 
     def do(self):
         try:
@@ -133,14 +127,12 @@ class Sending(Errand):
                 self._farm.start_node(self._code)
             trouble = self._submit()
         finally:
-            if self._snapshot:
-                with suppress(OSError):
-                    os.unlink(self._snapshot)
-                    os.rmdir(os.path.dirname(self._snapshot))
-        if self._unwanted:
+            self._clean_up()
+        if self._unwanted or self._has_changed_files:
             if self.job:
-                self._farm.node.post(f"/v1/jobs/{self.job}/cancel")
-            return ""
+                with suppress(Refused):  # it has ended already
+                    self._farm.node.post(f"/v1/jobs/{self.job}/cancel")
+            return "" if self._unwanted else changed_words(self.arrived.changed, self.name)
         if trouble or not self.job:
             return trouble
         return self._follow()
@@ -148,14 +140,18 @@ class Sending(Errand):
     def _submit(self):
         return self._run_submit("--detach", "--unlisted")
 
+    def _clean_up(self):
+        if self._snapshot:
+            with suppress(OSError):
+                os.unlink(self._snapshot)
+                os.rmdir(os.path.dirname(self._snapshot))
+
     def _run_submit(self, *flags):
         self.stage = "inspecting the scene"
         words = ["submit", *self._words, *flags, "--json"]
-        return self._farm.installation.run(words, self._hear, self._note, self._is_wanted, self.log)
-
-    def _is_wanted(self):
-        self.has_command = True  # this is polled only while the command runs
-        return not self._unwanted
+        trouble = self._farm.installation.run(words, self._hear, self._note, lambda: not self._unwanted)
+        self._has_changed_files = bool(self.arrived.changed)
+        return trouble
 
     def _take_earlier(self):
         """Whether its picture is here already. Only the job's manifest tells that: a texture or a cache may have changed where
@@ -175,26 +171,17 @@ class Sending(Errand):
 
     def _hear(self, event):
         if event["event"] == "submitted":
-            self.job, self.stage = event["job"], "waiting for a machine"
             for note in event.get("notes", ()):
                 self._add_note(note["text"])
-            with suppress(NoNode, Refused):  # F12 renders by itself then
-                self.arrived.take_plan(self._farm.node.get(f"/v1/jobs/{self.job}/plan"))
-            self._check_files()
-            if self._history:
-                shows_file = self.is_repeatable and not self._snapshot
-                self._history.add(self.job, self.arrived.stamps if shows_file else None)
+            self._take_job(event["job"])
 
-    def _check_files(self):
-        changed = self.arrived.changed
-        if not self._snapshot and self.arrived.is_saved_again():
-            changed = [self._words[0], *changed]
-        if changed:
-            others = f" and {counted(len(changed) - 1, 'other file')}" if changed[1:] else ""
-            self.warning = (
-                f"{os.path.basename(changed[0])}{others} changed while {self.name} was being sent, "
-                "so the job may show those changes. Check its frames, or render it again."
-            )
+    def _take_job(self, job):
+        self.job, self.stage = job, "waiting for a machine"
+        with suppress(NoNode, Refused):  # F12 renders by itself then
+            self.arrived.take_plan(self._farm.node.get(f"/v1/jobs/{job}/plan"))
+        if self._history:
+            shows_file = self.is_repeatable and self._history.take and self._history.take.stamp
+            self._history.add(job, self.arrived.stamps if shows_file else None)
 
     def _bring(self, frame, picture):
         self.arrived.add(frame, picture)
@@ -288,30 +275,51 @@ class Sending(Errand):
 class Finding(Errand):
     """A frame that the mesh has rendered before, for the first of these `jobs` that has it."""
 
-    def __init__(self, farm, name, frame, picture, jobs, patience=COMING):
-        """`jobs` is called for them; `patience` are the seconds that the picture may take from other nodes."""
+    def __init__(self, farm, name, frame, picture, jobs, patience=COMING, blend="", takes=dict, camera=""):
+        """`jobs` is called for them; `patience` are the seconds that the picture may take from other nodes. `takes` is called for
+        what each job of the file `blend` shows, and jobs with another `camera` are left out."""
         super().__init__(farm, name)
-        self._frame = frame
+        self.frame = frame
+        self.status = None
+        """That of the job which has the picture."""
+        self.take = None
+        self.has_current_files = False
+        """Whether the textures and other files of that job are unchanged."""
         self._picture = picture
         self._jobs = jobs
         self._patience = patience
+        self._blend, self._takes, self._camera = blend, takes, camera
 
     def do(self):
-        known = {job["job"] for job in self._farm.node.get("/v1/status")["jobs"]}
-        self.stage, reason = "fetching the picture", ""
-        for job in self._jobs():
-            if job not in known:
+        self.stage, reason, takes = "fetching the picture", "", self._takes()
+        for job in sorted(self._jobs(), key=lambda job: -takes[job].time if job in takes else 0):
+            take = takes.get(job)
+            if take and take.camera_at(self.frame) != self._camera:
+                continue
+            try:  # a provisional ID leads to its job
+                status = self._farm.node.get(f"/v1/jobs/{job}")["status"]
+            except Refused:  # it was deleted, or has expired
                 continue
             try:
-                path = f"/v1/jobs/{job}/frames/{self._frame}/file"
-                self._farm.node.save(path, self._picture, wait=self._patience)
+                if status["frames_done"]:
+                    return self._fetch(status, take)
             except Refused as refusal:
                 if refusal.kind not in ("UnknownFrame", "FrameNotRendered", "FramesArePixels"):
                     reason = reason or str(refusal)
-            else:
-                self.picture = self._picture
-                return ""
-        return reason or f"No job sent from this machine has rendered frame {self._frame} of {self.name}."
+        camera = f" with the camera “{self._camera}”" if self._camera else ""
+        return (
+            reason or f"No job sent from this machine has rendered frame {self.frame} of {self.name}{camera}."
+        )
+
+    def _fetch(self, status, take):
+        path = f"/v1/jobs/{status['job']}"
+        self._farm.node.save(f"{path}/frames/{self.frame}/file", self._picture, wait=self._patience)
+        if take:
+            arrived = Arrived(self._blend, take.time)
+            arrived.take_plan(self._farm.node.get(f"{path}/plan"))
+            self.has_current_files = arrived.is_current
+        self.picture, self.status, self.take = self._picture, status, take
+        return ""
 
 
 class Having(Errand):

@@ -12,6 +12,35 @@ def frame_set(first, last, step):
     return f"{first}-{last}x{step}" if step > 1 else f"{first}-{last}"
 
 
+def share_frames(first, second):
+    """Whether two frame sets overlap. One that is empty or invalid stands for all frames."""
+    try:
+        return not _frames_in(first).isdisjoint(_frames_in(second))
+    except ValueError:
+        return True
+
+
+def _frames_in(text):
+    frames = set()
+    for part in text.replace(" ", "").split(","):
+        found = re.fullmatch(r"(-?\d{1,7})(?:-(-?\d{1,7})(?:x(\d+))?)?", part)
+        if found is None:
+            raise ValueError(part)
+        frames.update(range(int(found[1]), int(found[2] or found[1]) + 1, int(found[3] or 1)))
+    return frames
+
+
+def frames_left(frames, written):
+    """The frame set of those `frames` that are not in `written`."""
+    runs = []
+    for frame in sorted(_frames_in(frames) - (_frames_in(written) if written else set())):
+        if runs and runs[-1][1] == frame - 1:
+            runs[-1][1] = frame
+        else:
+            runs.append([frame, frame])
+    return ",".join(f"{first}-{last}" if last > first else str(first) for first, last in runs)
+
+
 def output_pattern(path_of):
     """Where Blender writes an animation, as `mesh submit --output` wants it: hashes stand for the frame's number, and the ending
     is left to the mesh. `path_of` gives the path of one frame; of a movie it is always the same, and its images get their

@@ -2,21 +2,33 @@
 """Which jobs were sent of a scene from this computer. The mesh knows names alone, and every project has its `scene.blend`. Knows
 nothing of Blender."""
 
-import glob
 import hashlib
 import json
 import os
-import tempfile
 from contextlib import suppress
+from typing import NamedTuple
 
 from .arrived import still_hold
 from .movie_frames import MovieFrames
-from .program import error_in
+
+
+class Take(NamedTuple):
+    """The scene at the moment at which a button was pressed."""
+
+    time: float
+    cameras: list
+    """Pairs of a frame and the name of the camera that is active from then on, in order."""
+    stamp: list | None = None
+    """That of the .blend, if it held the scene."""
+
+    def camera_at(self, frame: int) -> str:
+        return next((name for first, name in reversed(self.cameras) if first <= frame), self.cameras[0][1])
 
 
 class History:
-    def __init__(self, folder, blend, scene):
-        """Of the scene of this name in the file `blend`; it is kept in `folder`."""
+    def __init__(self, folder, blend, scene, take=None):
+        """Of the scene of this name in the file `blend`; it is kept in `folder`. The jobs that are added show `take`."""
+        self.take = take
         self._blend = blend
         self._file = os.path.join(folder, hashlib.sha256(os.fsencode(f"{blend}\0{scene}")).hexdigest())
 
@@ -26,6 +38,9 @@ class History:
             os.makedirs(os.path.dirname(self._file), exist_ok=True)
             with open(self._file, "a", encoding="ascii") as file:
                 file.write(f"{job}\n")
+            if self.take:
+                with open(f"{self._file}.takes", "a", encoding="ascii") as file:
+                    file.write(json.dumps([job, *self.take]) + "\n")
             if stamps:
                 before, jobs = self._newest()
                 with open(f"{self._file}.json", "w", encoding="ascii") as file:
@@ -35,29 +50,15 @@ class History:
         key = hashlib.sha256(os.fsencode(os.path.normpath(folder))).hexdigest()[:16]
         return MovieFrames(f"{self._file}-{key}.movie")
 
-    def new_log(self):
-        """Create a file for the messages of a submission that may outlast Blender. Returns an empty string if that fails."""
-        folder, name = os.path.split(self._file)
-        with suppress(OSError):
-            os.makedirs(folder, exist_ok=True)
-            descriptor, path = tempfile.mkstemp(".log", name, folder)
-            os.close(descriptor)
-            return path
-        return ""
-
-    def refusal(self):
-        """Return the error of a logged submission that has failed, or an empty string."""
-        with suppress(OSError):
-            return next(filter(None, map(error_in, self._logs())), "")
-        return ""
-
-    def clear_logs(self, keep):
-        for log in set(self._logs()).difference(keep):
-            with suppress(OSError):
-                os.unlink(log)
-
-    def _logs(self):
-        return glob.glob(f"{glob.escape(self._file)}*.log")
+    def takes(self) -> dict[str, Take]:
+        """By job. Add-ons up to 0.3.0 have recorded none."""
+        found = {}
+        with suppress(OSError), open(f"{self._file}.takes", "rb") as file:
+            for line in file:
+                with suppress(ValueError, TypeError):
+                    job, *take = json.loads(line)
+                    found[job] = Take(*take)
+        return found
 
     def jobs_as_of(self, stamp):
         """Those of the file with this stamp, of which nothing was written since; newest first."""

@@ -34,7 +34,7 @@ def _draw_installs(context, layout, machine):
     for install in machine.get("installs", ()):
         text = f"{machine['name']}: {install['message']}"
         if install["state"] == "downloading" and hasattr(layout, "progress"):  # since Blender 4.0
-            layout.progress(factor=install["percent"] / 100, text=text)
+            widgets.progress(context, layout, install["percent"] / 100, text)
         elif install["state"] != "done":
             widgets.note(context, layout, text, "ERROR" if install["state"] == "failed" else "SORTTIME")
 
@@ -55,6 +55,13 @@ def draw_for_job(context, layout, job):
     for fix in buttons:
         button = layout.operator("render_mesh.fix", text=f"{fix['label']}…")
         button.job, button.text = job["job"], fix["text"]
+
+
+def _draw_invite(context, layout, code):
+    """The other machine has another clipboard, so the code must be readable."""
+    text = "This code was copied. On the other machine, press “Join a Farm” and enter it:"
+    widgets.write(context, layout, text, "INFO")
+    widgets.write(context, layout, code)
 
 
 def _is_button(fix):
@@ -141,6 +148,7 @@ class RENDER_MESH_OT_auto_install(bpy.types.Operator):
 
 class RENDER_PT_mesh_machines(widgets.SubPanel, bpy.types.Panel):
     bl_label = "Machines"
+    bl_order = 1
 
     @classmethod
     def poll(cls, _context):
@@ -152,10 +160,8 @@ class RENDER_PT_mesh_machines(widgets.SubPanel, bpy.types.Panel):
         column = layout.column(align=True)
         for machine in machines[:SHOWN]:
             row = column.row()
-            row.label(
-                text=f"{machine['name']}: {blender_words(machine, nodes.get(machine['node']))}",
-                icon="DESKTOP",
-            )
+            text = f"{machine['name']}: {blender_words(machine, nodes.get(machine['node']))}"
+            widgets.note(context, row, text, "DESKTOP")
             if machine["node"] in installable:
                 row.operator("render_mesh.install", text="", icon="IMPORT", emboss=False).machine = machine[
                     "node"
@@ -165,6 +171,8 @@ class RENDER_PT_mesh_machines(widgets.SubPanel, bpy.types.Panel):
             column.label(text=f"{len(machines) - SHOWN} more are on the web page", icon="BLANK1")
         column = layout.column(align=True)
         column.operator("render_mesh.invite", icon="ADD")
+        if code := session.session.invite:
+            _draw_invite(context, column.box(), code)
         if installable[1:]:
             column.operator("render_mesh.install", text="Install Blender on All…", icon="IMPORT")
         if automatic := session.session.farm.lookup("/v1/auto-install"):

@@ -2,14 +2,18 @@
 """What the buttons do. None of them keeps a window waiting for the mesh."""
 
 import os
+import shutil
 import tempfile
 import time
+from itertools import count
 
 import bpy
 
 from . import addons, edits, encoder, joining, session, system, widgets
-from .frames import frame_set, output_pattern
-from .window import LOOK, hand_back, skips_file_outputs
+from .frames import output_pattern
+from .inbox import Request
+from .outputs import in_subfolder
+from .window import LOOK, frame_format, hand_back, skips_file_outputs
 from .words import unsaved_words
 
 _FROM_THE_MESH = "This frame was rendered on the farm. Use Render > Render Image to render it locally"
@@ -28,30 +32,30 @@ def file_name():
     return os.path.splitext(os.path.basename(bpy.data.filepath))[0] or "untitled"
 
 
-def scene_words(scene, save):
-    """Put the scene on the disk as it is in memory, and return the arguments that submit it. Raises RuntimeError."""
-    if images := edits.unsaved_images():  # saving them would overwrite files that F12 leaves alone
-        raise RuntimeError(unsaved_words(images))
-    file = bpy.data.filepath
-    if not file or not (save or os.path.exists(file)):
-        # The path is always the same, so that nodes can reuse the scene that they have open.
-        folder = os.path.join(bpy.app.tempdir, "render_mesh")
-        if any(not (one.job or one.is_over) for one in session.session.sent):  # that copy is still being read
-            folder = tempfile.mkdtemp(dir=bpy.app.tempdir)
-        copy = os.path.join(folder, f"{file_name()}.blend")
-        os.makedirs(os.path.dirname(copy), exist_ok=True)
-        bpy.ops.wm.save_as_mainfile(filepath=copy, copy=True)
-        return [copy]
-    if not save:
-        # It is not in Blender's temporary folder, because the submit continues if Blender is closed.
-        snapshot = os.path.join(tempfile.mkdtemp(prefix="render-mesh-"), "snapshot.blend")
-        edits.save_copy(snapshot)
-        return [file, "--snapshot", snapshot]
+def job_name(scene):
+    return scene.render_mesh.job_name.strip() or file_name()
+
+
+def _save(scene):
+    """Raises RuntimeError."""
     if edits.is_replaced():  # another scene would be rendered, or somebody's work overwritten
         raise RuntimeError(_REPLACED)
     if not edits.is_saved(scene):
         bpy.ops.wm.save_mainfile()
-    return [file]
+
+
+def _snapshot_words(folder, is_saved):
+    """Copy the scene into `folder`, so that later saves cannot reach the job. Return the arguments that submit the copy."""
+    file, snapshot = bpy.data.filepath, os.path.join(folder, "snapshot.blend")
+    if not os.path.exists(file):
+        copy = os.path.join(folder, f"{file_name()}.blend")
+        bpy.ops.wm.save_as_mainfile(filepath=copy, copy=True)
+        return [copy]
+    if is_saved:  # with the same bytes, a later update finds the file unchanged
+        shutil.copyfile(file, snapshot)
+    else:
+        edits.save_copy(snapshot)
+    return [file, "--snapshot", snapshot]
 
 
 def layer_words(scene):
@@ -96,9 +100,15 @@ class Sender:
     def invoke(self, context, _event):
         farm = session.session.farm
         self.start = farm.looked and farm.status is None and farm.installation.program is not None
-        if self.start:
+        if self.has_question(context.scene) or self.start:
             return context.window_manager.invoke_props_dialog(self, width=widgets.DIALOG)
         return self.execute(context)
+
+    def has_question(self, _scene):
+        return False
+
+    def prepare(self, scene):
+        """Called before the file is saved. Raises RuntimeError."""
 
     def draw(self, context):
         text = self.layout.column(align=True)
@@ -129,16 +139,18 @@ class Sender:
                 joining.before_start(self.code.strip())
             if addons.words() and not context.window_manager.render_mesh.allow_scripts:
                 raise RuntimeError(_ADDONS_ARE_CODE)
-            save = self.always_saves or scene.render_mesh.save_first
-            # Saving now would put these changes into that job.
+            if images := edits.unsaved_images():  # saving them would overwrite files that F12 leaves alone
+                raise RuntimeError(unsaved_words(images))
+            self.prepare(scene)
+            save = bool(bpy.data.filepath) and (self.always_saves or scene.render_mesh.save_first)
+            # Saving now would stop that job.
             is_in_use = save and session.session.is_reading(bpy.data.filepath) and not edits.is_saved(scene)
             if is_in_use and self.always_saves:
                 raise RuntimeError(f"Try again in a moment: {_STILL_SENDING}")
-            save = save and not is_in_use
-            words = [*scene_words(scene, save), "--scene", scene.name, *scene.render_mesh.words()]
-            errand = self.send(
-                scene, [*words, *addons.words()], {"start": self.start, "code": self.code.strip()}
-            )
+            if is_saved := save and not is_in_use:
+                _save(scene)
+            words = ["--scene", scene.name, *scene.render_mesh.words(), *addons.words()]
+            errand = self.send(scene, words, is_saved, {"start": self.start, "code": self.code.strip()})
             errand.notes += addons.notes(scene)
             if is_in_use:
                 errand.notes.append(f"your changes were sent but not saved, because {_STILL_SENDING}")
@@ -154,13 +166,34 @@ class RENDER_MESH_OT_frame(Sender, bpy.types.Operator):
     bl_idname = "render_mesh.frame"
     bl_label = "Render Frame on the Farm"
 
-    def send(self, scene, words, start):
-        words += ["--frames", str(scene.frame_current), "--file-format", "exr-layers"]
+    def send(self, scene, words, is_saved, start):
+        # The path of an unsaved file is always the same, so that nodes can reuse the scene that they have open.
+        folder = os.path.join(bpy.app.tempdir, "render_mesh")
+        if bpy.data.filepath or any(sending.is_submitting for sending in session.session.sent):
+            folder = tempfile.mkdtemp(dir=bpy.app.tempdir)
+        os.makedirs(folder, exist_ok=True)
+        words = [*_snapshot_words(folder, is_saved), *words]
+        words += ["--frames", str(scene.frame_current), "--file-format", frame_format(scene)]
         words += scene.render_mesh.progressive_words()
         words += scene.render_mesh.control_words("frame_timeout", "max_nodes")
-        sending = session.session.send_frame(file_name(), [*words, *layer_words(scene)], scene, **start)
+        sending = session.session.send_frame(
+            file_name(), [*words, *layer_words(scene)], scene, is_saved, **start
+        )
         sending.notes.extend(frame_notes(scene))
         return sending
+
+
+def _rival_words(rival, scene):
+    return f"{rival}, a job of another file or scene, is still to write to {scene.render.filepath}."
+
+
+def _new_output(scene):
+    """Return the output path with a subfolder that does not exist yet."""
+    name = bpy.path.clean_name(job_name(scene) + (f"_{scene.name}" if len(bpy.data.scenes) > 1 else ""))
+    paths = (
+        in_subfolder(scene.render.filepath, f"{name}_{number}" if number > 1 else name) for number in count(1)
+    )
+    return next(path for path in paths if not os.path.exists(os.path.dirname(bpy.path.abspath(path))))
 
 
 class RENDER_MESH_OT_animation(Sender, bpy.types.Operator):
@@ -169,16 +202,69 @@ class RENDER_MESH_OT_animation(Sender, bpy.types.Operator):
     bl_idname = "render_mesh.animation"
     bl_label = "Render Animation on the Farm"
 
+    conflict: bpy.props.EnumProperty(
+        description="What to do if the unfinished job of another file or scene writes the same files",
+        items=(
+            ("ASK", "Ask", "Ask, or refuse if there is no dialog"),
+            (
+                "NEW_FOLDER",
+                "Use a New Folder",
+                "Change this scene's output path to a subfolder that is named after it",
+            ),
+            (
+                "REPLACE",
+                "Replace That Job",
+                "Take the files over. The other job is cancelled if it has no others",
+            ),
+        ),
+        options={"SKIP_SAVE"},
+    )
+    rival: bpy.props.StringProperty(options={"SKIP_SAVE", "HIDDEN"})
+
     @classmethod
     def poll(cls, context):
         cls.poll_message_set("Wait until the movie encoder is downloaded")
         return not (encoder.is_downloading() and context.scene.render.is_movie_format)
 
-    def send(self, scene, words, start):
-        words += ["--frames", frame_set(scene.frame_start, scene.frame_end, scene.frame_step)]
+    def has_question(self, scene):
+        if self.conflict == "ASK" and (rival := session.session.rival(job_name(scene), scene)):
+            self.rival, self.conflict = rival, "NEW_FOLDER"
+        return bool(self.rival)
+
+    def draw(self, context):
+        if self.rival:
+            widgets.explain(self.layout, _rival_words(self.rival, context.scene), "QUESTION")
+            row = self.layout.row(align=True)
+            for choice in ("NEW_FOLDER", "REPLACE"):
+                row.prop_enum(self, "conflict", choice)
+            if self.conflict == "NEW_FOLDER":
+                widgets.explain(
+                    self.layout, f"The output path becomes {_new_output(context.scene)}", "FILE_FOLDER"
+                )
+        if self.start:
+            Sender.draw(self, context)
+
+    def prepare(self, scene):
+        # The other job may have finished while the dialog was open, and its frames are then worth keeping.
+        rival = self.rival or session.session.rival(job_name(scene), scene)
+        if rival and self.conflict == "ASK":
+            raise RuntimeError(f"{_rival_words(rival, scene)} Choose another output path, or cancel that job")
+        if rival and self.conflict == "NEW_FOLDER":
+            scene.render.filepath = _new_output(scene)
+
+    def send(self, scene, words, is_saved, start):
         output = output_pattern(lambda frame: scene.render.frame_path(frame=frame))
+        words += ["--frames", scene.render_mesh.frame_set()]
         words += scene.render_mesh.animation_words(output) + layer_words(scene)
-        sending = session.session.send_animation(file_name(), words, output, scene, **start)
+        request = Request(session.session.farm.installation)
+        try:
+            words = [*_snapshot_words(request.create(), is_saved), *words]
+            sending = session.session.send_animation(
+                job_name(scene), words, output, scene, is_saved, request, **start
+            )
+        except OSError:
+            request.remove()
+            raise
         sending.notes.extend(name_notes(scene, output))
         return sending
 
@@ -298,7 +384,7 @@ class RENDER_MESH_OT_act(bpy.types.Operator):
 
 
 class RENDER_MESH_OT_invite(bpy.types.Operator):
-    """Copy an invite code that adds one machine to this farm. The code is valid for one day"""
+    """Show and copy an invite code that adds one machine to this farm. The code is valid for one day"""
 
     bl_idname = "render_mesh.invite"
     bl_label = "Invite a Machine"
@@ -306,9 +392,7 @@ class RENDER_MESH_OT_invite(bpy.types.Operator):
     def execute(self, context):
         def copy(answer):
             context.window_manager.clipboard = answer["code"]
-            session.session.word = (
-                "The invite code was copied. On the other machine, press “Join a Farm” and paste it."
-            )
+            session.session.invite = answer["code"]
 
         session.session.ask("invite", "/v1/invites", {}, copy)
         return {"FINISHED"}

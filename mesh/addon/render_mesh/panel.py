@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The panel among the render properties: the mesh in a line, the buttons, and what the mesh is at. The buttons are in the menu
+"""The panel among the render properties: the mesh in a line, the buttons, their messages and the options. The buttons are in the menu
 Render, too."""
 
 import os
-import time
 from functools import partial
 
 import bpy
@@ -16,28 +15,13 @@ from . import (
     consent,
     edits,
     encoder,
+    job_list,
     joining,
-    machines,
     session,
 )
-from .missing_files import draw_missing
 from .settings import checkbox
 from .widgets import SubPanel, message, note, write
-from .words import (
-    SETTINGS,
-    at_words,
-    counted,
-    delivery_words,
-    ended_words,
-    farm_words,
-    job_icon,
-    listed_jobs,
-    unsaved_words,
-    verdict_notes,
-)
-
-SHOWN = 6
-"""Jobs at most."""
+from .words import SETTINGS, farm_words, listed_jobs, unsaved_words
 
 
 class RENDER_PT_mesh(bpy.types.Panel):
@@ -63,20 +47,14 @@ class RENDER_PT_mesh(bpy.types.Panel):
         buttons.scale_y = 1.4
         buttons.operator("render_mesh.frame", text="Render Frame", icon="RENDER_STILL")
         buttons.operator("render_mesh.animation", text="Render Animation", icon="RENDER_ANIMATION")
-        if bpy.data.filepath:
-            layout.prop(context.scene.render_mesh, "save_first")
+        _draw_animation_settings(context.scene, layout)
         if images := edits.unsaved_images():
             write(context, layout, unsaved_words(images), icon="ERROR")
             layout.operator("image.save_all_modified", text="Save All Images", icon="FILE_TICK")
-        column = layout.column()
-        column.prop(context.scene.render_mesh, "wait")
-        if not context.scene.render.is_movie_format:
-            column.prop(*checkbox(context.scene, "--update"))
-        column.prop(context.scene.render_mesh, "reuse")
+        column = layout.column(align=True)
         column.operator("render_mesh.show", icon="IMAGE_DATA")
-        row = column.row(align=True)
-        row.operator("render_mesh.web", icon="URL")
-        row.operator("render_mesh.share", text="Share a Link…", icon="LINKED")
+        column.operator("render_mesh.web", icon="URL")
+        column.operator("render_mesh.share", text="Share a Link…", icon="LINKED")
         baking.draw(context, column)
         busy_switch.draw(layout)
         if mesh.refusal:
@@ -93,12 +71,11 @@ class RENDER_PT_mesh(bpy.types.Panel):
         job = session.session.farm.job(sending.job)
         if not (job or sending.is_over):
             write(context, self.layout, f"{sending.name}: {sending.stage}", icon="SORTTIME")
-        if sending.trouble and not (job and job["state"] == "failed"):
+        shown = job_list.selected()
+        if sending.trouble and not (shown and _has_failed_as(shown, sending)):
             message(context, self.layout, sending.trouble, "ERROR")
         if job and not listed_jobs([job]):
-            if sending.warning:
-                note(context, self.layout, sending.warning, "ERROR")
-            _draw_warnings(context, self.layout, job)
+            job_list.draw_warnings(context, self.layout, job)
         column = self.layout.column(align=True)
         for text in sending.notes:
             note(context, column, f"{sending.name}: {text}", folder=sending.folder)
@@ -106,80 +83,16 @@ class RENDER_PT_mesh(bpy.types.Panel):
             _draw_folders(context, self.layout, sending)
 
 
-class RENDER_PT_mesh_jobs(SubPanel, bpy.types.Panel):
-    bl_label = "Jobs"
-
-    @classmethod
-    def poll(cls, _context):
-        status = session.session.farm.status
-        return status is not None and bool(listed_jobs(status["jobs"]))
-
-    def draw(self, context):
-        for job in listed_jobs(session.session.farm.status["jobs"])[:SHOWN]:
-            self._draw_job(context, job)
-            for sending in session.session.sent:
-                # Below its job while that runs: above, its buttons would move away as the first frame comes.
-                if sending.job == job["job"] and sending.folder and not sending.is_over:
-                    _draw_folders(context, self.layout, sending)
-
-    def _draw_job(self, context, job):
-        column, state = self.layout.column(align=True), job["state"]
-        row = column.row()
-        frames = "frame" if job["frames_total"] == 1 else "frames"
-        title = job["name"] if job.get("movie") else f"{job['name']}, {frames} {job['frames']}"
-        source = job.get("part_of") or job["job"]
-        warning = next((one.warning for one in session.session.sent if one.job == source), "")
-        row.label(text=title, icon="ERROR" if warning else job_icon(job))
-        if warning:
-            note(context, column, warning, "BLANK1")
-        if job.get("destination") and job["frames_delivered"]:
-            opener = row.operator("wm.path_open", text="", icon="FILE_FOLDER", emboss=False)
-            opener.filepath = os.path.dirname(job["destination"])
-        for action, icon in _ACTIONS[state]:
-            button = row.operator("render_mesh.act", text="", icon=icon, emboss=False)
-            button.job, button.action = job["job"], action
-        if state in ("done", "cancelled"):
-            write(context, column, ended_words(job, time.time()), icon="BLANK1")
-        else:
-            words = at_words(job)
-            if state == "running" and hasattr(column, "progress"):  # since Blender 4.0
-                column.progress(factor=job["fraction"], text=words)
-            else:
-                write(context, column, f"{100 * job['fraction']:.0f} % · {words}", icon="BLANK1")
-            for failure in job["failures"][:2]:
-                message(context, column, failure, "ERROR")
-        for text in verdict_notes(job, time.time()):
-            note(context, column, text)
-        machines.draw_for_job(context, column, job)
-        if job.get("reuse_summary"):
-            note(context, column, job["reuse_summary"], "FILE_REFRESH")
-        if builds := [f"{one['build']}: frames {one['frames']}" for one in job.get("builds") or ()]:
-            note(context, column, f"Rendered with {counted(len(builds), 'build')}", "BLENDER", details=builds)
-        draw_missing(column, job, partial(write, context, column))
-        _draw_warnings(context, column, job)
-        if words := delivery_words(job):
-            write(context, column, words, icon="BLANK1")
-        if job.get("delivery_waiting"):
-            note(context, column, job["delivery_waiting"], "ERROR" if job["delivery"] == "held" else "INFO")
-
-
-_ACTIONS = {
-    "waiting": (("pause", "PAUSE"), ("cancel", "X")),
-    "running": (("pause", "PAUSE"), ("cancel", "X")),
-    "paused": (("resume", "PLAY"), ("cancel", "X")),
-    "failed": (("retry", "FILE_REFRESH"),),
-    "done": (),
-    "cancelled": (),
-}
-
-
 class RENDER_PT_mesh_options(SubPanel, bpy.types.Panel):
     bl_label = "Options"
-    bl_order = 1
     bl_options = {"DEFAULT_CLOSED"}
 
     def draw(self, context):
         settings, column = context.scene.render_mesh, self.layout.column()
+        if bpy.data.filepath:
+            column.prop(settings, "save_first")
+        column.prop(settings, "wait")
+        column.prop(settings, "reuse")
         for option in SETTINGS:
             column.prop(*checkbox(context.scene, option))
         column.prop(settings, "mix_builds")
@@ -198,9 +111,21 @@ class RENDER_PT_mesh_options(SubPanel, bpy.types.Panel):
             self.layout.operator("render_mesh.leave", icon="QUIT")
 
 
-def _draw_warnings(context, layout, job):
-    for warning in job.get("warnings", ())[:3]:
-        note(context, layout, f"Warning from {warning}", "ERROR")
+def _draw_animation_settings(scene, layout):
+    settings, column = scene.render_mesh, layout.column()
+    column.prop(settings, "job_name")
+    column.prop(settings, "frames")
+    column.prop(settings, "new_version")
+    if not scene.render.is_movie_format:
+        column.prop(*checkbox(scene, "--update"))
+
+
+def _has_failed_as(job, sending):
+    """Whether the details of this job show the sending's error already."""
+    return job["state"] == "failed" and job["job"] in (
+        sending.job,
+        sending.is_animation and sending.request.id,
+    )
 
 
 def _draw_folders(context, layout, sending):
@@ -232,7 +157,7 @@ def _draw_menu(self, _context):
     self.layout.operator("render_mesh.bake", icon="PHYSICS")
 
 
-CLASSES = (RENDER_PT_mesh, RENDER_PT_mesh_jobs, RENDER_PT_mesh_options)
+CLASSES = (RENDER_PT_mesh, RENDER_PT_mesh_options)
 
 
 def register():

@@ -46,6 +46,7 @@ class Installation:
             else written.get("control") or os.path.join(system.data_folder(), "control")
         )
         """The folder in which the node has its socket."""
+        self.blender = blender
         self._search_first = [os.path.dirname(blender)] if blender else []
 
     @property
@@ -59,15 +60,14 @@ class Installation:
 
     def start(self, words, **options):
         """Start a command. Call it from a thread. Raises OSError, CannotInstall."""
-        return system.start_detached(self._command(words), env=self._environment(), **options)
+        return system.start_detached(self._command(words), env=self.environment(), **options)
 
-    def run(self, words, hear=None, note=lambda _line: None, wanted=lambda: True, log=""):
+    def run(self, words, hear=None, note=lambda _line: None, wanted=lambda: True):
         """Run a command to its end, and return its error message or an empty string. Raises as `start` does.
 
         `hear` receives each JSON object that it prints, and `note` each progress line. It is stopped once `wanted` returns False.
-        Its messages are kept in the file `log`, if one is given.
         """
-        with Output() as events, Output(log) as lines:
+        with Output() as events, Output() as lines:
             complaints = []
             process = self.start(words, stdin=subprocess.DEVNULL, stdout=events.writer, stderr=lines.writer)
             while True:
@@ -93,7 +93,7 @@ class Installation:
         with Output() as output:
             process = system.start_detached(
                 [python, "-P", "-m", module],
-                env=self._environment(),
+                env=self.environment(),
                 cwd=os.path.expanduser("~"),
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.DEVNULL,
@@ -106,7 +106,8 @@ class Installation:
     def _command(self, words):
         return [self.program, *words]
 
-    def _environment(self):
+    def environment(self):
+        """Return the variables for a command or a request."""
         # Blender's own Python settings must not reach the Python that runs `mesh`.
         environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTHON")}
         environment["PYTHONIOENCODING"] = "utf-8"
@@ -147,7 +148,7 @@ class BundledInstallation(Installation):
         before = self.runtimes.current()
         if before is None and not self.runtimes.fits_python:
             return ""
-        runtime = self.runtimes.prepare(self._environment())
+        runtime = self.runtimes.prepare(self.environment())
         if runtime == before and running in ("", runtime.name):
             return ""
         if trouble := self.run_module(runtime.python, "mesh.cli.handover"):
@@ -157,7 +158,7 @@ class BundledInstallation(Installation):
 
     def _command(self, words):
         try:
-            return [self.runtimes.prepare(self._environment()).python, *_CLI, *words]
+            return [self.runtimes.prepare(self.environment()).python, *_CLI, *words]
         except CannotInstall:
             if self.runtimes.fits_python or not (other := self._other_program()):
                 raise
@@ -174,18 +175,11 @@ class BundledInstallation(Installation):
         )
 
 
-def error_in(log):
-    """Return the error message in a command's log, or an empty string. Raises OSError."""
-    with open(log, encoding="utf-8", errors="replace") as file:
-        return " ".join(f"\n{file.read()}".partition(f"\n{_PREFIX}")[2].split())
-
-
 class Output:
     """Collects the lines that a command prints. It is a file, because a pipe would break when Blender is closed."""
 
-    def __init__(self, path=""):
-        ends = (open(path, "ab", 0), open(path, "rb", 0)) if path else system.output_file()  # noqa: SIM115 - see __exit__
-        self.writer, self._reader = ends
+    def __init__(self):
+        self.writer, self._reader = system.output_file()
         self._rest = b""
 
     def __enter__(self):

@@ -6,21 +6,24 @@ import os
 import tempfile
 import time
 import traceback
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 
 import bpy
 
 from . import caption, edits, window, writes
-from .animation import Animation
+from .animation import Animation, Remainder
+from .arrived import stamp_of
 from .errands import Asking, Finding, Having, Sending, Upgrading
 from .farm import Farm
-from .frames import is_windows_path
-from .history import History
+from .frames import is_windows_path, output_pattern
+from .history import History, Take
+from .inbox import Request
+from .outputs import Output, Writer
 from .program import BundledInstallation, Installation
 from .runtime import is_extension
 from .stills import Continuing, ProgressiveSending
-from .words import for_blender, unforeseen
+from .words import for_blender, shown_words, unforeseen
 
 INTERVAL = 0.25
 AT_ONCE = 3.0
@@ -36,8 +39,14 @@ class Session:
         """Those that were under way when the newest began. The artist has not seen their errors yet."""
         self.word = ""
         """What came of the last request, where that is worth a word."""
-        self.refusal = ""
-        """Why an animation of the open file was refused before the file was opened."""
+        self._earlier = []
+        """The newest job or request of each scene when the file was opened, with the scene's name."""
+        self.selected = ""
+        """The job whose details the panel shows. The default is the first in the list."""
+        self.invite = ""
+        """The invite code that was created last."""
+        self.shown = ""
+        """The caption of an earlier frame that the render window shows."""
         self.link = None
         """The link that was shared last."""
         self._states = {}
@@ -53,7 +62,7 @@ class Session:
         self._seen = (0, 0, "")
         """Errands under way, the farm's news and the word, at the last look."""
 
-    def send_frame(self, name, words, scene, **start):
+    def send_frame(self, name, words, scene, is_saved, **start):
         """Have the mesh render the current frame, and show it where that is wanted. Raises RuntimeError where Blender refuses."""
         kind = ProgressiveSending if "--progressive" in words else Sending
         picture = self._new_file("exr")
@@ -63,7 +72,7 @@ class Session:
             words,
             scene.frame_current,
             picture,
-            history=_history(scene),
+            history=_history(scene, _take(scene, is_saved)),
             earlier=self.sent[:],
             **start,
         )
@@ -89,13 +98,15 @@ class Session:
                 if not sending.is_over:
                     self.cancel(sending)
                 raise
-            self.in_window = sending
+            self.in_window, self.shown = sending, ""
         elif scene.render_mesh.wait:
             self._wait_for_images(sending)
 
-    def send_animation(self, name, words, output, scene, **start):
+    def send_animation(self, name, words, output, scene, is_saved, request, **start):
         """Have the farm render all frames. This machine's node writes them to `output`, in place of any older job."""
-        self.word = self.refusal = ""
+        self.word = self.selected = ""
+        self._earlier = [(other, job) for other, job in self._earlier if other != scene.name]
+        target, writer = _output(scene), _writer(name, scene, request.id)
         is_movie = scene.render.is_movie_format  # Blender then hides Overwrite, and always replaces the movie
         movie_frames, renamed = _history(scene).movie_frames(os.path.dirname(output)), ""
         existing = "--overwrite" if is_movie or scene.render.use_overwrite else "--skip-existing"
@@ -110,9 +121,10 @@ class Session:
             *(("--scene-output",) if is_windows_path(scene.render.filepath) else ("--output", output)),
             "--update" if bpy.context.window_manager.render_mesh.update and not is_movie else existing,
         ]
-        sending = Animation(
-            self.farm, name, words, is_movie=is_movie, history=_history(scene), earlier=self.sent[:], **start
-        ).begin()
+        history = _history(scene, _take(scene, is_saved))
+        sending = Animation(self.farm, name, words, is_movie, request, history=history, **start).begin()
+        if not scene.render_mesh.new_version:
+            target.record(writer)
         if renamed:
             sending.notes.append(
                 f"existing images are kept, so the frames are named {os.path.basename(renamed)}"
@@ -122,23 +134,50 @@ class Session:
             self._wait_for_images(sending)
         return sending
 
-    def is_reading(self, file):
-        """Whether a job that is being submitted still needs this .blend as it is on the disk."""
-        return any(
-            pending == file or os.path.realpath(file) in sending.libraries
-            for sending in self.sent
-            if (pending := sending.pending_file)
+    def rival(self, name, scene):
+        """Return the name of another scene's job that is still to write files of this scene's animation, if there is one."""
+        if scene.render_mesh.new_version:
+            return ""
+
+        def is_under_way(request):
+            followed = (sending for sending in self.sent if sending.is_animation and not sending.is_over)
+            return Request(self.farm.installation, request).is_waiting or any(
+                sending.request.id == request for sending in followed
+            )
+
+        return _output(scene).rival(
+            _writer(name, scene), (self.farm.status or {}).get("jobs", ()), is_under_way
         )
 
-    def finish_submitting(self):
-        """Wait for the animations that would be lost with this Blender's threads or its temporary folder."""
-        for one in (one for one in self.sent if one.is_animation):
-            while (file := one.pending_file) and (file.startswith(bpy.app.tempdir) or not one.has_command):
-                time.sleep(INTERVAL)
+    def render_remaining(self, job, is_whole):
+        self.word = self.selected = ""
+        self.overtaken = [one for one in self.sent if not one.is_over]
+        self.sent.insert(0, Remainder(self.farm, job, is_whole).begin())
+
+    def is_reading(self, file):
+        """Whether a job that is being submitted links this .blend, and needs it as it is on the disk."""
+        return any(
+            sending.is_submitting and os.path.realpath(file) in sending.libraries for sending in self.sent
+        )
+
+    def remember_earlier(self):
+        """The node may have refused an animation of this file after Blender was closed."""
+        self._earlier = []
+        for scene in bpy.data.scenes if bpy.data.filepath else ():
+            with suppress(OSError):
+                self._earlier += [(scene.name, job) for job in _history(scene).jobs()[:1]]
+
+    @property
+    def refusal(self):
+        for scene, request in self._earlier:
+            job = self.farm.job(request)
+            if job and job["failures"] and not job["submitter_node"]:
+                return f"An animation of “{scene}” could not be sent last time: {for_blender(job['failures'][0])}"
+        return ""
 
     def _wait_for_images(self, sending):
         window.open_ahead()
-        self._followed, self.in_window = (sending, ""), sending
+        self._followed, self.in_window, self.shown = (sending, ""), sending, ""
 
     def escape(self):
         """Cancel the frame whose image the render window waits for. Returns whether there is one."""
@@ -163,25 +202,24 @@ class Session:
                 return f"Render farm: {sending.stage} · Esc cancels", False
             shown = "" if sending.newest is None else f" · showing frame {sending.newest}"
             return f"Render farm: {sending.stage}{shown}", False
-        return "", False
+        return self.shown, False
 
     def _remember(self, sending, scene):
         sending.libraries = {os.path.realpath(bpy.path.abspath(one.filepath)) for one in bpy.data.libraries}
         self.overtaken = [one for one in self.sent if not one.is_over]
         self.sent.insert(0, sending)
-        if sending.is_repeatable:
-            self._states[sending] = edits.state(scene)
+        self._states[sending] = edits.state(scene)
 
     def show_arrived(self, scene):
         """Show the current frame if it has come from the mesh, and is of the scene as it is now. Returns whether that is so.
         Raises RuntimeError where Blender refuses."""
         now = edits.state(scene)
         for sending in self.sent:
-            if self.farm.has_added_files(sending.job):
+            if not sending.is_repeatable or self.farm.has_added_files(sending.job):
                 continue
             if self._states.get(sending) == now and (picture := sending.arrived.picture(scene.frame_current)):
                 self._followed = None  # else the next frame that comes would take its place
-                self.in_window = None
+                self.in_window, self.shown = None, ""
                 _show(picture, scene)
                 return True
         return False
@@ -189,27 +227,38 @@ class Session:
     def find(self, name, scene):
         """Begin to look for the current frame in the mesh."""
         self.word = ""
-        return Finding(
-            self.farm, name, scene.frame_current, self._new_file("picture"), _history(scene).jobs
-        ).begin()
+        return self._find(name, scene, _history(scene).jobs)
+
+    def _find(self, name, scene, jobs, **more):
+        frame, picture = scene.frame_current, self._new_file("picture")
+        more |= {"blend": bpy.data.filepath, "camera": _take(scene, False).camera_at(frame)}
+        return Finding(self.farm, name, frame, picture, jobs, takes=_history(scene).takes, **more).begin()
 
     def find_earlier(self, name, scene):
         """The same for jobs that were sent before the file was opened, and are of the scene as it is; None where there are none."""
         known = filter(self.farm.job, _history(scene).jobs_as_of(edits.as_opened(scene)))
         jobs = [job for job in known if not self.farm.has_added_files(job)]
-        if not jobs:
-            return None
-        return Finding(
-            self.farm, name, scene.frame_current, self._new_file("picture"), jobs.copy, AT_ONCE
-        ).begin()
+        return self._find(name, scene, jobs.copy, patience=AT_ONCE) if jobs else None
 
     def show_found(self, finding, scene):
         """Or say why there is nothing to show."""
         self.word = finding.trouble
         if not finding.trouble:
-            self.in_window = None
+            self.in_window = self._followed = None
             with self.telling():
+                take, is_current = finding.take, self._is_current(finding, scene)
+                camera = take.camera_at(finding.frame) if take else ""
+                sent_ms = 1000 * take.time if take else finding.status["submitted_ms"]
                 _show(finding.picture, scene)
+                self.shown = shown_words(finding.frame, camera, sent_ms, is_current, time.time())
+
+    def _is_current(self, finding, scene):
+        """Whether a frame that was found shows the scene as it is now, or None if that is unknown."""
+        if finding.take is None:
+            return None
+        states = [self._states.get(sending) for sending in self.sent if sending.job == finding.status["job"]]
+        is_as_saved = finding.take.stamp and finding.take.stamp == edits.as_opened(scene)
+        return bool(finding.has_current_files and (is_as_saved or edits.state(scene) in states))
 
     def ask(self, name, path, body=None, then=lambda _answer: None):
         """Have the node do something; `then` gets its answer."""
@@ -294,23 +343,51 @@ def _show(picture, scene):
         window.show_image(picture)
 
 
-def _history(scene):
-    """That of a file which was never saved goes with this Blender."""
-    folder = bpy.utils.user_resource("CONFIG") if bpy.data.filepath else bpy.app.tempdir
-    return History(os.path.join(folder, "render_mesh"), bpy.data.filepath, scene.name)
+def _records():
+    """Those of a file which was never saved go with this Blender."""
+    return os.path.join(
+        bpy.utils.user_resource("CONFIG") if bpy.data.filepath else bpy.app.tempdir, "render_mesh"
+    )
+
+
+def _history(scene, take=None):
+    return History(_records(), bpy.data.filepath, scene.name, take)
+
+
+def _take(scene, is_saved):
+    return Take(time.time(), edits.cameras(scene), stamp_of(bpy.data.filepath) if is_saved else None)
+
+
+def _output(scene):
+    render = scene.render
+    path = (
+        render.frame_path()
+        if render.is_movie_format
+        else output_pattern(lambda frame: render.frame_path(frame=frame))
+    )
+    return Output(os.path.join(bpy.utils.user_resource("CONFIG"), "render_mesh"), path)
+
+
+def _writer(name, scene, request=""):
+    frames = "" if scene.render.is_movie_format else scene.render_mesh.frame_set()
+    return Writer(bpy.data.filepath, scene.name, name, frames, request)
 
 
 session = None
+
+
+def redraw():
+    for open_window in bpy.context.window_manager.windows:
+        for area in open_window.screen.areas:
+            if area.type == "PROPERTIES":
+                area.tag_redraw()
 
 
 @writes.allowed
 def _tick():
     with session.telling():
         if session.look():
-            for open_window in bpy.context.window_manager.windows:
-                for area in open_window.screen.areas:
-                    if area.type == "PROPERTIES":
-                        area.tag_redraw()
+            redraw()
     return INTERVAL
 
 
@@ -318,18 +395,12 @@ def _tick():
 def _shows_another(*_):
     """Called on the thread that renders, too."""
     if not window.waits_for_passes():
-        session.in_window = None
+        session.in_window, session.shown = None, ""
 
 
 @bpy.app.handlers.persistent
 def _show_refusal(*_):
-    """An animation may have been refused after Blender was closed."""
-    session.refusal = ""
-    for scene in bpy.data.scenes if bpy.data.filepath else ():
-        if error := _history(scene).refusal():
-            session.refusal = (
-                f"An animation of “{scene.name}” could not be sent last time: {for_blender(error)}"
-            )
+    session.remember_earlier()
 
 
 _OTHERS = (bpy.app.handlers.render_init, bpy.app.handlers.load_post)
@@ -367,7 +438,6 @@ def register():
 
 
 def unregister():
-    session.finish_submitting()  # Blender also calls this when it quits
     for handlers in _OTHERS:
         handlers.remove(_shows_another)
     bpy.app.handlers.load_post.remove(_show_refusal)

@@ -8,6 +8,7 @@ import os
 import bpy
 
 from . import session
+from .frames import frame_set
 from .words import SETTINGS, UPDATE
 
 DEVICES = (
@@ -63,6 +64,17 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
         ),
         default=True,
     )
+    job_name: bpy.props.StringProperty(
+        name="Name", description="The name of the animation's job. Leave it empty to use the file's name"
+    )
+    frames: bpy.props.StringProperty(
+        name="Frames",
+        description="The frames of the animation, such as 1,5,10-20 or 1-240x2. Leave it empty to use the scene's range",
+    )
+    new_version: bpy.props.BoolProperty(
+        name="New Version Folder",
+        description="Render Animation writes into the next free version folder of the output path, such as v003",
+    )
     priority: bpy.props.IntProperty(
         name="Priority",
         description="A job with priority 2 gets twice as many machines as a job with priority 1",
@@ -84,6 +96,10 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
     )
     allow_missing: bpy.props.BoolProperty(
         name="Allow Missing Files", description="Render even if textures or other files are missing"
+    )
+    no_scripts: bpy.props.BoolProperty(
+        name="Ignore Scripts",
+        description="Render without the Python scripts and drivers in this file, as Blender does by default. Run Scripts overrides this",
     )
     progressive: bpy.props.BoolProperty(
         name="Progressive",
@@ -141,6 +157,10 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
         name="Start At", description="Render Animation waits until this time, such as 19:00"
     )
 
+    def frame_set(self):
+        scene = self.id_data
+        return "".join(self.frames.split()) or frame_set(scene.frame_start, scene.frame_end, scene.frame_step)
+
     def control_words(self, *names):
         """The arguments of `mesh submit` for those of these properties that are set."""
         return [f"--{name.replace('_', '-')}={getattr(self, name)}" for name in names if getattr(self, name)]
@@ -150,6 +170,8 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
         # Until the checkbox is used, `reuse` in mesh.toml decides.
         reuse = ["--reuse" if self.reuse else "--no-reuse"] * self.is_property_set("reuse")
         controls = self.control_words("scout", "frame_timeout", "max_nodes", "start_at")
+        controls += [f"--name={self.job_name.strip()}"] if self.job_name.strip() else []
+        controls += ["--new-version"] if self.new_version else []
         return [*reuse, *controls, *["--mix-builds"] * self.mix_builds, *self.package_words(output)]
 
     def package_words(self, output):
@@ -176,7 +198,10 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
         for option, text in (("--on", self.nodes), ("--tags", self.tags), ("--device", device)):
             names = [name.strip() for name in text.split(",") if name.strip()]
             words += [option, ",".join(names)] if names else []
-        return words + [option for option in SETTINGS if getattr(*checkbox(self.id_data, option))]
+        ticked = [option for option in SETTINGS if getattr(*checkbox(self.id_data, option))]
+        return words + [
+            option for option in ticked if option != "--no-scripts" or "--allow-scripts" not in ticked
+        ]
 
 
 _trusted = set()

@@ -6,10 +6,11 @@ from itertools import zip_longest
 import bpy
 
 from .settings import checkbox
-from .words import first_line, lines_of, options_in, with_commands
+from .words import folded_lines, lines_of, options_in, with_commands
 
 LETTER = 6.5
 """Pixels of an average letter, to break lines: labels do not do that themselves."""
+NOTE_LINES = 3
 DIALOG = 460
 """The width of dialogs, in pixels."""
 
@@ -20,12 +21,22 @@ def _columns(context):
     return max(20, int(context.region.width / (LETTER * context.preferences.system.ui_scale)) - 10)
 
 
-def _lines(layout, text, icon, width, room_for=""):
+def _draw_lines(layout, lines, icon):
     column = layout.column(align=True)
-    column.scale_y = 0.8
-    for line, _ in zip_longest(lines_of(text, width), lines_of(room_for, width), fillvalue=""):
-        column.label(text=line, icon=icon)
+    column.scale_y = 0.8 if lines[1:] else 1.0
+    for line in lines:
+        column.label(text=line, icon=icon, translate=False)
         icon = "BLANK1" if icon != "NONE" else icon
+
+
+def _lines(layout, text, icon, width, room_for=""):
+    pairs = zip_longest(lines_of(text, width), lines_of(room_for, width), fillvalue="")
+    _draw_lines(layout, [line for line, _ in pairs], icon)
+
+
+def _draw_checkboxes(context, layout, text):
+    for option in options_in(text):
+        layout.prop(*checkbox(context.scene, option))
 
 
 def write(context, layout, text, icon="NONE", room_for=""):
@@ -42,22 +53,37 @@ def message(context, layout, text, icon, folder=""):
     """Draw a whole message, the checkboxes that it names, and a button for each command that it proposes."""
     words, commands = with_commands(text, folder)
     write(context, layout, words, icon)
-    for option in options_in(text):
-        layout.prop(*checkbox(context.scene, option))
+    _draw_checkboxes(context, layout, text)
     for command in commands:
-        label = f"Copy “{command}”" if command in words else "Copy Command"
+        label = f"Copy “{command}”"
+        if command not in words or (len(label) > _columns(context) and not commands[1:]):
+            label = "Copy Command"
         layout.operator("render_mesh.copy", text=label, icon="COPYDOWN").command = command
 
 
+def progress(context, layout, fraction, text):
+    """The text is below the bar, which would cut it off."""
+    percent = f"{100 * fraction:.0f} %"
+    if hasattr(layout, "progress"):  # since Blender 4.0
+        layout.progress(factor=fraction, text=percent)
+    else:
+        text = f"{percent} · {text}"
+    write(context, layout, text, icon="BLANK1")
+
+
 def note(context, layout, text, icon="INFO", folder="", details=()):
-    """Draw one line. If there is more to the message, an arrow unfolds it and its `details`."""
-    line = first_line(text, _columns(context))
+    """Draw a few lines, and the checkboxes that they name. If there is more, an arrow unfolds the message and its `details`."""
+    words, commands = with_commands(text, folder)
+    lines = folded_lines(words, _columns(context) - 3, NOTE_LINES)
+    is_cut = commands or "".join("".join(lines).split()) != "".join(words.split())
+    rest = [text, *details] if is_cut else details
     row = layout.row(align=True)
-    row.label(text=line, icon=icon)
-    rest = [text, *details] if line != text or options_in(text) or with_commands(text)[1] else details
+    _draw_lines(row, lines, icon)
+    whole = "\n".join(rest)
+    if not (is_cut and whole in _unfolded):
+        _draw_checkboxes(context, layout, text)
     if not rest:
         return
-    whole = "\n".join(rest)
     arrow = "DOWNARROW_HLT" if whole in _unfolded else "RIGHTARROW"
     row.operator("render_mesh.details", text="", icon=arrow, emboss=False).text = whole
     if whole in _unfolded:

@@ -9,6 +9,7 @@ Other pictures are shown as images.
 """
 
 import time
+from contextlib import suppress
 
 import bpy
 
@@ -17,6 +18,8 @@ from . import edits, writes
 LOOK = 0.05
 """Seconds between two looks at how far the mesh is."""
 _IMAGE = "Mesh Render"
+_SCENE_REFERRED = (b"v/1\x01", b"#?", b"SDPX", b"XPDS", b"\x80\x2a\x5f\xd7", b"\xd7\x5f\x2a\x80")
+"""The first bytes of OpenEXR, Radiance, DPX and Cineon files. Blender writes these without the view transform."""
 
 
 class _Waiting:
@@ -104,6 +107,13 @@ def holds_passes(scene):
             node.type == "R_LAYERS" and node.scene not in (None, scene) for node in _compositing(scene)
         )
     )
+
+
+def frame_format(scene):
+    """Return the `--file-format` for a single frame. An image with layers opens at the first one by name, and no script can
+    choose another. So it keeps its passes only if that layer is the one that F12 shows."""
+    first, *others = (layer.name for layer in scene.view_layers)
+    return "exr-layers" if holds_passes(scene) or (first > "Composite" and not others) else "exr"
 
 
 def skips_file_outputs(scene):
@@ -215,12 +225,24 @@ class _Sketch:
             batch.draw(shader)
 
 
+def _load(path):
+    with open(path, "rb") as file:
+        is_linear = file.read(4).startswith(_SCENE_REFERRED)
+    image = bpy.data.images.load(path)
+    image.use_view_as_render = is_linear
+    return image
+
+
 @edits.uncounted()
 def show_image(path, again=False):
     """In the render window; one that was closed is not opened `again`."""
-    image = bpy.data.images.get(_IMAGE) or bpy.data.images.load(path)
-    image.name, image.filepath = _IMAGE, path
-    image.reload()
+    image, old = _load(path), bpy.data.images.get(_IMAGE)
+    if old not in (None, image):  # it would keep its colour space, whatever the new file is
+        for view in render_views():
+            if view.image == old:
+                view.image = image
+        bpy.data.images.remove(old)
+    image.name = _IMAGE
     if bpy.app.background or again:
         return
     # Blender raises a window that is open already. But it would close an editor, or take one more.
@@ -249,8 +271,14 @@ def hand_back():
 
 
 def render_views():
-    views = [area.spaces.active for area in image_editors() if area.spaces.active.image]
-    return [view for view in views if view.image.type == "RENDER_RESULT" or view.image.name == _IMAGE]
+    """A render window that was saved with the farm's picture is empty when the file is opened again."""
+    views = []
+    for screen in (window.screen for window in bpy.context.window_manager.windows):
+        for view in (area.spaces.active for area in screen.areas if area.type == "IMAGE_EDITOR"):
+            image = view.image
+            if (image.type == "RENDER_RESULT" or image.name == _IMAGE) if image else screen.is_temporary:
+                views.append(view)
+    return views
 
 
 def image_editors():
@@ -274,8 +302,8 @@ def _leave_out(*_):
 def _bring_back(*_):
     while _left_out:
         path, places = _left_out.pop()
-        with edits.uncounted():
-            image = bpy.data.images.load(path)
+        with edits.uncounted(), suppress(OSError):  # a frame of an animation may have been deleted
+            image = _load(path)
             image.name = _IMAGE
             for area in places:
                 area.spaces.active.image = image

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """What the mesh says, in words for people who sit before Blender. Pure."""
 
+import os
 import re
 import textwrap
 import time
@@ -9,10 +10,12 @@ from . import system
 
 SETTINGS = {
     "--allow-scripts": "Run Scripts",
+    "--no-scripts": "Ignore Scripts",
     "--allow-missing": "Allow Missing Files",
     "--allow-outside": "Allow Outside Files",
 }
 """What options of `mesh submit` are called in the panel."""
+_CHECKBOXES = {**SETTINGS, "--progressive": "Progressive"}
 UPDATE = "Only Missing or Stale Frames"
 """The checkbox for `--update`."""
 _BUTTONS = {
@@ -22,6 +25,9 @@ _BUTTONS = {
     "run `mesh join --create`": "press “Start a New Farm”",
     "use --overwrite in place of --update": "turn that option off and enable Output > Overwrite",
     "--update": f"“{UPDATE}”",
+    "use --device cpu": "set Options > Device to “Processors”",
+    "--frame-timeout": "“Frame Timeout”",
+    "--start-at": "“Start At”",
 }
 _START_NOW = "to start now, clear “Start At” and render it again"
 ENDED = ("done", "failed", "cancelled")
@@ -45,14 +51,14 @@ def for_blender(text):
     """Replace the options and commands in a message of the program by the panel's checkboxes and buttons."""
     for advice, button in _BUTTONS.items():
         text = text.replace(advice, button)
-    for option, name in SETTINGS.items():
+    for option, name in _CHECKBOXES.items():
         text = text.replace(option, f"“{name}”")
     return text
 
 
 def options_in(text):
     """Those whose checkboxes such a sentence names."""
-    return [option for option, name in SETTINGS.items() if f"“{name}”" in text]
+    return [option for option, name in _CHECKBOXES.items() if f"“{name}”" in text]
 
 
 def with_commands(text, folder=""):
@@ -79,10 +85,23 @@ def lines_of(text, width):
     return lines
 
 
-def first_line(text, width):
-    """Shorten a text to one line."""
-    text = " ".join(text.split())
-    return text if len(text) <= width else f"{text[: width - 1].rstrip()}…"
+def folded_lines(text, width, count):
+    """Shorten a text to `count` lines. A path that is longer than a line loses its start, because its end names the file."""
+
+    def shorten(found):
+        path = found[0]
+        ends = (path[slash.start() :] for slash in re.finditer(r"[/\\](?=.)", path))
+        return (
+            path
+            if len(path) <= width
+            else "…" + next((end for end in ends if len(end) < width), path[1 - width :])
+        )
+
+    lines = lines_of(re.sub(r"\S*[/\\]\S*", shorten, text), width)
+    if lines[count:]:
+        last = lines[count - 1]
+        lines[count - 1 :] = [f"{last if len(last) < width else last.rpartition(' ')[0] or last[:-1]}…"]
+    return lines
 
 
 def encodes_movies(status):
@@ -119,6 +138,23 @@ def unsaved_words(images):
         f"Changes to {names} are not saved, so the farm cannot use them. "
         "Save them, or discard them with Image > Reload."
     )
+
+
+def changed_words(files, name):
+    others = f" and {counted(len(files) - 1, 'other file')}" if files[1:] else ""
+    return (
+        f"{os.path.basename(files[0])}{others} changed before the upload, "
+        f"so the job would not show the scene as it was sent. Render {name} again."
+    )
+
+
+def shown_words(frame, camera, unix_ms, is_current, now):
+    """The caption of a frame that was rendered earlier. `is_current` is None if that is unknown."""
+    changes = {True: [], False: ["scene changed since"], None: ["the scene may have changed since"]}[
+        is_current
+    ]
+    sent = f"sent {_moment(unix_ms, now)}"
+    return " · ".join([f"Frame {frame} from the farm", camera or "unknown camera", sent, *changes])
 
 
 def farm_words(status):
@@ -198,6 +234,11 @@ def delivery_words(job):
     return f"{count}, replaced by a newer job" if verdict_of(job) == "replaced" else count
 
 
+def row_words(job):
+    """The end of a job's row in the list."""
+    return f"{100 * job['fraction']:.0f} %" if verdict_of(job) == "running" else verdict_of(job)
+
+
 def job_icon(job):
     return _ICONS.get(verdict_of(job), "RENDER_RESULT")
 
@@ -223,12 +264,10 @@ def duration(seconds):
     return f"{minutes}:{rest:02d}" if minutes else f"{rest} s"
 
 
-def cut_short_words(frames, overwrites):
+def cut_short_words(frames):
     """Describes a cancelled animation that has written the frame set `frames`. Machines render out of order, so the folder
     does not show where it stopped."""
     written = (
         f"cancelled after writing frame{'s' * (not frames.lstrip('-').isdigit())} {frames.replace(',', ', ')}"
     )
-    if not overwrites:
-        return f"{written}. Press Render Animation to render the missing frames"
-    return f"{written}. To continue, enable “{UPDATE}” and press Render Animation"
+    return f"{written}. To continue, select the job and press “Render the Remaining Frames”"

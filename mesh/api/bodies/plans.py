@@ -88,6 +88,20 @@ class ShotPlan:
 
 
 @dataclass(frozen=True, slots=True)
+class InboxOutcome:
+    """What has become of a request that the Blender add-on has left in the node's inbox."""
+
+    has_ended: bool
+    waiting: str = ""
+    """What it is waiting for, until it has ended."""
+    job: str = ""
+    """The ID of the job that it has become, if any."""
+    shot: ShotPlan | None = None
+    """What was done, or why it was refused. It is null while the request waits, and if it was cancelled."""
+    notes: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
 class PlanSummary:
     steps: tuple[PlanStep, ...]
     notes: tuple[PlanNote, ...]

@@ -40,7 +40,7 @@ from mesh.api.bodies.core import (
     Withdrawal,
     Withdrawn,
 )
-from mesh.api.bodies.plans import ShotPlan
+from mesh.api.bodies.plans import InboxOutcome, ShotPlan
 from mesh.api.choosing import EVERY_JOB, JobChoice
 from mesh.api.client.base import TIMEOUT, BaseClient, job_path, node_path
 from mesh.api.client.consent import ConsentClient
@@ -154,6 +154,10 @@ class ApiClient(
     def update(self, deferred: str) -> ShotPlan:
         """What an update that had to wait has done. The argument is its `ShotPlan.deferred`."""
         return self._get(ShotPlan, f"/v1/updates/{deferred}")
+
+    def inbox_outcome(self, request: str) -> InboxOutcome:
+        """What has become of a request that was left in the node's inbox, by the name of its folder."""
+        return self._post(InboxOutcome, f"/v1/inbox/{request}")
 
     def frames(self, text: str) -> Iterator[FrameStatus]:
         """How all frames of a job stand, ascending."""

@@ -94,7 +94,10 @@ def scanner_for(
     color_files = (
         (Path(colors.local).parent, *(table.local for table in colors.tables)) if colors.local else ()
     )
-    return replace(scanner, reads=tuple(map(str, (*readable, *build.reads, *color_files))))
+    snapshots = (
+        [wish.snapshot.resolve()] if wish.snapshot and access.confined_to is None else []
+    )  # it may be in the inbox
+    return replace(scanner, reads=tuple(map(str, (*readable, *snapshots, *build.reads, *color_files))))
 
 
 def _without_node_files(

@@ -7,7 +7,6 @@ links gets a copy in the original's folder instead.
 
 from __future__ import annotations
 
-import atexit
 import os
 import secrets
 import shutil
@@ -19,18 +18,19 @@ from mesh.engines.blender.scene_view import SceneView
 from mesh.engines.file_map import FileMap
 from mesh.errors import MeshError
 from mesh.system import files, paths
-from mesh.system.staging import process_folder
+from mesh.system.staging import new_folder, remove_later
 
 
 class SnapshotNotCopied(MeshError):
-    """Unsaved changes are inspected in a copy beside {file}, which cannot be written: {reason}. Save the file in another folder."""
+    """The scene is inspected in a copy beside {file}, which cannot be written: {reason}. Save the file in another folder."""
 
 
 def in_place_of(scene: Path, snapshot: Path) -> Path:
-    """Return a path at which `snapshot` has the name and surroundings of `scene`. It exists until this process exits."""
+    """Return a path at which `snapshot` has the name and surroundings of `scene`. `remove_later` removes it."""
     if not paths.HAS_SYMLINKS:
         return _copy_beside(scene, snapshot)
-    view = SceneView(Path("/"), FileMap("/", str(scene), "/"), process_folder("mesh-snapshot-"))
+    remove_later(files.remove_tree, work := new_folder(prefix="mesh-snapshot-"))
+    view = SceneView(Path("/"), FileMap("/", str(scene), "/"), work)
     link = Path(view.place(str(scene)))
     files.remove(link)
     link.symlink_to(os.path.abspath(snapshot))
@@ -44,7 +44,7 @@ def _copy_beside(scene: Path, snapshot: Path) -> Path:
     except OSError as error:
         raise SnapshotNotCopied(file=scene, reason=error.strerror) from error
     finally:
-        atexit.register(files.remove, copy)
+        remove_later(files.remove, copy)
     return copy
 
 

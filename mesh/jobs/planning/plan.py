@@ -12,7 +12,8 @@ from typing import Any, NamedTuple
 from mesh.api.bodies.exports import ShotPackageRequest
 from mesh.api.bodies.plans import NoteKind, PlanNote, PlanStep, ShotPlan, StepKind, UpdateAction
 from mesh.api.terms import JobTerms
-from mesh.engines.contract import Engine
+from mesh.config.paths import Paths
+from mesh.engines.contract import Engine, Plan
 from mesh.engines.movie_options import ENGINE as MOVIE_ENGINE
 from mesh.engines.protocol import Existing
 from mesh.jobs.kinds.movie.wish import MovieWish
@@ -51,11 +52,21 @@ class InspectedScene:
     known: JobRecipe | None = None
     """It stands in for `prepared` if nothing has changed since an earlier job's scan."""
     is_upload: bool = False
+    refused: Plan[Any] | None = None
+    """What the engine has planned, if the scene has errors."""
+
+    @property
+    def plan(self) -> Plan[Any] | None:
+        return self.prepared.plan if self.prepared else self.refused
 
     @property
     def can_wait(self) -> bool:
-        """Whether the scene can be read again later. That of an upload, an archive or a checkout is gone by then."""
-        return self.wish is not None and not (self.spec.snapshot or self.spec.checks_out or self.is_upload)
+        """Whether the scene can be read again later. That of an upload, an archive or a checkout is gone by then, and so is
+        a snapshot, unless the node keeps it."""
+        loses_snapshot = self.spec.snapshot and not Path(self.spec.snapshot).is_relative_to(
+            Paths.locate().inbox
+        )
+        return self.wish is not None and not (loses_snapshot or self.spec.checks_out or self.is_upload)
 
     @property
     def is_valid(self) -> bool:
@@ -71,17 +82,17 @@ class InspectedScene:
     def frames(self) -> tuple[int, ...]:
         if self.known:
             return parse_frames(self.known.scan["frames"])
-        return self.prepared.frames if self.prepared else self.chosen_frames or (1,)
+        return self.plan.frames if self.plan else self.chosen_frames or (1,)
 
     @property
     def files(self) -> tuple[str, ...]:
         """See `Picture.files`."""
-        return self.prepared.plan.picture.files if self.prepared else self.scanned("files")
+        return self.plan.picture.files if self.plan else self.scanned("files")
 
     @property
     def beside(self) -> tuple[str, ...]:
         """See `Plan.beside`."""
-        return self.prepared.plan.beside if self.prepared else self.scanned("beside")
+        return self.plan.beside if self.plan else self.scanned("beside")
 
     @property
     def own_output(self) -> str:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from mesh.api.bodies.plans import PlanNote, PlanSummary
 from mesh.api.client import ApiClient
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.planning.caller import Caller
-from mesh.jobs.planning.plan import shots_of, steps_of
+from mesh.jobs.planning.plan import PlannedJob, shots_of, steps_of
 from mesh.jobs.planning.planner import Planner
 from mesh.jobs.planning.submitting import PlanSubmission
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
@@ -24,14 +25,24 @@ class StatusUnknown(MeshError):
     exit_code = ExitCode.NO_MESH
 
 
-def plan_and_submit(client: ApiClient, spec: JobSpec, caller: Caller, submitted_by: str = "") -> PlanSummary:
-    """Raises every validation error together, the errors of `PlanSubmission.submit`, and StatusUnknown."""
+def plan_and_submit(
+    client: ApiClient,
+    spec: JobSpec,
+    caller: Caller,
+    submitted_by: str = "",
+    check: Callable[[Sequence[PlannedJob]], None] = lambda _jobs: None,
+) -> PlanSummary:
+    """`check` may refuse the planned jobs.
+
+    Raises every validation error together, the errors of `PlanSubmission.submit`, and StatusUnknown.
+    """
     if not spec.files:
         raise BadSpec(reason="The request names no scene. Put one into `files`.")
     notes, mistakes = list[PlanNote](), Mistakes()
     with Planner(replace(caller, note=notes.append)) as planner:
         jobs = planner.together(planner.plan(replace(spec, detach=True), mistakes), mistakes)
         mistakes.tell()
+        check(jobs)
         notes += (note for job in jobs for note in job.notes)
         if caller.is_dry_run:
             return PlanSummary(steps_of(jobs), tuple(notes), shots=shots_of(jobs))

@@ -4,6 +4,7 @@ job_spec          the fields, each with its help, its kind of value and the perm
 keys              how a field is declared, and the same description for an engine's options
 values            the kinds of value, and how they are read from text
 options           the keys of a request for one engine, and specs from JSON
+arguments         specs from the arguments that a program would give to `mesh submit`
 parts             the terms, the look and the other records that the fields amount to
 package_options   the options of `mesh package`, which a spec takes too
 package_values    reads those options from a spec

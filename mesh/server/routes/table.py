@@ -34,7 +34,7 @@ from mesh.api.bodies.core import (
     Withdrawal,
     Withdrawn,
 )
-from mesh.api.bodies.plans import ShotPlan
+from mesh.api.bodies.plans import InboxOutcome, ShotPlan
 from mesh.api.legacy.requests import SettingsPendingRequest, SettingsSubmitRequest
 from mesh.api.terms import JobChange
 from mesh.config.web import WebPermission
@@ -174,6 +174,15 @@ ROUTES: tuple[Route, ...] = (
         plain_options=True,
         web=Web.ARTIST,
         web_check=check_pending_submission,
+    ),
+    Route(
+        "inbox_outcome",
+        "POST",
+        "/v1/inbox/{request}",
+        "Take the requests that the Blender add-on has left in the data folder, and get what has become of one.",
+        handlers.inbox_outcome,
+        InboxOutcome,
+        web=Web.NEVER,
     ),
     Route(
         "update_outcome",

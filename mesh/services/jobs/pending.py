@@ -11,7 +11,6 @@ from collections.abc import Iterator
 from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import trio
 
@@ -28,11 +27,9 @@ from mesh.model.status import FrameStatus, JobState, JobStatus
 from mesh.node.errors import JobHasEnded, UnknownJob
 from mesh.node.journal.writer import unix_ms
 from mesh.node.monitoring.service_tasks import ServiceTasks
+from mesh.services.jobs.inbox import Inbox
 from mesh.services.jobs.pending_shelf import PendingRecord, PendingStore
 from mesh.services.jobs.pending_start import Host, Pauses, PendingStarter
-
-if TYPE_CHECKING:
-    pass
 
 
 class NotBegun(MeshError):
@@ -42,7 +39,7 @@ class NotBegun(MeshError):
 
 
 class UpdateFailed(MeshError):
-    """{name} was refused before it became a job. Fix what `mesh show` says about it, and submit it again with --update."""
+    """{name} was refused before it became a job. Fix what `mesh show` says about it, and submit it again."""
 
     kind = "UpdateFailed"
 
@@ -54,6 +51,7 @@ class PendingJobs:
         self._store = PendingStore(folder, keep_days, host.warn)
         self._host = host
         self._starter = PendingStarter(self._store, host, pauses or Pauses())
+        self.inbox = Inbox(self._store, host, pauses or Pauses())
         self._tasks = ServiceTasks("waiting jobs")
 
     # --- looking --------------------------------------------------------------------------------------
@@ -152,7 +150,7 @@ class PendingJobs:
             frame_timeout=math.ceil(request.terms.frame_timeout),
             max_nodes=request.terms.max_nodes,
             start_ms=_start_ms(request.terms.start_at),
-            superseded=bool(record.is_update and record.ended_ms)
+            superseded=bool((record.is_update or record.is_from_inbox) and record.ended_ms)
             and self._host.newest_ms(request.name) > record.submitted_ms,
         )
 
@@ -230,7 +228,7 @@ class PendingJobs:
         self._store.forget_old()
         async with self._tasks.running():
             for job, record in self._store.records.items():
-                if not record.ended_ms:
+                if not (record.ended_ms or record.is_from_inbox):
                     self._tasks.start_soon(self._starter.wait, job)
             task_status.started()
             await trio.sleep_forever()

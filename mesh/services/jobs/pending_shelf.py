@@ -34,13 +34,28 @@ class PendingRecord:
     submitted: JobId | None = None
     """The job that it becomes, while that job's movie is being submitted."""
     outcome: ShotPlan | None = None
-    """For an update, what it has done so far."""
+    """For an update or a request of the inbox, what it has done so far."""
     awaited: tuple[str, ...] = ()
     """Those of its jobs that others wait for. A job that was cancelled before only writes the frames that it has."""
+    as_of_ns: int = 0
+    """For a request of the inbox, when it was made. Its files must not have changed since."""
+    blender: str = ""
+    """The Blender in which it was made."""
+    notes: tuple[str, ...] = ()
+
+    @property
+    def is_from_inbox(self) -> bool:
+        return bool(self.as_of_ns)
 
     @property
     def is_update(self) -> bool:
-        return bool(self.request.spec and self.request.spec.get("update"))
+        """Whether it is an update that has had to wait."""
+        return bool(self.request.spec and self.request.spec.get("update")) and not self.is_from_inbox
+
+    def reads(self, folder: Path) -> bool:
+        """Whether its scene or its snapshot is in this folder of the inbox."""
+        paths = (self.request.scene, (self.request.spec or {}).get("snapshot") or "")
+        return folder.name in (self.job.hex(), *(Path(path).parent.name for path in paths))
 
     @property
     def has_failed(self) -> bool:
@@ -55,7 +70,7 @@ class PendingRecord:
 
     @property
     def is_carried_out(self) -> bool:
-        """Whether it is an update that has submitted its jobs, or needed none."""
+        """Whether it has submitted its jobs, or needed none."""
         return self.outcome is not None and not (self.outcome.deferred or self.has_failed)
 
 

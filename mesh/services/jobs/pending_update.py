@@ -17,6 +17,7 @@ from mesh.errors import ExitCode, MeshError
 from mesh.jobs.planning.whole import plan_and_submit
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.services.jobs.pending_plan import node_caller
+from mesh.system.staging import temporary_scope
 
 
 def run_update(
@@ -24,7 +25,7 @@ def run_update(
 ) -> tuple[ShotPlan, tuple[PlanNote, ...]]:
     """`own` is its provisional ID, and `after` replaces the spec's. It blocks, and raises the errors that may pass."""
     spec = from_json(JobSpec, request.spec)
-    with ApiClient.connect(paths) as client:
+    with ApiClient.connect(paths) as client, temporary_scope():
         caller = node_caller(config, paths, lambda _spec: nullcontext(client))
         caller = replace(caller, config=config, environment=request.environment, resumes=own)
         try:

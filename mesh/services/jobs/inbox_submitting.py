@@ -1,0 +1,157 @@
+"""Reads, plans and submits one request of the inbox. These functions block."""
+
+from __future__ import annotations
+
+import json
+import os
+import time
+from collections.abc import Sequence
+from contextlib import nullcontext, suppress
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+from mesh.api.bodies.core import PendingRequest
+from mesh.api.bodies.plans import ShotPlan, UpdateAction
+from mesh.api.client import ApiClient
+from mesh.api.convert import from_json, to_json
+from mesh.api.errors import NodeGone, NoNode
+from mesh.blocks.errors import FileChanged
+from mesh.config.paths import Paths
+from mesh.config.settings import NodeConfig
+from mesh.engines.file_map import is_temporary
+from mesh.engines.options import pack
+from mesh.errors import MeshError
+from mesh.jobs.planning.plan import PlannedJob
+from mesh.jobs.planning.whole import plan_and_submit
+from mesh.jobs.spec.arguments import spec_from_arguments
+from mesh.jobs.spec.job_spec import JobSpec
+from mesh.jobs.spec.options import chosen_scenes, engine_options, guess_engine, with_absolute_paths
+from mesh.jobs.submission import submitter
+from mesh.lazy.dataclasses import dataclass
+from mesh.model.builds import BLENDER
+from mesh.model.frames import parse_frames
+from mesh.model.ids import JobId
+from mesh.model.words import listed
+from mesh.node.journal.writer import unix_ms
+from mesh.services.jobs.pending_plan import node_caller
+from mesh.services.jobs.pending_shelf import PendingRecord
+from mesh.system.changes import change_times_ns
+from mesh.system.staging import temporary_scope
+
+_NAMED_FILES = 3
+
+
+class ChangedSinceRequest(MeshError):
+    """{files} changed before the upload, so the job would not show the scene as it was sent. Render {name} again."""
+
+
+@dataclass(frozen=True, slots=True)
+class InboxRequest:
+    """The content of `request.json`."""
+
+    name: str
+    arguments: tuple[str, ...]
+    """Those of `mesh submit`."""
+    unix_ns: int
+    """When it was made."""
+    folder: str
+    """Where relative paths start."""
+    environment: dict[str, str]
+    blender: str = ""
+    """The artist's Blender. It can inspect the scene even if the node has not found it."""
+
+
+def read_request(job: JobId, file: Path) -> PendingRecord:
+    """A request that is invalid or damaged gives a record that has failed. Raises FileNotFoundError."""
+    request = PendingRequest("animation", submitter(), "", "", (1,), None, BLENDER, b"")
+    try:
+        given = from_json(InboxRequest, json.loads(file.read_bytes()))
+        request = replace(request, name=given.name)
+        spec = with_absolute_paths(
+            replace(spec_from_arguments(given.arguments), folder=given.folder, deliver=True)
+        )
+        renderer = guess_engine(spec.engine, spec.files)
+        request = replace(
+            request,
+            scene=str(spec.scenes[0]),
+            folder=spec.folder,
+            frames=parse_frames(spec.frames or "1"),
+            engine=renderer.name,
+            options=pack(engine_options(renderer, spec, "".join(chosen_scenes(renderer, spec)[:1]))),
+            spec=to_json(spec),
+            environment=renderer.variables(given.environment),
+        )
+    except FileNotFoundError:
+        raise
+    except MeshError as error:
+        reason = str(error)
+    except (OSError, ValueError) as error:
+        reason = f"Its request {file} cannot be read: {error}. Render it again."
+    else:
+        return PendingRecord(
+            job, given.unix_ns // 1_000_000, request, as_of_ns=given.unix_ns, blender=given.blender
+        )
+    failure = ShotPlan(request.name, UpdateAction.FAILED, reason)
+    return PendingRecord(
+        job, unix_ms(), request, ended_ms=unix_ms(), outcome=failure, as_of_ns=time.time_ns()
+    )
+
+
+def submit_request(
+    record: PendingRecord, config: NodeConfig, paths: Paths
+) -> tuple[ShotPlan, tuple[str, ...]]:
+    """Return what was done, with the rendering job first, and the notes. Raises NoNode and NodeGone."""
+    request = record.request
+    spec, config = from_json(JobSpec, request.spec), _with_blender(config, record.blender)
+    with ApiClient.connect(paths) as client, temporary_scope():
+        caller = node_caller(config, paths, lambda _spec: nullcontext(client))
+        caller = replace(caller, config=config, environment=request.environment, resumes=record.job.hex())
+        try:
+            summary = plan_and_submit(
+                client, spec, caller, request.submitter, partial(_check_unchanged, record.as_of_ns)
+            )
+        except (NoNode, NodeGone):
+            raise
+        except MeshError as error:
+            reason = " ".join(str(_explained(part, request.name)) for part in error.each)
+            return ShotPlan(request.name, UpdateAction.FAILED, reason), ()
+    action = UpdateAction.SUBMIT if summary.jobs else UpdateAction.NONE
+    shot = summary.shots[0] if summary.shots else ShotPlan(request.name, action, "")
+    # An update that has to wait has become a record of its own.
+    jobs = tuple(job.job for job in summary.jobs if job.job != shot.deferred)
+    return replace(shot, jobs=jobs, deferred=""), tuple(note.text for note in summary.notes)
+
+
+def _explained(error: MeshError, name: str) -> MeshError:
+    if error.kind == FileChanged.kind and "file" in error.details:
+        return ChangedSinceRequest(files=error.details["file"], name=name)
+    return error
+
+
+def _with_blender(config: NodeConfig, program: str) -> NodeConfig:
+    if not os.path.isfile(program):
+        return config
+    settings = config.engines.get(BLENDER, {})
+    programs = [*settings.get("programs", ()), program]
+    return replace(config, engines={**config.engines, BLENDER: {**settings, "programs": programs}})
+
+
+def _check_unchanged(since_ns: int, jobs: Sequence[PlannedJob]) -> None:
+    """The upload notices later changes by itself. Raises ChangedSinceRequest."""
+    for job in jobs:
+        if job.scene.prepared is None or (job.update and job.update.is_deferred):
+            continue
+        used = (file.local for file in job.scene.prepared.files[1:] if not is_temporary(file.local))
+        if changed := [
+            file.name for file in used if _has_changed(file, since_ns) and not job.writes(str(file))
+        ]:
+            more = [f"{len(changed) - _NAMED_FILES} more"] if changed[_NAMED_FILES:] else []
+            raise ChangedSinceRequest(files=listed([*changed[:_NAMED_FILES], *more]), name=job.name)
+
+
+def _has_changed(file: Path, since_ns: int) -> bool:
+    """A time in the future comes from another computer's clock."""
+    with suppress(OSError):
+        return any(since_ns < moment <= time.time_ns() for moment in change_times_ns(file.stat()))
+    return True
