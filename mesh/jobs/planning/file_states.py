@@ -114,18 +114,23 @@ class Comparison:
     ) -> tuple[list[FileState], list[FileState]]:
         """Return the files of these frames, and the other files that the shot has written here.
 
-        A renderer may write files that the plan does not name. They count if a job with today's recipe has written them.
+        A renderer may write files that the plan does not name. They count if a job with today's recipe has them, or if
+        they are in the way of a frame that is going to be rendered.
         """
         wanted = set(frames)
         states = [self.state(frame, path) for frame, path in frame_files(pattern, sorted(wanted))]
         known, others = {name_key(one.path) for one in states}, []
+        needed = {one.frame for one in states if one.state in (State.MISSING, State.STALE)}
         for path, receipt in self._written(os.path.realpath(pattern.folder), known):
-            if receipt.frame in wanted and not self.why_stale(receipt.job):
-                states.append(self.state(receipt.frame, path))
-            elif self._records.receipts.newest(path) == receipt and os.path.exists(path):
-                others.append(
-                    FileState(receipt.frame, path, State.STALE, self.why_stale(receipt.job), receipt)
-                )
+            frame, why = receipt.frame, self.why_stale(receipt.job)
+            if (frame in wanted and not why) or (
+                frame in needed and self.state(frame, path).state is State.PROTECTED
+            ):
+                states.append(self.state(frame, path))
+            elif os.path.exists(path) and (
+                not receipt.digest or self._records.receipts.newest(path) == receipt
+            ):
+                others.append(FileState(frame, path, State.STALE, why, receipt))
         return states, others
 
     def _written(self, folder: str, known: set[str]) -> Iterator[tuple[str, FileReceipt]]:

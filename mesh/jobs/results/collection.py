@@ -293,7 +293,7 @@ class Collector:
                         written = self._write_sparing(replace(request, keep=keep), self.may_replace)
                     else:
                         written = self.writer.write(replace(request, keep=keep))
-                    self._add_receipts(frame, [one for one in written.files if one[0] not in written.kept])
+                    self._add_receipts(frame, (dict(written.files) | dict.fromkeys(written.kept, "")).items())
         except OSError as error:
             raise disk_error(error, self.pattern.folder) from error
         return self._count_written(frame, written)

@@ -31,7 +31,7 @@ class FileReceipt(NamedTuple):
     job: str
     frame: int
     digest: str
-    """The file's SHA-256."""
+    """The file's SHA-256. It is empty if the job has such a file, but has kept another one that was in its place."""
     mark: str = ""
     """The file's mark when it had that digest, or empty if that is not known."""
     result: str = ""
@@ -99,13 +99,13 @@ class Receipts:
         """The newest of this machine."""
         return self._newest(path, with_shared=False)
 
-    def below(self, folder: str) -> Iterator[tuple[str, list[FileReceipt]]]:
+    def below(self, folder: str, *, with_kept: bool = False) -> Iterator[tuple[str, list[FileReceipt]]]:
         """Yield each file that was written for an output folder, with its receipts, newest first."""
         for prefix, local, shared in self._logs_above(folder):
-            for name in dict.fromkeys(
-                name for log in (local, shared) if log and not prefix for name in log.names()
-            ):
-                if history := list(_receipts(shared, name)) or list(_receipts(local, name)):
+            logs = [log for log in (shared, local) if log and not prefix]
+            for name in dict.fromkeys(name for log in logs for name in log.names()):
+                histories = (list(_receipts(log, name, with_kept=with_kept)) for log in logs)
+                if history := next(filter(None, histories), None):
                     yield name, history
 
     def elsewhere(self, name: str, digest: str, folder: str) -> LineLog | None:
@@ -154,9 +154,10 @@ def _read(record: Path) -> LineLog | None:
 _TYPES = tuple(map(type, FileReceipt("", 0, "")))
 
 
-def _receipts(log: LineLog | None, key: str) -> Iterator[FileReceipt]:
+def _receipts(log: LineLog | None, key: str, *, with_kept: bool = False) -> Iterator[FileReceipt]:
     for fields in log.newest_first(key) if log else ():
         if isinstance(fields, list) and tuple(map(type, fields[: len(_TYPES)])) == _TYPES:
             receipt = FileReceipt(*fields[: len(_TYPES)])
-            if len(receipt.job) == 64 and not receipt.job.strip("0123456789abcdef"):
+            is_job = len(receipt.job) == 64 and not receipt.job.strip("0123456789abcdef")
+            if is_job and (receipt.digest or with_kept):
                 yield receipt

@@ -231,10 +231,10 @@ class Records:
         )
 
     def written_by(self, folder: str, shot: str) -> Mapping[str, FileReceipt]:
-        """The files that versions of a shot have written for an output folder, by name, each with the newest such receipt."""
+        """The files that versions of a shot have written or kept in an output folder, by name, each with the newest such receipt."""
         if folder not in self._written:
             shots = self._written[folder] = {}
-            for name, history in self.receipts.below(folder):
+            for name, history in self.receipts.below(folder, with_kept=True):
                 for receipt in history:
                     if recipe := self.recipe(receipt.job):
                         shots.setdefault(recipe.name, {}).setdefault(name, receipt)
