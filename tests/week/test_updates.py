@@ -11,7 +11,7 @@ from tests.support.real_nodes import PATIENCE
 from tests.week.farm import virtual_farm
 from tests.week.film import Film, Shot
 from tests.week.film_rules import settle, shot_reports
-from tests.week.film_steps import SHOTS, edit, run, submit
+from tests.week.film_steps import SHOTS, delete_jobs, edit, run, submit
 from tests.week.model import DESK
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
@@ -105,3 +105,32 @@ def test_an_abandoned_version_leaves_neither_its_name_nor_its_movie_behind(film)
     edit(film, "yard")
     assert submit(film, ["yard"], "--update")[0] == 0
     assert {job.verdict for job in settle(film) if not (job.folded or job.hidden)} == {"current"}
+
+
+@pytest.mark.parametrize("is_known", [True, False])
+def test_a_protected_file_that_no_plan_names_stays_stale_until_it_is_deleted(film, is_known):
+    mask = "out/van/mask.0002.png"
+    if is_known:
+        submit(film, ["van"], "--update")
+    (film.folder / "out/van").mkdir(parents=True, exist_ok=True)
+    film.retouch(mask)
+    edit(film, "tree")
+    assert submit(film, ["van"], "--update")[0] == 1
+    settle(film)
+    delete_jobs(film, "van")
+
+    code, output = submit(film, ["van"], "--update")
+    assert (code, "mask.0002.png, because" in output, film.files()[mask]) == (1, True, film.retouched[mask])
+    film.delete(mask)
+    assert submit(film, ["van"], "--update")[0] == 0
+    assert film.is_clean(film.shots["van"], 2, film.files()[mask], film.files())
+
+
+def test_a_waiting_shot_follows_a_failed_job_to_its_newer_version(film):
+    film.farm.set_conditions(0, [2])
+    submit(film, ["hall", "comp"], "--update", "--deliver")
+    settle(film)
+    film.farm.set_conditions(0, [])
+    edit(film, "hall")
+    assert submit(film, ["hall"], "--update")[0] == 0
+    assert [job.verdict for job in settle(film) if job.name == "comp"] == ["current"]

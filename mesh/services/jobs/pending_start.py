@@ -280,8 +280,9 @@ class PendingStarter:
         return found
 
     def _newest(self, job: JobStatus) -> JobStatus:
-        """An update cancels the older versions of its shot, including those that wait."""
-        later = job.successor or (job.newer_version if job.state is JobState.CANCELLED else "")
+        """An update leaves a failed version of its shot behind, and cancels the unfinished ones, including those that wait."""
+        has_stopped = job.state in (JobState.CANCELLED, JobState.FAILED)
+        later = job.successor or (job.newer_version if has_stopped else "")
         if not (later or job.submitter_node) and job.state in ENDED:
             with suppress(MeshError):
                 named = self._host.status(job.name)
