@@ -22,6 +22,7 @@ import trio
 from trio.testing import MockClock
 
 _run_in_thread = trio.to_thread.run_sync
+_clock_gettime = getattr(time, "clock_gettime", None)
 _UPTIME_SECONDS = 1000.0
 
 
@@ -104,6 +105,10 @@ def virtual_time() -> Iterator[None]:
             "time.monotonic": clock.current_time,
             "time.time": lambda: booted + clock.current_time(),
             "time.time_ns": lambda: int((booted + clock.current_time()) * 1e9),
+            # Otherwise a node on a busy machine believes that it has been suspended.
+            "time.clock_gettime": lambda kind: (
+                clock.current_time() if kind == time.CLOCK_BOOTTIME else _clock_gettime(kind)
+            ),
             "time.sleep": partial(wait, trio.sleep),
             "trio.run": wait,
             "trio.to_thread.run_sync": _instead_of_thread,
