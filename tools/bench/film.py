@@ -1,7 +1,7 @@
 """`mesh submit film.toml --update` on a film of tiny Blender shots that link shared libraries, on two nodes of one thread each.
 
-Three comps read frames of other jobs without `after`. The clock runs from the start of the command to its end. A tenth of the
-shots is rendered and checked first, while the farm knows nothing of the others.
+Three comps read frames of other jobs without `after`. The clock runs from the start of the command to its end. A second farm
+has a film with a tenth of the shots, and the two are checked in turns.
 
 The benchmark fails if checking an unchanged film starts a Blender, or if a change to the chair renders anything other than the
 three shots that use it and their dependents. To detect a new Blender, it polls the child processes of the command and of the nodes.
@@ -33,6 +33,7 @@ COMPS = {"grade": "comp001", "comp001": "sh001", "comp002": "sh002"}
 """Each comp, and the job whose frames it reads. The job file lists them before those jobs."""
 _SETS = tuple(f"lib/{name}.blend" for name in ("kitchen", "street", "forest", "attic"))
 _PROPS = tuple(f"lib/{name}.blend" for name in ("table", "lamp", "door"))
+_NODES = ("ada", "grace")
 _MIN_SHOTS = 4
 _RUNS = 3
 _TARGET_SECONDS = 2.0
@@ -179,23 +180,29 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 def run(options: argparse.Namespace) -> list[Case]:
     with tempfile.TemporaryDirectory() as temporary:
         folder = (options.folder or Path(temporary)).absolute()
-        with new_film(folder, options.shots, options.frames, ("ada", "grace")) as film:
-            return list(_measure(film))
+        with (
+            new_film(folder / "tenth", max(1, options.shots // 10), options.frames, _NODES) as tenth,
+            new_film(folder / "whole", options.shots, options.frames, _NODES) as film,
+        ):
+            for each in (tenth, film):
+                for first in range(0, len(each.shots), len(_NODES)):  # more at once would take turns
+                    shots = each.shots[first : first + len(_NODES)]
+                    _render(each, shots, set(shots))
+            _render(film, [*COMPS, *film.shots], set(COMPS))
+            return list(_measure(film, tenth))
 
 
-def _measure(film: Film) -> Iterator[Case]:
-    tenth, whole = film.shots[: max(1, len(film.shots) // 10)], [*COMPS, *film.shots]
-    _render(film, tenth, set(tenth))
-    short = _check(film, tenth)
-    _render(film, whole, set(whole) - set(tenth))
-    long = _check(film, whole)
+def _measure(film: Film, tenth: Film) -> Iterator[Case]:
+    whole = [*COMPS, *film.shots]
+    runs = [(_check(tenth, tenth.shots), _check(film, whole)) for _ in range(_RUNS)]
+    short, long = map(median, zip(*runs, strict=True))
     size = f"{len(film.shots)} shots of {film.frames} frames"
     yield cost(
         f"{size} and {len(COMPS)} comps, unchanged: no Blender starts", long, _TARGET_SECONDS, "target", "s"
     )
-    allowed = _TARGET_GROWTH * len(film.shots) / len(tenth)
+    allowed = _TARGET_GROWTH * len(film.shots) / len(tenth.shots)
     yield cost(
-        f"the same, against {short:.2f} s for {len(tenth)} of the shots",
+        f"the same, against {short:.2f} s for {len(tenth.shots)} shots",
         long / short,
         allowed,
         "target",
@@ -211,7 +218,7 @@ def _measure(film: Film) -> Iterator[Case]:
 
 
 def _render(film: Film, names: list[str], expected: set[str]) -> Update:
-    print(f"rendering {len(expected)} of {len(names)} shots", file=sys.stderr, flush=True)
+    print("rendering", *sorted(expected), end=": ", file=sys.stderr, flush=True)
     update = film.update(names)
     rendered = sorted(job.name for job in update.jobs if job.frames_done == film.frames)
     if rendered != sorted(expected) or len(update.jobs) != len(expected) or update.written != expected:
@@ -223,10 +230,10 @@ def _render(film: Film, names: list[str], expected: set[str]) -> Update:
 
 
 def _check(film: Film, names: list[str]) -> float:
-    """Return the median time of `--update` when nothing has changed."""
-    seconds = [_require_idle(film.update(names)).seconds for _ in range(_RUNS)]
-    print("unchanged:", *(f"{one:.2f} s" for one in seconds), file=sys.stderr, flush=True)
-    return median(seconds)
+    """Return the time of `--update` when nothing has changed."""
+    seconds = _require_idle(film.update(names)).seconds
+    print(f"{len(names)} unchanged shots: {seconds:.2f} s", file=sys.stderr, flush=True)
+    return seconds
 
 
 def _require_idle(update: Update) -> Update:
