@@ -91,6 +91,12 @@ class Feature(IntEnum):
     """The node fetches files while their scene is still being stored (docs/design/blocks.md). No job needs this."""
     VERDICTS = 1 << 36
     """The node publishes and reads what receipts say about a job (docs/design/receipts.md). No job needs this."""
+    SCENE_CHECKS = 1 << 37
+    """The node renders Blender scenes without an active camera, and File Output names that format a number."""
+    PERSISTENT_DATA = 1 << 38
+    """The node obeys `--no-persistent-data`."""
+    SCRIPTED_OUTPUT = 1 << 41
+    """The node delivers the files that a Blender script moves or writes, and reads their names in a result."""
 
 
 SUPPORTED: int = sum(Feature)
