@@ -106,7 +106,7 @@ def test_show_has_no_check_mark_for_files_that_are_gone(mesh: Mesh, node: FakeSe
 def test_show_and_collect_notice_a_missing_file_of_a_file_output_node(
     mesh: Mesh, node: FakeService, monkeypatch
 ) -> None:
-    for module in ("jobs.results.outputs", "services.delivery.on_disk"):
+    for module in ("jobs.results.outputs", "jobs.results.on_disk"):
         monkeypatch.setattr(f"mesh.{module}.is_complete", Path.exists)
     submit_with_destination(mesh, node, written="1-3")
     mesh("collect", "triangle", "-o", "out/a.#.png")

@@ -6,10 +6,10 @@ from dataclasses import dataclass, field
 
 from mesh.api.bodies.delivery import DeliveryDetail, WrittenFrames
 from mesh.config.paths import Paths
+from mesh.jobs.results.on_disk import files_on_disk
 from mesh.jobs.results.recipes import Records
 from mesh.model.delivery import Destination
 from mesh.model.ids import JobId
-from mesh.services.delivery.on_disk import files_on_disk
 
 
 @dataclass

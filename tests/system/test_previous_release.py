@@ -97,6 +97,14 @@ def test_the_old_node_renders_an_update_and_shows_the_comp_of_the_replaced_plate
     assert "plate was rendered again" in outdated_on_old()
 
 
+def test_this_command_notices_a_deleted_frame_of_the_old_node(nodes, tmp_path):
+    save_scene(tmp_path / "gone.sh", RED)
+    on_old(nodes, "submit", tmp_path / "gone.sh", *PAINT, "-o", tmp_path / "out/#.png")
+    assert "✓" in does(nodes["old"], "show", "gone")
+    (tmp_path / "out/1.png").unlink()
+    assert "frame 1 can no longer be found" in does(nodes["old"], "show", "gone")
+
+
 def test_a_job_that_was_overwritten_before_the_upgrade_is_replaced(nodes, tmp_path):
     """This test comes last, because it upgrades the old node."""
     for name, colour in (("first", RED), ("second", BLUE)):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from mesh.api.bodies.delivery import DeliveryDetail, FilesOnDisk
+from mesh.api.bodies.delivery import DeliveryDetail
 from mesh.api.errors import RefusedByNode
 from mesh.control.client import Client
 from mesh.model.delivery import UNDER_WAY, DeliveryState
@@ -15,14 +15,6 @@ def remembered(client: Client, job: str) -> DeliveryDetail:
         return client.delivery(job)
     except RefusedByNode:
         return DeliveryDetail()
-
-
-def on_disk(client: Client, job: str) -> FilesOnDisk:
-    """A node that still runs an older release does not check."""
-    try:
-        return client.files_on_disk(job)
-    except RefusedByNode:
-        return FilesOnDisk()
 
 
 def where_frames_go(job: JobStatus, collect: str) -> str:

@@ -11,13 +11,17 @@ import click
 from mesh.api.bodies.core import JobAction, JobDetail
 from mesh.api.bodies.delivery import DeliveryDetail, FilesOnDisk
 from mesh.api.convert import to_json
-from mesh.cli.following.delivering import on_disk, remembered
+from mesh.api.errors import RefusedByNode
+from mesh.cli.following.delivering import remembered
 from mesh.cli.jobs.edit import treatment
 from mesh.cli.shared.common import connect, json_option, print_facts, print_json, print_table
 from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand
 from mesh.cli.shared.printed import steering_command
+from mesh.config.paths import Paths
 from mesh.errors import Mistakes
+from mesh.jobs.results.on_disk import files_on_disk
+from mesh.jobs.results.recipes import Records
 from mesh.model.controls import start_in_words
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import frames_in_words, parse_frames
@@ -60,7 +64,10 @@ def show(job: str, each: bool, as_json: bool) -> None:
         frames = tuple(client.frames(detail.status.job)) if each or as_json else ()
         nodes = () if as_json else client.nodes()
         delivery = remembered(client, detail.status.job) if detail.status.destination else DeliveryDetail()
-        disk = on_disk(client, detail.status.job)
+        try:
+            disk = client.files_on_disk(detail.status.job)
+        except RefusedByNode:  # it still runs an older release
+            disk = files_on_disk(Records(Paths.locate()), detail.status.job, delivery)
     if as_json:
         print_json({**to_json(detail), "frames": detail.frames or frames, "on_disk": disk})
     elif each:

@@ -16,6 +16,7 @@ import trio
 from mesh.api.bodies.delivery import DeliveryDetail, FilesOnDisk
 from mesh.jobs.results.freshness import Trace, trace
 from mesh.jobs.results.mounts import is_shared
+from mesh.jobs.results.on_disk import files_on_disk
 from mesh.jobs.results.outputs import name_key
 from mesh.jobs.results.recipes import Records
 from mesh.jobs.results.versions import shot_key
@@ -24,7 +25,6 @@ from mesh.sched.events import ActOnJob
 from mesh.sched.ledger.verdict import Cause, SubmitterFindings
 from mesh.services.delivery.deliverer import Deliverer
 from mesh.services.delivery.host import DeliveryHost
-from mesh.services.delivery.on_disk import files_on_disk
 from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
 from mesh.wire.jobs import EditName
 

@@ -11,8 +11,7 @@ from mesh.engines.payloads.complete import is_complete
 from mesh.jobs.results.freshness import changed_inputs, frame_files
 from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.recipes import Records
-from mesh.model.frames import format_frames
-from mesh.services.delivery.record import frames_in
+from mesh.model.frames import format_frames, parse_frames
 
 _MAX_CHANGES = 5
 
@@ -22,7 +21,7 @@ def files_on_disk(records: Records, job: str, detail: DeliveryDetail) -> FilesOn
     missing, edited = set(), set()
     others = detail.destination.beside if detail.destination else ()
     pattern = OutputPattern(Path(detail.folder), detail.stem, detail.extensions, others)
-    for frame, path in frame_files(pattern, frames_in(detail.written)) if detail.written else ():
+    for frame, path in frame_files(pattern, parse_frames(detail.written)) if detail.written else ():
         receipt = records.receipts.own(path)
         if receipt is not None and (receipt.job != job or records.digest(path, receipt) == receipt.digest):
             continue
