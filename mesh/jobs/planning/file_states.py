@@ -134,10 +134,12 @@ class Comparison:
         return states, others
 
     def _written(self, folder: str, known: set[str]) -> Iterator[tuple[str, FileReceipt]]:
-        for name, history in self._records.written_by(folder, self.today.name).items():
+        start = name_key(os.path.join(folder, ""))
+        names = {path.removeprefix(start) for path in known}
+        for name, receipt in self._records.written_by(folder, self.today.name, names).items():
             path = os.path.normpath(os.path.join(folder, name))
             if name_key(path) not in known and not name.startswith(("..", "/")):
-                yield path, history
+                yield path, receipt
 
     def refresh(self, states: Iterable[FileState]) -> None:
         """A scan has found these files current. Record it, so that the next update needs none, and knows a new name."""

@@ -57,7 +57,7 @@ def _sources(
             yield receipt.job, receipt.unix_ms != read.receipt_ms and receipt.digest != read.digest
     if shot is not None and not exists(recipe.shot):  # otherwise the graph of jobs knows
         yield recipe.shot, False
-        for _, (newest, *older) in records.receipts.below(shot.folder) if shot.folder else ():
+        for newest, *older in records.receipts.histories(shot.folder) if shot.folder else ():
             shown = next((one for one in older if one.job == recipe.shot), newest)
             if (
                 newest.job != recipe.shot

@@ -99,14 +99,18 @@ class Receipts:
         """The newest of this machine."""
         return self._newest(path, with_shared=False)
 
-    def below(self, folder: str, *, with_kept: bool = False) -> Iterator[tuple[str, list[FileReceipt]]]:
-        """Yield each file that was written for an output folder, with its receipts, newest first."""
-        for prefix, local, shared in self._logs_above(folder):
-            logs = [log for log in (shared, local) if log and not prefix]
-            for name in dict.fromkeys(name for log in logs for name in log.names()):
-                histories = (list(_receipts(log, name, with_kept=with_kept)) for log in logs)
-                if history := next(filter(None, histories), None):
-                    yield name, history
+    def names(self, folder: str) -> list[str]:
+        """The files that were written or kept for an output folder, as the `name_key` of their paths in it."""
+        return list({name: None for log in self._logs_of(folder) for name in log.names()})
+
+    def history(self, folder: str, name: str, *, with_kept: bool = False) -> list[FileReceipt]:
+        """The receipts of one of `names`, newest first."""
+        histories = (list(_receipts(log, name, with_kept=with_kept)) for log in self._logs_of(folder))
+        return next(filter(None, histories), [])
+
+    def histories(self, folder: str) -> Iterator[list[FileReceipt]]:
+        """Yield the receipts of each file that was written for an output folder."""
+        return filter(None, (self.history(folder, name) for name in self.names(folder)))
 
     def elsewhere(self, name: str, digest: str, folder: str) -> LineLog | None:
         """Find the log of a folder from which this file of `folder` may have been copied or moved. This reads all logs."""
@@ -124,9 +128,14 @@ class Receipts:
         for prefix, local, shared in self._logs_above(folder):
             key = name_key(prefix + name)
             # A volume's log has the writes of all machines in their order, whatever their clocks say.
-            receipt = next(_receipts(shared if with_shared else None, key), None)
+            receipt = next(_receipts(shared, key), None) if with_shared else None
             found += filter(None, [receipt or next(_receipts(local, key), None)])
         return max(found, key=lambda receipt: receipt.unix_ms, default=None)
+
+    def _logs_of(self, folder: str) -> list[LineLog]:
+        """The shared log comes first."""
+        own = ((shared, local) for prefix, local, shared in self._logs_above(folder) if not prefix)
+        return list(filter(None, next(own, ())))
 
     def _logs_above(self, folder: str) -> list[tuple[str, LineLog | None, LineLog | None]]:
         """The local and the shared log of this folder and of those above it, each with the path from there to here."""

@@ -12,6 +12,7 @@ import secrets
 import threading
 import time
 import zlib
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import field, fields, replace
@@ -99,7 +100,8 @@ class Records:
         self.receipts = Receipts(paths.owners, volumes)
         self.digests = Digests(paths.recipes / "digests")
         self._read: dict[str, JobRecipe | None] = {}
-        self._written: dict[str, dict[str, dict[str, FileReceipt]]] = {}
+        self._written: dict[str, tuple[set[str], dict[str, dict[str, FileReceipt]]]] = {}
+        """For each folder, the names whose receipts have not been read, and the others by shot."""
 
     @classmethod
     def of(cls, paths: Paths) -> Records:
@@ -167,7 +169,7 @@ class Records:
         ]
         recipes = {path.stem: self._file(path.stem).read_if_intact() for path in old}
         folders = {recipe.folder for recipe in recipes.values() if recipe and recipe.folder}
-        used = {history[0].job for folder in folders for _, history in self.receipts.below(folder)}
+        used = {history[0].job for folder in folders for history in self.receipts.histories(folder)}
         for path in old:
             if path.stem not in used:
                 key = (recipe := recipes[path.stem]) and recipe.scan.get("key")
@@ -230,15 +232,20 @@ class Records:
             bool(then.digest) and self.digest(path, self.receipts.own(path)) == then.digest
         )
 
-    def written_by(self, folder: str, shot: str) -> Mapping[str, FileReceipt]:
-        """The files that versions of a shot have written or kept in an output folder, by name, each with the newest such receipt."""
+    def written_by(self, folder: str, shot: str, known: Collection[str] = ()) -> Mapping[str, FileReceipt]:
+        """The files that versions of a shot have written or kept in an output folder, by name, each with the newest such receipt.
+
+        The `known` names may be left out, which saves reading all their versions.
+        """
         if folder not in self._written:
-            shots = self._written[folder] = {}
-            for name, history in self.receipts.below(folder, with_kept=True):
-                for receipt in history:
-                    if recipe := self.recipe(receipt.job):
-                        shots.setdefault(recipe.name, {}).setdefault(name, receipt)
-        return self._written[folder].get(shot, {})
+            self._written[folder] = set(self.receipts.names(folder)), defaultdict(dict)
+        unread, shots = self._written[folder]
+        for name in sorted(unread.difference(known)):
+            unread.remove(name)
+            for receipt in self.receipts.history(folder, name, with_kept=True):
+                if recipe := self.recipe(receipt.job):
+                    shots[recipe.name].setdefault(name, receipt)
+        return shots[shot]
 
     def refresh(self) -> None:
         """See later writes of files."""
