@@ -172,8 +172,9 @@ def delete_file(film: Film, path: str) -> None:
 
 @film_step(2, shot=_has_jobs)
 def delete_jobs(film: Film, shot: str) -> None:
-    client = film.client(DESK)
-    client.delete_jobs(*(job.job for job in client.jobs() if job.name == shot))
+    for client in film.farm.clients.values():
+        if own := [job.job for job in client.jobs() if job.name == shot and job.destination]:
+            client.delete_jobs(*own)
 
 
 @film_step(2, shot=_readable, flag=("--overwrite", "--overwrite", "--skip-existing"))
