@@ -8,6 +8,7 @@ Each ruleset that a thread enforces adds a layer, and an access needs the permis
 from __future__ import annotations
 
 import ctypes
+import errno
 import os
 import stat
 import struct
@@ -58,8 +59,35 @@ class Rule:
 
 
 def version() -> int:
-    """Return the ABI version, or 0 if Landlock is unavailable."""
-    return max(0, int(libc().syscall(_CREATE_RULESET, None, ctypes.c_size_t(0), ctypes.c_uint(_VERSION))))
+    """Return the newest ABI version that the kernel implements completely, or 0 if Landlock is unavailable.
+
+    A kernel with backports can report more than it has: that of Red Hat 9.7 reports 6, and rejects the signal scope.
+    """
+    reported = int(libc().syscall(_CREATE_RULESET, None, ctypes.c_size_t(0), ctypes.c_uint(_VERSION)))
+    return next(filter(_is_implemented, range(reported, 0, -1)), 0)
+
+
+def _is_implemented(abi: int) -> bool:
+    try:
+        os.close(_create(abi, _rights(abi, sockets=True), _BIND_TCP | _CONNECT_TCP, isolate=True))
+    except OSError as error:
+        # Another failure, such as a lack of descriptors, must not weaken the sandbox.
+        return error.errno not in (errno.EINVAL, errno.E2BIG)
+    return True
+
+
+def _rights(abi: int, *, sockets: bool) -> int:
+    """Return the rights to files that a version can deny."""
+    known = (1 << {1: 13, 2: 14, 3: 15, 4: 15}.get(abi, 16)) - 1
+    return known | _RESOLVE_UNIX if sockets and abi >= 9 else known
+
+
+def _create(abi: int, rights: int, tcp: int, *, isolate: bool) -> int:
+    # struct landlock_ruleset_attr grew with the versions.
+    size = 8 if abi < 4 or not isolate else 16 if abi < 6 else 24
+    attributes = struct.pack("QQQ", rights, tcp, _SCOPES)[:size]
+    created = libc().syscall(_CREATE_RULESET, attributes, ctypes.c_size_t(size), ctypes.c_uint(0))
+    return checked(created, "Landlock")
 
 
 def rules(paths: Iterable[Path | str], rights: int) -> Iterator[Rule]:
@@ -78,15 +106,10 @@ class Ruleset:
     def __init__(self, allowed: Iterable[Rule], *, isolate: bool, ports: Sequence[int] = ()) -> None:
         """If `isolate` is set, the layer also denies signals to processes outside it, and TCP except to `ports`."""
         abi = version()
-        self._known = (1 << {1: 13, 2: 14, 3: 15, 4: 15}.get(abi, 16)) - 1
-        if ports and abi >= 9:  # without ports, seccomp already prevents this
-            self._known |= _RESOLVE_UNIX
+        self._known = _rights(abi, sockets=bool(ports))  # without ports, seccomp already denies sockets
         self._syscall = libc().syscall
-        # struct landlock_ruleset_attr grew with the versions.
-        size = 8 if abi < 4 or not isolate else 16 if abi < 6 else 24
         tcp = _BIND_TCP if ANY_PORT in ports else _BIND_TCP | _CONNECT_TCP
-        attributes = struct.pack("QQQ", self._known, tcp, _SCOPES)[:size]
-        self._descriptor = self._call(_CREATE_RULESET, attributes, ctypes.c_size_t(size), ctypes.c_uint(0))
+        self._descriptor = _create(abi, self._known, tcp, isolate=isolate)
         for rule in allowed:
             self.add(rule)
         for port in () if ANY_PORT in ports else ports:
