@@ -127,6 +127,16 @@ def test_blender_gets_the_metal_device_without_which_it_does_not_start(monkeypat
     assert ("AGXDeviceUserClient" in applied[0]) == programs
 
 
+@pytest.mark.parametrize("gpu", [False, True])
+def test_only_a_gpu_job_may_register_as_an_application_and_it_cannot_launch_another(monkeypatch, gpu):
+    applied = []
+    monkeypatch.setattr(sandbox, "_apply", applied.append)
+
+    sandbox.confine([], [], programs=True, gpu=gpu)
+
+    assert ("launchservicesd" in applied[0]) == ("(deny lsopen appleevent-send" in applied[0]) == gpu
+
+
 def test_only_renderers_with_graphics_may_write_to_the_shader_caches(tmp_path, monkeypatch):
     monkeypatch.setattr(os, "confstr", {65538: str(tmp_path)}.get)
 
@@ -153,10 +163,11 @@ def test_the_clock_works_in_blenders_python(monkeypatch):
         ("mesh", False, [errno.ENETDOWN], "Movies", []),
         ("mesh", False, [], "Movies", []),
         ("mesh", True, [errno.EHOSTUNREACH], "Documents", ["disk"]),
-        ("0", False, [errno.EHOSTUNREACH], "Documents", []),
+        ("0", False, [errno.EHOSTUNREACH], "Documents", ["firewall"]),
+        ("0", False, [None], "Documents", []),
     ],
 )
-def test_doctor_names_only_what_macos_denies_to_a_service(
+def test_doctor_names_only_what_macos_denies_to_the_node(
     program, monkeypatch, label, system, errors, output, checks
 ):
     """`errors` has the result of a broadcast on each network."""

@@ -1,4 +1,4 @@
-"""The privacy settings that macOS applies to a node that launchd has started, often without asking the user."""
+"""The privacy settings that macOS applies to a node, often without asking the user."""
 
 from __future__ import annotations
 
@@ -21,16 +21,18 @@ _DISCARD_PORT = 9
 
 def restrictions(folders: Collection[Path]) -> list[Restriction]:
     service = services.state(os.environ.get("XPC_SERVICE_NAME", ""))  # launchd sets it to the job's label
-    if service is None:
-        return []
     found = []
-    if not service.system and _is_network_denied():
+    if not (service and service.system) and _is_network_denied():
         message = "macOS denies this node the local network, so it cannot reach the machines there."
+        # Any other node has the permission of the application that started it, and only while that is running.
+        allow = "Python" if service else "Blender or your terminal, which must also stay open,"
         fix = (
-            "Allow Python under System Settings > Privacy & Security > Local Network. "
+            f"Allow {allow} under System Settings > Privacy & Security > Local Network. "
             "If it is not listed there, run `mesh service install --system`, to which that setting does not apply."
         )
         found.append(Restriction("firewall", message, fix))
+    if service is None:
+        return found
     # Listing a protected folder can prompt the user, so only those are tried that the node needs.
     protected = (Path.home() / name for name in _PROTECTED)
     needed = (one for one in protected if any(folder.is_relative_to(one) for folder in folders))

@@ -26,6 +26,12 @@ _GRAPHICS = """\
 (allow iokit-get-properties)
 (allow mach-lookup (xpc-service-name "com.apple.MTLCompilerService"))
 """
+# Eevee creates an NSApplication even in the background, which aborts unless it can register with Launch Services.
+# That service can also start programs outside the sandbox, but only for a process that is allowed `lsopen`.
+_APPLICATION = """\
+(allow mach-lookup (global-name "com.apple.coreservices.launchservicesd"))
+(deny lsopen appleevent-send job-creation)
+"""
 _NAME_LOOKUPS = """\
 (allow network-outbound (literal "/private/var/run/mDNSResponder"))
 (allow mach-lookup (global-name "com.apple.dnssd.service"))
@@ -55,6 +61,7 @@ def profile(
     write: Iterable[Path],
     *,
     gpu: bool,
+    application: bool = False,
     lists_folders: bool = False,
     ports: Sequence[int] = (),
 ) -> str:
@@ -62,6 +69,7 @@ def profile(
     return (
         _BASE
         + (_GRAPHICS if gpu else "")
+        + (_APPLICATION if application else "")
         + ("(allow file-read-data (vnode-type DIRECTORY))\n" if lists_folders else "")
         + _rules("file-read* file-map-executable process-exec", readable)
         + _rules("file-read* file-map-executable file-write*", write)

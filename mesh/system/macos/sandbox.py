@@ -44,7 +44,10 @@ def confine(
     """The profile is applied even if the trial in `confinement` would fail, so that no renderer runs with more rights than
     its node expects."""
     # Blender crashes as it starts if it finds no Metal device, even in the background and for a CPU render.
-    problem = _apply(profile(read, write, gpu=gpu or programs, lists_folders=lists_folders, ports=ports))
+    rules = profile(
+        read, write, gpu=gpu or programs, application=gpu, lists_folders=lists_folders, ports=ports
+    )
+    problem = _apply(rules)
     if problem and confinement().whole:
         raise OSError(f"macOS refused the sandbox profile: {problem}")
     return Confined(0, seccomp=False, seatbelt=not problem)
