@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, NoReturn
 from mesh.system.windows import jobs
 from mesh.system.windows.api import CURRENT_PROCESS, close_handle, closing_handle, unchecked
 from mesh.system.windows.console import Redirected
-from mesh.system.windows.spawning import SUSPENDED, RestrictedProcess
+from mesh.system.windows.spawning import SUSPENDED, RestrictedProcess, use_fast_cores
 
 if TYPE_CHECKING:
     from mesh.system.interface import Redirect
@@ -75,6 +75,8 @@ def start(
     if process.stdin is not None:
         with process.stdin as pipe:
             process.stdin = io.BufferedWriter(Redirected(os.dup(pipe.fileno()), "w"))
+    with suppress(OSError), _opened(process) as handle:
+        use_fast_cores(handle)  # Blender and the programs of templates are children of a renderer
     if detached:
         _start_group(process)
     return process

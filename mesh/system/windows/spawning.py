@@ -9,7 +9,7 @@ import os
 import subprocess
 import weakref
 from collections.abc import Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from ctypes import byref, c_size_t, sizeof
 from ctypes.wintypes import BOOL, DWORD, HANDLE, LPCWSTR, LPVOID, LPWSTR
 from pathlib import Path
@@ -20,6 +20,7 @@ from mesh.system.windows.api import close_handle, closing_handle, function, unch
 SUSPENDED = 0x4
 _UNICODE_ENVIRONMENT, _EXTENDED_STARTUP = 0x400, 0x80000
 _HANDLE_LIST = 0x20002
+_POWER_THROTTLING, _THROTTLING_VERSION, _EXECUTION_SPEED = 4, 1, 1
 _NO_ERROR_DIALOGS = 0x8003
 """For a missing disk or library, a crash, and a file that cannot be opened."""
 
@@ -59,6 +60,17 @@ def hide_error_dialogs() -> None:
     _set_error_mode(_NO_ERROR_DIALOGS)
 
 
+def use_fast_cores(process: int) -> None:
+    """Turn off power throttling for a process handle, and leave its priority as it is.
+
+    Windows may confine a process with a low priority or without a visible window to the efficiency cores.
+    """
+    state = (DWORD * 3)(_THROTTLING_VERSION, _EXECUTION_SPEED, 0)  # PROCESS_POWER_THROTTLING_STATE
+    with suppress(AttributeError):  # a system that lacks the call does not throttle
+        set_information = unchecked("kernel32.SetProcessInformation", HANDLE, DWORD, LPVOID, DWORD)
+        set_information(process, _POWER_THROTTLING, state, sizeof(state))
+
+
 class RestrictedProcess:
     """Leads a job that ends when this object is deleted or this process ends, however that happens."""
 
@@ -78,6 +90,7 @@ class RestrictedProcess:
             except OSError:
                 _winapi.TerminateProcess(self._handle, 1)
                 raise
+            use_fast_cores(self._handle)
             _resume(thread)
 
     def wait(self) -> int:

@@ -25,7 +25,7 @@ from mesh.identity.files import make_private_folder, read_private, write_private
 from mesh.net.transport.endpoint import Datagrams, open_endpoint
 from mesh.packages.encoding import openjpeg
 from mesh.system import files, locations, locks, paths, pipes, processes, resources, sockets, staging
-from mesh.system.windows import access_lists, diagnostics, tokens
+from mesh.system.windows import access_lists, diagnostics, power, spawning, tokens
 
 not_under_wine = pytest.mark.skipif(
     hasattr(ctypes.WinDLL("ntdll"), "wine_get_version"), reason="Wine does not enforce this"
@@ -285,6 +285,32 @@ def test_a_renderer_has_low_priority_and_shows_no_crash_dialogs(tmp_path: Path) 
     _process, stdin, stdout = as_renderer(program, tmp_path)
     with stdin, stdout:
         assert stdout.read().split() == ["3", str(subprocess.BELOW_NORMAL_PRIORITY_CLASS)]
+
+
+def test_renderers_and_their_programs_are_not_kept_on_efficiency_cores(tmp_path, monkeypatch):
+    """Wine has no power throttling, so this sees only the request."""
+    requests = []
+
+    def set_information(process, kind, state, size):
+        requests.append((ctypes.windll.kernel32.GetProcessId(process), kind, list(state), size))
+
+    monkeypatch.setattr(spawning, "unchecked", lambda *_: set_information)
+    renderer, stdin, stdout = as_renderer("input()", tmp_path)
+    with stdin, stdout, processes.start([sys.executable, "-c", "input()"], stdin=subprocess.PIPE) as program:
+        assert requests == [(one.pid, 4, [1, 1, 0], 12) for one in (renderer, program)]
+
+
+def test_staying_awake_also_asks_modern_standby_not_to_suspend_the_node(monkeypatch):
+    kinds, refusals, set_request = [], [], power._set_request
+    monkeypatch.setattr(
+        power, "_set_request", lambda handle, kind: kinds.append(kind) or set_request(handle, kind)
+    )
+
+    async def render():
+        async with power.awake("Rendering", refusals.append):
+            assert (kinds, refusals) == ([1, 3], [])
+
+    trio.run(render)
 
 
 def test_doctor_finds_no_restriction_on_a_local_disk_with_a_desktop(tmp_path: Path) -> None:
