@@ -48,6 +48,7 @@ def mirror(tmp_path, monkeypatch):
         served.program, served.started = str.encode, []
         monkeypatch.setenv("MESH_HOME", str(tmp_path / "home"))
         monkeypatch.setattr(releases, "OFFICIAL", served.url)
+        monkeypatch.setattr(releases, "OFFICIAL_MIRRORS", served.url)
         monkeypatch.setattr(pypi, "python_for", lambda *_: "python")
         monkeypatch.setattr(pypi, "failure_of", lambda *_: "No matching distribution found for bpy==4")
         monkeypatch.setattr(BlenderProber, "ask", ask)
@@ -83,6 +84,23 @@ def test_a_release_that_pypi_lacks_comes_from_blender_org(mirror):
     assert (folder / "blender").stat().st_mode & 0o7122 == 0o100
     assert not list(environments().parent.rglob("*.xz"))
     fails("4.4.9", r"PyPI does not have it.*4\.4\.9\.sha256 does not exist")
+
+
+def test_what_blender_org_refuses_comes_from_its_mirrors(mirror, tmp_path, monkeypatch):
+    with running_mirror(tmp_path / "second") as second:
+        monkeypatch.setattr(releases, "OFFICIAL_MIRRORS", second.url)
+        mirror.add("4.5.3")
+        second.add("4.5.3", program=b"altered")
+        second.add("4.4.3", program=b"4.4.3")
+
+        mirror.forbidden = (".xz",)
+        fails("4.5.3", "does not match its SHA-256")
+        mirror.forbidden = ("",)
+        fails("4.4.3", r"cannot be read \(Forbidden\)\. ", mirror=mirror.url)
+        fails("4.2.1", r"\(Forbidden\), and .* does not exist")
+        get("4.4")
+
+    assert installed() == ["4.4.3"]
 
 
 def test_the_error_for_a_missing_release_names_one_that_exists(mirror):

@@ -41,6 +41,8 @@ class Mirror:
         """The name and first byte of each request for an archive."""
         self.resumes = True
         self.redirect = ""
+        self.forbidden: tuple[str, ...] = ()
+        """The ends of the paths that get the status 403."""
         self.cuts: list[int] = []
         """After how many bytes each of the next downloads breaks off."""
         self.flowing = threading.Event()
@@ -75,7 +77,9 @@ def running_mirror(folder: Path, tls: SSLContext | None = None) -> Iterator[Mirr
     class Handler(SimpleHTTPRequestHandler):
         def do_GET(self) -> None:
             self.directory, file = str(folder), folder / self.path[1:]
-            if mirror.redirect:
+            if self.path.endswith(mirror.forbidden):
+                self.send_error(403)
+            elif mirror.redirect:
                 self.send_response(302)
                 self.send_header("Location", mirror.redirect + self.path)
                 self.end_headers()

@@ -29,6 +29,10 @@ class NotFound(SourceFailed):
     """The source answered, but lacks the file."""
 
 
+class DownloadRefused(SourceFailed):
+    """The server answered with another error, as one does that admits only browsers."""
+
+
 def read_text(place: str) -> str:
     """Return a small file, or the listing of a folder. Raises SourceFailed."""
     with _reading(place):
@@ -117,4 +121,5 @@ def _reading(place: str) -> Iterator[None]:
         if isinstance(error, FileNotFoundError) or getattr(error, "code", 0) == HTTPStatus.NOT_FOUND:
             raise NotFound(f"{place} does not exist") from error
         cause = error.reason if isinstance(error, URLError) else error
-        raise SourceFailed(f"{place} cannot be read ({getattr(cause, 'strerror', '') or cause})") from error
+        failure = DownloadRefused if isinstance(error, HTTPError) else SourceFailed
+        raise failure(f"{place} cannot be read ({getattr(cause, 'strerror', '') or cause})") from error
