@@ -9,7 +9,7 @@ for package in povray ffmpeg blender xvfb:xvfb-run nftables:nft bubblewrap:bwrap
     command -v "${package#*:}" >/dev/null 2>&1 || missing="$missing ${package%:*}"
 done
 # Wine's loader, what the README has people install for Blender, and what a user's systemd needs.
-for package in wine64 libc6-dev libpam-systemd libgl1 libsm6 libxfixes3 libxi6 libxkbcommon0 libxrender1 libxt6 "$@"; do
+for package in wine64 libc6-dev libpam-systemd libegl1 libgl1 libsm6 libxfixes3 libxi6 libxkbcommon0 libxrender1 libxt6 "$@"; do
     dpkg --status "$package" >/dev/null 2>&1 || missing="$missing $package"
 done
 [ -z "$missing" ] && exit 0

@@ -1,7 +1,7 @@
 #cloud-config
 # A render node on a Debian 12 machine. The start command fills in the placeholders with envsubst.
 package_update: true
-packages: [pipx, git, libgl1, libsm6, libxfixes3, libxi6, libxkbcommon0, libxrender1, libxt6]
+packages: [pipx, git, libegl1, libgl1, libsm6, libxfixes3, libxi6, libxkbcommon0, libxrender1, libxt6]
 users:
   - default  # the provider's account, with your SSH key
   - name: mesh

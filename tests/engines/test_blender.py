@@ -59,10 +59,12 @@ def opened(tmp_path: Path) -> Iterator[Opens]:
     (tmp_path / "work").mkdir()
     there: list[BlenderSession] = []
 
-    def opens(colors: str = "", simulates: bool = False, **acts: object) -> BlenderSession:
+    def opens(
+        colors: str = "", simulates: bool = False, no_persistent_data=False, offers=(), **acts: object
+    ) -> BlenderSession:
         (tmp_path / "shot.blend").write_text(json.dumps({name.strip("_"): act for name, act in acts.items()}))
-        build = Build("4.5.1", str(BuildLocation(str(program), ())))
-        options = Options(colors=colors, simulates=simulates)
+        build = Build("4.5.1", str(BuildLocation(str(program), ())), offers=offers)
+        options = Options(colors=colors, simulates=simulates, no_persistent_data=no_persistent_data)
         scene = Scene(
             *(tmp_path, "shot.blend", (1, 2, 3), Picture(64, 64), options, build, 1),
             *(tmp_path / "work", tmp_path / "cache"),
@@ -140,6 +142,46 @@ def test_a_blender_that_neither_speaks_nor_computes_is_found_out(
 
     with pytest.raises(Hanging, match="End of its log: stand-in"):
         render(session, 1)
+
+
+def test_a_blender_may_be_idle_while_metal_compiles_for_it(opened, monkeypatch):
+    monkeypatch.setattr(sessions, "IDLE_SECONDS", 0.0)
+    monkeypatch.setattr(sessions.HangDetector, "look", lambda *_: False)
+    loaded = {"done": {"devices": ["metal"], "files": ["*.png"], "layers": 1}}
+    on_metal = opened(offers=("metal",), load=loaded, _1="compile")
+    on_cpu = opened(offers=("metal",), _1="hang")
+    monkeypatch.setattr(sessions, "LOOK_SECONDS", 0.1)
+
+    assert render(on_metal, 1)[1] == "1"
+    with pytest.raises(Hanging):
+        render(on_cpu, 1)
+
+
+def test_a_frame_that_lacks_memory_is_rendered_again_with_the_files_persistent_data(opened):
+    session, control, warnings = (
+        opened(_2="too large to keep", _3="too large to keep", _4="fail"),
+        Control(),
+        [],
+    )
+    control.warn = warnings.append
+
+    first, second, third = (render(session, frame, control)[0] for frame in (1, 2, 3))
+
+    assert first != second == third
+    with pytest.raises(FrameFailed, match="out of memory"):
+        render(session, 4, control)
+    (warning,) = warnings
+    assert "--no-persistent-data" in warning
+
+
+def test_another_failure_is_not_blamed_on_persistent_data(opened):
+    with pytest.raises(FrameFailed, match="SIGABRT"):
+        render(opened(_1="abort", _2="too large to keep"), 1)
+
+
+def test_persistent_data_can_be_turned_off_and_that_outdates_no_frame(opened):
+    assert render(opened(no_persistent_data=True, _1="too large to keep"), 1)[1] == "1"
+    assert Blender().result_options(Options(no_persistent_data=True)) == Blender().result_options(Options())
 
 
 def test_a_frame_that_is_given_up_ends_its_blender(opened: Opens) -> None:

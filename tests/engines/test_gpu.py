@@ -11,6 +11,8 @@ from click.testing import CliRunner
 
 from mesh.cli.local.engines import engines_command
 from mesh.engines.blender import Blender, builds
+from mesh.engines.blender.builds import BuildLocation
+from mesh.engines.blender.cards import offered_cards
 from mesh.engines.blender.probing import Answer, BlenderProber
 from mesh.engines.contract import Build
 from mesh.engines.sandbox import gpu_cache
@@ -212,3 +214,69 @@ def test_testing_a_version_that_is_not_installed_fails() -> None:
 
     assert tested.exit_code == 1
     assert "There is no Blender 9.9 to test" in tested.stdout
+
+
+RYZEN, RADEON, ARC = ("hip", "Ryzen"), ("hip", "Radeon"), ("oneapi", "Arc")
+
+
+@pytest.mark.parametrize(
+    ("found", "chosen", "expected"),
+    [
+        ((RYZEN,), (), {"gpu": ("hip:0",), "hip": ("hip:0",)}),
+        ((RYZEN, RADEON), (), {"gpu": ("hip:1",), "hip": ("hip:1",)}),
+        ((RYZEN, RADEON), ("hip",), {"gpu": ("hip:1",), "hip": ("hip:1",)}),
+        ((RYZEN, RADEON), ("hip:0", "hip:1"), {"gpu": ("hip:0", "hip:1"), "hip": ("hip:0", "hip:1")}),
+        ((RYZEN, ARC), (), {"gpu": ("oneapi:0",), "oneapi": ("oneapi:0",)}),
+        ((RYZEN, ARC), ("hip",), {"gpu": ("hip:0",), "hip": ("hip:0",)}),
+    ],
+)
+def test_a_chip_in_the_processor_renders_beside_a_card_only_if_the_owner_asks(found, chosen, expected):
+    assert offered_cards(found, ("Ryzen",), chosen) == expected
+
+
+@pytest.fixture
+def troubled(machine, monkeypatch):
+    """HIP crashes, OptiX is too old, Intel's library is missing, and only GPU jobs can draw."""
+    cards = {
+        "cuda": {"cuda": ["RTX"]},
+        "optix": {"unusable": [["optix", "RTX", "old driver"]]},
+        "oneapi": {"unusable": [["oneapi", "Intel", "no adapter"]]},
+    }
+    values = {
+        "version": {"version": "4.5.1", "cycle": "release", "hash": "a1", "processor": ""},
+        "graphics": {"draws": True, "software": False, "name": "RTX"},
+    }
+
+    def answer(question, kinds=(), **_):
+        if "hip" in kinds or question == "has_driver":
+            return Answer(error="Blender was killed by SIGSEGV")
+        return Answer(cards.get(kinds[0], {}) if kinds else values.get(question))
+
+    monkeypatch.setattr(
+        BlenderProber,
+        "ask",
+        lambda _, questions, **__: {one: answer(one, **questions[one]) for one in questions},
+    )
+    return machine
+
+
+def test_each_driver_that_jobs_cannot_use_is_named_and_the_rest_is_offered(troubled):
+    (build,) = builds.find({})
+    crash, old, intel = builds.problems({})
+
+    assert build.offers == ("gpu", "cuda", "eevee")
+    assert BuildLocation.read(build.place) == BuildLocation(
+        str(troubled.parent), ("cuda:0",), cpu_jobs_draw=False
+    )
+    assert "The hip driver fails" in crash and "SIGSEGV" in crash
+    assert "RTX (optix) is too old" in old
+    assert "`mesh engines install blender 4.5 --source blender.org`" in intel
+    assert CliRunner().invoke(engines_command, ["test"]).exit_code == 1
+
+
+def test_the_drivers_that_the_owner_has_turned_off_are_not_reported(troubled):
+    troubled.write_text('[engines.blender]\ndevices = ["cuda"]\n')
+
+    tested = CliRunner().invoke(engines_command, ["test"])
+
+    assert tested.exit_code == 0 and "driver fails" not in tested.stdout

@@ -26,6 +26,7 @@ from mesh.system import sandbox
 from mesh.system.confined import Confined
 from mesh.wire.gossip import EngineBuild, Meta
 from mesh.wire.journal import CheckupAnswer
+from tests.support.blender_stand_in import write_stand_in
 
 ANSWER = CheckupAnswer(0, (), 0, 0, 7402, True, False, ("open tcp", "open udp", "open discovery"), None)
 BUILTIN, BLENDER = EngineBuild("builtin", "builtin-1"), EngineBuild("blender", "4.5.4")
@@ -200,6 +201,24 @@ def test_a_card_that_needs_the_sandbox_off_is_reported_and_so_is_turning_it_off(
     config = with_settings(paths, "[engines.blender]\nsandbox = false")
     assert fixes(local.check_devices(config, [BLENDER])) == []
     assert "remove `sandbox = false`" in local.check_sandbox(paths, config).fix
+
+
+def test_a_blender_that_no_longer_renders_is_found_by_a_test_frame(paths, tmp_path, monkeypatch):
+    (tmp_path / "bin").mkdir()
+    program = write_stand_in(tmp_path / "bin")
+    monkeypatch.setenv("MESH_HOME", str(paths.home))
+    monkeypatch.setattr(builds, "_read_kept", lambda: {"key": builds.Found(str(program), 0, "4.5.1")})
+    monkeypatch.setattr(builds, "_keys", lambda _: {"key": str(program)})
+    monkeypatch.setattr(local, "sandbox_error", lambda _: "")
+    config = with_settings(paths, "unconfined = true")
+
+    (working,) = local.check_rendering(paths, config, 600)
+    program.with_name("blank").touch()
+    (broken,) = local.check_rendering(paths, config, 600)
+
+    assert (working.severity, broken.severity) == ("ok", "problem")
+    assert "blender 4.5.1 fails" in broken.message and "the image is blank" in broken.message
+    assert list(local.check_rendering(paths, config, 0)) == [], "a frame that takes too long shows nothing"
 
 
 def test_a_killed_pool_worker_needs_no_fix():

@@ -42,6 +42,9 @@ for line in requests:
         driver = dict(draws=True, software=False, name="A card")
         say(done=dict(devices={{"cuda": ["A card"] * 2}}, graphics=driver, denoises=False, flows=False)[request["do"]])
         continue
+    if request["do"] in ("has_driver", "test_frame"):
+        say(failed="the image is blank") if (here / "blank").exists() else say(done=request["do"] == "has_driver" or "")
+        continue
     if request["do"] == "addons.enable":
         exec(Path(given["folder"], given["module"] + ".py").read_text(), addon)
         say(done=None)
@@ -52,6 +55,9 @@ for line in requests:
         addon.get("scan", len)(facts)
         print(facts.get("prints", ""), flush=True)
         say(done=facts)
+        continue
+    if request["do"] == "read_files":
+        say(done=dict(files=facts["files"], sequences=facts["scan"]["sequences"]))
         continue
     if request["do"] == "library":
         say(done=dict(version=[2, 4], has_module=False))
@@ -70,19 +76,22 @@ for line in requests:
         elif "load" in scene:
             say(**scene["load"])
         else:
-            say(done={{"devices": ["cpu"], "files": ["*.png"], "layers": 1, "movie": 0}})
+            keeps_data = "too large to keep" in scene.values() and given["persistent_data"]
+            say(done={{"devices": ["cpu"], "files": ["*.png"], "layers": 1, "movie": 0, "forces_data": keeps_data}})
         continue
     frame = given["frame"]
     act = scene.get(str(frame), "render")
     if act == "abort":
         print("smoke cache: no such grid", flush=True)
         os.abort()
+    if act == "compile":
+        time.sleep(0.6)
     if act == "hang":
         time.sleep(3600)
     say(tell="status", what="Fra:1 | Sample 1/2")
     while act == "wait" and not (here / "go").exists():
         time.sleep(0.02)
-    if act == "fail":
+    if act == "fail" or (act == "too large to keep" and keeps_data):
         say(failed="Error: CUDA out of memory")
         continue
     folder.mkdir(parents=True, exist_ok=True)

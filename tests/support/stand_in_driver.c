@@ -2,11 +2,13 @@
  *
  * It starts only if it gets the access that the real drivers are documented to need. It can be listed and selected,
  * but cannot render: creating a context reports the state of the kernel cache and fails.
- * CUDA_STAND_IN_READS names one more file that it needs. */
+ * CUDA_STAND_IN_READS names one more file that it needs. With HIP_STAND_IN_CRASHES, the HIP driver crashes as it starts.
+ * Its HIP card is a chip in the processor if HIP_STAND_IN_INTEGRATED is set. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +17,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-enum { OK = 0, OPERATING_SYSTEM = 304, NOT_SUPPORTED = 801, CUDA_MAJOR = 75, HIP_MAJOR = 23 };
+enum { OK = 0, OPERATING_SYSTEM = 304, NOT_SUPPORTED = 801, CUDA_MAJOR = 75, HIP_INTEGRATED = 16, HIP_MAJOR = 23 };
 
 static int opens(const char *path, int flags) {
   int file = open(path, flags, 0600);
@@ -94,12 +96,18 @@ int optixQueryFunctionTable(int abi, unsigned count, void *keys, void *values, v
 }
 
 /* Like many consumer cards, this one needs an override to work with HIP. */
-int hipInit(unsigned flags) { return getenv("HSA_OVERRIDE_GFX_VERSION") && reads_pci_devices() ? OK : OPERATING_SYSTEM; }
+int hipInit(unsigned flags) {
+  if (getenv("HIP_STAND_IN_CRASHES")) raise(SIGSEGV);
+  return getenv("HSA_OVERRIDE_GFX_VERSION") && reads_pci_devices() ? OK : OPERATING_SYSTEM;
+}
 int hipDriverGetVersion(int *version) { *version = 60342131; return OK; }
 int hipRuntimeGetVersion(int *version) { return hipDriverGetVersion(version); }
 int hipGetDeviceCount(int *count) { *count = 1; return OK; }
 int hipDeviceGetName(char *name, int size, int card) { return name_card(name, size, "Stand-in Radeon"); }
-int hipDeviceGetAttribute(int *value, int which, int card) { *value = which == HIP_MAJOR ? 11 : 0; return OK; }
+int hipDeviceGetAttribute(int *value, int which, int card) {
+  *value = which == HIP_MAJOR ? 11 : which == HIP_INTEGRATED && getenv("HIP_STAND_IN_INTEGRATED");
+  return OK;
+}
 int hipGetDeviceProperties(char *properties, int card) { memset(properties, 'x', 768); properties[767] = 0; return OK; }
 int hipGetDevicePropertiesR0600(char *properties, int card) { memset(properties, 'x', 1408); properties[1407] = 0; return OK; }
 int hipCtxCreate(void **context, unsigned flags, int card) { return select_card(card); }

@@ -11,8 +11,14 @@ from pathlib import Path
 
 import pytest
 
+from mesh.engines.blender.builds import BuildLocation
 from mesh.engines.blender.program import Program
+from mesh.engines.blender.session import BlenderSession
 from mesh.engines.blender.settings import Options
+from mesh.engines.contract import Build, Scene
+from mesh.model.traits import Picture
+from mesh.model.units import Unit
+from tests.engines.test_blender import Control
 from tests.system.test_blender import ENGINE
 
 DEVICES = """
@@ -52,6 +58,9 @@ edit.sequence_editor_create().strips.new_scene("shot", scene, 1, 1)
 assert use_devices(edit, "optix", ["optix:0"]) == ["optix"] and scene.cycles.device == "GPU"
 edit.render.engine, edit.cycles.device = "CYCLES", "CPU"
 assert use_devices(edit, None, ["optix:0"]) == ["cpu", "optix"] and edit.cycles.device == "CPU"
+cards["CUDA"][0] += (False,)  # how Blender 5.3 marks a driver that is too old
+assert devices(["cuda"]) == {"cuda": ["A card"], "unusable": [["cuda", "A card", "old driver"]]}
+assert use_devices(scene, "cuda", ["cuda:0"]) == ["cuda"] and used() == {"CUDA_1"}
 print("as expected", flush=True)
 os._exit(0)
 """
@@ -139,3 +148,45 @@ def test_debians_blender_is_probed_although_another_python_comes_first_in_path(t
 
     with Program(shutil.which("blender"), "machine", tmp_path) as blender:
         assert blender.ask("devices") == {}
+
+
+GPU_COMPOSITOR = """
+import bpy, os, sys
+scene = bpy.context.scene
+scene.render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 1, False
+scene.use_nodes, scene.render.compositor_device = True, "GPU"
+bpy.data.texts.new("small card.py").write(
+    "import bpy, os\\n"
+    "def fill(scene, *_):\\n"
+    "    if scene.render.use_persistent_data and scene.frame_current == 2:\\n"
+    "        os.kill(os.getpid(), 9)\\n"
+    "bpy.app.handlers.render_pre.append(fill)"
+)
+bpy.data.texts[0].use_module = True
+bpy.ops.wm.save_as_mainfile(filepath=sys.argv[1])
+os._exit(0)
+"""
+
+
+def test_a_machine_without_libegl_and_with_little_memory_renders_and_says_what_it_changed(
+    blender, tmp_path, monkeypatch
+):
+    subprocess.run(
+        [blender, "-I", "-c", GPU_COMPOSITOR, tmp_path / "a.blend"], check=True, capture_output=True
+    )
+    (tmp_path / "libEGL.so.1").touch()
+    (tmp_path / "work").mkdir()
+    monkeypatch.setenv("LD_LIBRARY_PATH", str(tmp_path))
+    build = Build("4.5", str(BuildLocation(str(blender), (), cpu_jobs_draw=False)))
+    job = (tmp_path, "a.blend", (1, 2), Picture(16, 16), Options(allow_scripts=True), build, 1)
+    session, control, warnings = BlenderSession(Scene(*job, tmp_path / "work", tmp_path)), Control(), []
+    control.warn = warnings.append
+
+    frames = [session.render(Unit(frame, 0, 1), control).files[0].name for frame in (1, 2)]
+    session.close()
+
+    assert frames == ["*.png"] * 2
+    assert [sum(words in one for one in warnings) for words in ("install libegl1", "Persistent Data")] == [
+        1,
+        1,
+    ]

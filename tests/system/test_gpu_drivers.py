@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import shutil
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -110,3 +111,36 @@ def test_a_card_that_works_only_outside_the_sandbox_is_reported_with_the_refused
     )
     proposed = prober_for(str(blender), {"sandbox": False}).ask({"devices": {}}, gpu=True)
     assert list(proposed["devices"].value) == ["optix", "cuda", "hip"]
+
+
+def test_a_driver_that_crashes_costs_only_its_own_cards(blender, drivers, monkeypatch):
+    monkeypatch.setattr(os, "environ", {**os.environ, **drivers, "HIP_STAND_IN_CRASHES": "1"})
+    prober = prober_for(str(blender), {})
+
+    version = prober.outside().ask({"version": {}}, gpu=True)["version"]
+    listed, crashed = prober._list_cards(("cuda", "hip"))
+    frame = prober.ask({"test_frame": {"device": "cuda:0"}}, gpu=True)["test_frame"]
+
+    assert version.value["processor"] == ("" if "avx2" in Path("/proc/cpuinfo").read_text() else "sse")
+    assert listed.value == {"cuda": ["Stand-in GeForce"]}
+    assert list(crashed) == ["hip"] and "SIGSEGV" in crashed["hip"]
+    assert "stand-in: card 0 selected, kernel compiled" in frame.log
+
+
+def test_cycles_says_which_card_is_part_of_the_processor(blender, drivers, monkeypatch):
+    monkeypatch.setattr(os, "environ", {**os.environ, **drivers, "HIP_STAND_IN_INTEGRATED": "1"})
+
+    answer = prober_for(str(blender), {}).ask({"integrated": {}}, gpu=True)["integrated"]
+
+    assert answer.value == ["Stand-in Radeon"], answer
+
+
+def test_a_module_without_the_library_for_intel_cards_says_so_if_their_driver_is_installed(
+    blender, drivers, tmp_path, monkeypatch
+):
+    shutil.copy(Path(drivers["LD_LIBRARY_PATH"], "libcuda.so.1"), tmp_path / "libze_intel_gpu.so.1")
+    monkeypatch.setenv("LD_LIBRARY_PATH", str(tmp_path))
+
+    answer = prober_for(str(blender), {}).outside().ask({"devices": {}}, gpu=True)["devices"]
+
+    assert answer.value == {"unusable": [["oneapi", "Intel", "no adapter"]]}, answer

@@ -13,6 +13,7 @@ from mesh.engines.blender.settings import (
     FileFormat,
     Options,
     SamplingMode,
+    ScriptsBothWays,
     is_offered,
     origin_of,
 )
@@ -78,6 +79,11 @@ class Blender(Engine[Options]):
 
         return tuple(render_test_frames(settings, build, tell))
 
+    def test_quickly(self, settings: Mapping[str, object], seconds: float) -> DeviceResult | None:
+        from mesh.engines.blender.device_test import render_on_cpu
+
+        return render_on_cpu(settings, seconds)
+
     def uses_gpu(self, build: Build, needs: Sequence[str]) -> bool:
         from mesh.engines.blender.builds import DRAWS
 
@@ -104,7 +110,9 @@ class Blender(Engine[Options]):
         return plan(wish)
 
     def result_options(self, options: Options) -> Mapping[str, object]:
-        return super().result_options(replace(options, reuse=None, play_simulations=False))
+        return super().result_options(
+            replace(options, reuse=None, play_simulations=False, no_persistent_data=False)
+        )
 
     def variables(self, environment: Mapping[str, str]) -> dict[str, str]:
         from mesh.engines.blender.addons.finding import SEARCH_VARIABLES
@@ -118,6 +126,8 @@ class Blender(Engine[Options]):
         options = wish.options
         if options.passes and options.file_format not in (None, FileFormat.LAYERS):
             return (NoRoomForPasses(format=options.file_format.value),)
+        if options.no_scripts and (options.allow_scripts or options.addons):
+            return (ScriptsBothWays(),)
         return (AddonsNeedScripts(),) if options.addons and not options.allow_scripts else ()
 
     def glance(self, wish: Wish[Options]) -> Options | None:
@@ -161,6 +171,8 @@ class Blender(Engine[Options]):
                 "`mesh engines` lists what each node supports. "
                 f"Smoke and liquids need a Blender from blender.org, {locations.BLENDER_PLACES}."
             )
+        if Device.OPTIX.value in needs and options.device is not Device.OPTIX:
+            return "The file uses OSL or the OptiX denoiser, which other graphics cards lack. To render on CPUs, use --device cpu."
         if any(device.value in needs for device in Device):
             return "Run `mesh engines test` on a machine with a graphics card to see why Blender cannot use it. To render on CPUs, use --device cpu."
         plain = (
@@ -171,6 +183,9 @@ class Blender(Engine[Options]):
         if any(map(is_for_addons, needs)):
             plain += " An add-on has compiled code, so use a download of it that also has wheels for those machines."
         return f"`mesh engines` lists what each node supports. {how_to_get(options)}{plain}"
+
+    def fallback(self, need: str) -> tuple[str, ...]:
+        return ("--device", Device.CPU.value) if any(need == device.value for device in Device) else ()
 
     def from_archive(self, options: Options) -> Options:
         return replace(options, origin="")  # or it could share a renderer process with the user's own scenes

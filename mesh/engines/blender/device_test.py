@@ -1,10 +1,19 @@
-"""Renders a tiny frame on each device of each Blender, for `mesh engines test`."""
+"""Renders a tiny frame on each device of each Blender, for `mesh engines test` and `mesh doctor`."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 
-from mesh.engines.blender.builds import DRAWS, Found, look, prober_for, usable_cards
+from mesh.engines.blender.builds import (
+    DRAWS,
+    BuildLocation,
+    Found,
+    blocked_devices,
+    known,
+    look,
+    prober_for,
+    usable_cards,
+)
 from mesh.engines.device_result import DeviceResult
 
 _SECONDS = 1800.0
@@ -25,11 +34,21 @@ def render_test_frames(
             continue
         for device, name in _devices(found, settings):
             tell(f"Rendering with Blender {found.version} on {device}.")
-            yield _render(found, settings, device, name)
-        for kind, name, _ in found.blocked:
+            yield _render(found.program, found.version, settings, device, name)
+        for kind, name, message in blocked_devices(found, settings):
             yield DeviceResult(
-                "blender", found.version, kind, name, ok=False, error="It works only outside the sandbox."
+                "blender", found.version, kind, name, ok=False, error=message.partition(". ")[0] + "."
             )
+
+
+def render_on_cpu(settings: Mapping[str, object], seconds: float) -> DeviceResult | None:
+    """Test the newest Blender that is offered. Returns None if there is none, or it takes too long. Raises BadConfig."""
+    if not (builds := known(settings)):
+        return None
+    result = _render(
+        BuildLocation.read(builds[0].place).program, builds[0].name, settings, "cpu", "", seconds
+    )
+    return result if result.ok or result.seconds < seconds else None
 
 
 def _devices(found: Found, settings: Mapping[str, object]) -> Iterator[tuple[str, str]]:
@@ -39,11 +58,18 @@ def _devices(found: Found, settings: Mapping[str, object]) -> Iterator[tuple[str
         yield DRAWS, ""
 
 
-def _render(found: Found, settings: Mapping[str, object], device: str, name: str) -> DeviceResult:
-    prober, question = prober_for(found.program, settings), {"test_frame": {"device": device}}
-    (answer,) = prober.ask(question, gpu=device != "cpu", cache_name=_CACHE, seconds=_SECONDS).values()
+def _render(
+    program: str,
+    version: str,
+    settings: Mapping[str, object],
+    device: str,
+    name: str,
+    seconds: float = _SECONDS,
+) -> DeviceResult:
+    prober, question = prober_for(program, settings), {"test_frame": {"device": device}}
+    (answer,) = prober.ask(question, gpu=device != "cpu", cache_name=_CACHE, seconds=seconds).values()
     return DeviceResult(
-        *("blender", found.version, device, name or answer.value or ""),
+        *("blender", version, device, name or answer.value or ""),
         ok=not answer.error,
         seconds=round(answer.seconds, 1),
         error=answer.error,

@@ -113,6 +113,9 @@ class SceneWarnings:
             if not warning.color_name and len(self._messages) < MAX_WARNINGS:
                 self._messages.setdefault(warning.key, f"Blender reported: {warning.text}")
 
+    def note(self, message: str) -> None:
+        self._messages[message] = message
+
     def begin_job(self) -> None:
         self._sent.clear()
 

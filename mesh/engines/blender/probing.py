@@ -8,12 +8,13 @@ import os
 import re
 import subprocess
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from mesh.config.paths import Paths
+from mesh.engines.blender.cards import KINDS, Cards
 from mesh.engines.sandbox.gpu_environment import driver_paths
 from mesh.engines.sandbox.launch import launch, node_environment, wrapping
 from mesh.engines.sandbox.setting import KEY, how_to_turn_off
@@ -31,11 +32,20 @@ _MAX_REFUSALS = 8
 _MARK = "drivers-load-here"
 """See `_mark_trace` in `inside/machine.py`."""
 _DENIED = re.compile("Permission denied|Operation not permitted|Read-only file system")
+_UNUSABLE = {
+    "old driver": "The driver of the card {name} ({kind}) is too old for this Blender, so jobs cannot use it. "
+    "Update the driver. Blender names the version that it needs under Preferences > System.",
+    "no adapter": "This build lacks the library for Intel cards (libur_adapter_level_zero), so jobs cannot use them. "
+    "Run `mesh engines install blender {series} --source blender.org`.",
+}
+"""The messages for the reasons that `devices` in `inside/machine.py` gives."""
+_CRASHES = (
+    "The {kind} driver fails when it starts, so jobs cannot use its cards. Update or remove that driver, "
+    "or list only the other kinds in `devices` under [engines.blender]. {error}"
+)
 
 Questions = Mapping[str, Mapping[str, object]]
 """Functions of `inside/machine.py`, each with its arguments."""
-Cards = tuple[tuple[str, str], ...]
-"""The kind and name of each card: `("optix", "NVIDIA GeForce RTX 4090")`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +64,11 @@ class Graphics:
     draws: bool
     """Whether Eevee and Workbench work."""
     blocked: tuple[tuple[str, str, str], ...]
-    """The kind and name of each device that works only outside the sandbox, and a message for the owner."""
+    """The kind and name of each device that jobs cannot use, and a message for the owner."""
+    integrated: tuple[str, ...]
+    """The names of the cards that are part of the processor. They are only looked for beside another card."""
+    cpu_jobs_draw: bool
+    """Whether a graphics driver also loads in the stricter sandbox of a CPU job."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,25 +121,58 @@ class BlenderProber:
             return answer.error
         return f"It starts {self._blame('version', answer, gpu=False)} {answer.error}"
 
-    def graphics(self) -> Graphics:
+    def graphics(self, series: str = "VERSION") -> Graphics:
+        """`series` is this Blender's version in proposed commands, such as `4.5`."""
         # The run outside comes first. NVIDIA's driver creates its device files on first use, through a setuid
         # program that cannot work in the sandbox.
-        listed = self.outside().ask({"devices": {}}, gpu=True)["devices"]
-        questions: dict[str, dict[str, object]] = {"graphics": {}}
-        if self.sandboxed and (listed.value or listed.error):
-            questions["devices"] = {}
-        answers = self.ask(questions, gpu=True)
-        devices, drawing = answers.get("devices", listed), answers["graphics"]
-        for answer, what in ((devices, "graphics cards"), (drawing, "Eevee")):
-            if answer.error:
-                logger.warning("%s cannot use %s on this machine: %s", self.program, what, answer.error)
-        blocked = []
+        listed, crashed = self.outside()._list_cards(KINDS)
+        blocked = [(kind, "", _CRASHES.format(kind=kind, error=error)) for kind, error in crashed.items()]
+        for kind, name, reason in listed.value.get("unusable", ()):
+            blocked.append((kind, name, _UNUSABLE[reason].format(kind=kind, name=name, series=series)))
+        kinds = [*dict.fromkeys(kind for kind, _ in _cards(listed))]
+        devices = self._list_cards(kinds)[0] if self.sandboxed and kinds else listed
         if missing := Counter(_cards(listed)) - Counter(_cards(devices)):
-            cause = self._blame("devices", devices)
+            cause = self._blame("devices", devices, kinds=[*dict.fromkeys(kind for kind, _ in missing)])
             blocked += [(kind, name, f"The card {name} ({kind}) works {cause}") for kind, name in missing]
+        drawing = self.ask({"graphics": {}}, gpu=True)["graphics"]
+        if drawing.error:
+            logger.warning("%s cannot use Eevee on this machine: %s", self.program, drawing.error)
         if name := self._better_driver_outside(drawing):
             blocked.append(("eevee", name, f"Eevee on {name} works {self._blame('graphics', drawing)}"))
-        return Graphics(_cards(devices), _quality(drawing) > 0, tuple(blocked))
+        cards = _cards(devices)
+        return Graphics(
+            cards,
+            _quality(drawing) > 0,
+            tuple(blocked),
+            self._integrated(cards),
+            self._cpu_jobs_draw(drawing),
+        )
+
+    def _list_cards(self, kinds: Sequence[str]) -> tuple[Answer, dict[str, str]]:
+        """Return the cards of the drivers that start, and the error of each kind whose driver does not."""
+        together = self.ask({"devices": {"kinds": kinds}}, gpu=True)["devices"]
+        if not together.error:
+            return together, {}
+        found: dict[str, list[Any]] = {}
+        errors = {}
+        for kind in kinds:
+            alone = self.ask({"devices": {"kinds": [kind]}}, gpu=True)["devices"]
+            if alone.error:
+                errors[kind] = alone.error
+            for key, entries in (alone.value or {}).items():
+                found.setdefault(key, []).extend(entries)
+        return Answer(found, log=together.log), errors
+
+    def _integrated(self, cards: Cards) -> tuple[str, ...]:
+        if len({name for _, name in cards}) < 2:
+            return ()
+        return tuple(self.ask({"integrated": {}}, gpu=True)["integrated"].value or ())
+
+    def _cpu_jobs_draw(self, drawing: Answer) -> bool:
+        """A software driver needs none of the access that only GPU jobs get."""
+        if _quality(drawing) == 2 and self.sandboxed:
+            return bool(self.ask({"has_driver": {}})["has_driver"].value)
+        return _quality(drawing) > 0
 
     def _better_driver_outside(self, inside: Answer) -> str:
         """Return the name of a driver that draws only outside. EGL silently falls back to software rendering."""
@@ -134,13 +181,13 @@ class BlenderProber:
         outside = self.outside().ask({"graphics": {}}, gpu=True)["graphics"]
         return str(outside.value["name"]) if _quality(outside) > _quality(inside) else ""
 
-    def _blame(self, question: str, answer: Answer, *, gpu: bool = True) -> str:
+    def _blame(self, question: str, answer: Answer, *, gpu: bool = True, **arguments: object) -> str:
         """Ask again under a tracer, and return the end of a message about what the sandbox refused."""
         refused: tuple[str, ...] = ()
         with staging_folder(prefix="mesh-trace-") as folder:
             log = Path(folder, "trace")
             if tracing := sandbox.tracing(log):
-                self.ask({question: {}}, gpu=gpu, prefix=tracing)
+                self.ask({question: arguments}, gpu=gpu, prefix=tracing)
                 refused = sandbox.refused(log, since=_MARK)
         refused = refused or tuple(filter(_DENIED.search, answer.log))
         if refused:
@@ -153,7 +200,7 @@ class BlenderProber:
 
 
 def _cards(devices: Answer) -> Cards:
-    return tuple((kind, name) for kind, names in (devices.value or {}).items() for name in names)
+    return tuple((kind, name) for kind in KINDS for name in devices.value.get(kind, ()))
 
 
 def _quality(drawing: Answer) -> int:

@@ -3,6 +3,8 @@ grown. It stays open for the next job where only a camera or a setting has chang
 
 from __future__ import annotations
 
+import os
+import re
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -13,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from mesh.blocks.split import FRAMES_FILE
 from mesh.engines.blender.addons.loading import enable_for_job
-from mesh.engines.blender.builds import BuildLocation
+from mesh.engines.blender.builds import DRAWS, BuildLocation
 from mesh.engines.blender.changes import MoreHasChanged, changes
 from mesh.engines.blender.early_start import EarlyBlender
 from mesh.engines.blender.file_monitor import FileMonitor, PlaceholderRead
@@ -23,10 +25,11 @@ from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.progress import ProgressEstimator
 from mesh.engines.blender.reuse.backoff import ProbeBackoff
 from mesh.engines.blender.scene_view import SceneView, cache_folder
-from mesh.engines.blender.settings import Options
+from mesh.engines.blender.settings import Device, Options, SamplingMode
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
 from mesh.engines.hosting.hang_detection import LOOK_SECONDS, HangDetector
 from mesh.engines.reuse import FindsEarlier
+from mesh.engines.sandbox.gpu_cache import JOB_CACHE
 from mesh.model.previews import UnitPhases
 from mesh.model.units import Unit
 from mesh.scenes.folder import scene_file
@@ -48,6 +51,16 @@ _BAKED_AGAIN = (
     "the simulations were baked again for frame {frame}, and two bakes can differ. If they jump there, "
     "resubmit the job, or bake the scene in Blender"
 )
+_COMPOSITED_ON_CPU = (
+    "the compositor is set to GPU, but ran on the CPU on a machine where this job has no graphics driver. "
+    "Pixels can differ slightly. Set its device to CPU in the file, or on Linux install libegl1 there"
+)
+_DATA_FREED = (
+    "Blender ran out of memory with Persistent Data, which the farm turns on, so that machine continues without it. "
+    "--no-persistent-data turns it off from the start"
+)
+_NO_MEMORY = re.compile(r"out of [\w ]*memory|alloc\w* returns null|bad_alloc", re.IGNORECASE)
+"""How Cycles, Blender's allocator, C++ and `describe_exit` report it."""
 
 
 class NoDevice(FailedHere):
@@ -73,6 +86,8 @@ class NotInPieces(FailedHere):
 class BlenderSession(Session):
     _module = "render"
     """The module in `inside/` that answers its requests."""
+    _may_force_data = True
+    """Whether Persistent Data is turned on for a file that has it off."""
 
     def __init__(self, scene: Scene[Options], early: EarlyBlender | None = None) -> None:
         """Raises NotOfScene, NoDevice, Hanging, FrameFailed, and BlenderFailed for what is wrong with the file."""
@@ -96,6 +111,8 @@ class BlenderSession(Session):
         self._warnings = SceneWarnings()
         self._must_bake = False
         """Whether the open Blender bakes the simulations before its next frame."""
+        self._forces_data = False
+        """Whether the scene was last loaded with Persistent Data against the file's setting."""
         self._probes = ProbeBackoff()
         self._open_for_job()
 
@@ -168,7 +185,13 @@ class BlenderSession(Session):
 
     def _load_arguments(self) -> dict[str, object]:
         """Return the arguments of `load` that depend on the kind of session."""
-        return {"folder": str(self._scene.work / _FRAME)}
+        options = self._scene.options
+        forced = True if self._may_force_data else None
+        return {
+            "folder": str(self._scene.work / _FRAME),
+            "own_names": options.scripted_output,
+            "persistent_data": False if options.no_persistent_data else forced,
+        }
 
     def _load_from(self, view: SceneView, **arguments: object) -> Program:
         scene, options = self._scene, self._scene.options
@@ -190,6 +213,7 @@ class BlenderSession(Session):
                 **self._load_arguments(),
                 **arguments,
             )
+            is_moved = self._needs_cpu_compositor() and blender.ask("machine.composite_on_cpu")
         except BlenderDied as error:
             raise FrameFailed(reason=error) from error
         except BlenderFailed:
@@ -200,8 +224,17 @@ class BlenderSession(Session):
             raise NoDevice(device=opened["lacks"], version=f"Blender {scene.build.name}")
         self._note(opened)
         self._warnings.open(blender.take_warnings(), opened.get("unresolved", []))
+        if is_moved:
+            self._warnings.note(_COMPOSITED_ON_CPU)
+        self._forces_data = opened.get("forces_data", False)
         self._blender, self._loaded, self._devices = blender, scene.folder, opened["devices"]
         return blender
+
+    def _needs_cpu_compositor(self) -> bool:
+        """Blender aborts if its GPU compositor finds no graphics library."""
+        is_gpu_job = JOB_CACHE in os.environ
+        has_driver = self._place.cpu_jobs_draw or (is_gpu_job and DRAWS in self._scene.build.offers)
+        return not has_driver and self._scene.options.sampling is not SamplingMode.LIVE
 
     def _note(self, opened: Any) -> None:
         self._files, self._about = opened["files"], opened.get("pieces")
@@ -214,12 +247,23 @@ class BlenderSession(Session):
             with self._judging(control):
                 self._monitor.check()
                 return self._pieces().render(unit, control)
-        with self._judging(control):
-            files = (self._reused if self._scene.options.reuses else self._rendered)(unit, control)
+        try:
+            files = self._whole_frame(unit, control)
+        except (FrameFailed, NotAllWritten) as error:
+            if not (self._forces_data and _NO_MEMORY.search(str(error))):
+                raise
+            self._may_force_data = False
+            self._log.write(f"Rendering again without Persistent Data: {error}")
+            control.warn(_DATA_FREED)
+            files = self._whole_frame(unit, control)
         has_baked, self._must_bake = self._must_bake, False
         if has_baked and unit.frame != min(self._scene.frames):  # every order starts with that frame
             control.warn(_BAKED_AGAIN.format(frame=unit.frame))
         return files
+
+    def _whole_frame(self, unit: Unit, control: Control) -> Files:
+        with self._judging(control):
+            return (self._reused if self._scene.options.reuses else self._rendered)(unit, control)
 
     def _rendered(self, unit: Unit, control: Control, *, probed: bool = False) -> Files:
         # A Blender that has missed a file cannot return a frame any more. A new one starts afresh.
@@ -308,7 +352,9 @@ class BlenderSession(Session):
         """What a function in Blender returns, which is ended where that is not `wanted` any more. Raises GivenUp, Hanging and
         FrameFailed."""
         blender = self._blender or self._open()
-        watch = HangWatch(blender)
+        # Metal compiles kernels and shaders in a system service, while Blender is silent and idle.
+        uses_metal = Device.METAL.value in self._scene.build.offers and self._devices != [Device.CPU.value]
+        watch = HangWatch(blender, may_idle=uses_metal)
         # A probe's time says nothing about a frame's.
         headway = ProgressEstimator(1) if function == "probe" else self._headway
         headway.begin(time.monotonic())
@@ -395,8 +441,8 @@ def outgrown(first: int, held: int, total: int) -> bool:
 class HangWatch:
     """Detects that a Blender hangs."""
 
-    def __init__(self, blender: Program) -> None:
-        self._blender = blender
+    def __init__(self, blender: Program, *, may_idle: bool = False) -> None:
+        self._blender, self._may_idle = blender, may_idle
         self._looked = self._heard = self._worked = time.monotonic()
         self._diligence = HangDetector(self._looked)
 
@@ -409,7 +455,7 @@ class HangWatch:
         if now - self._looked < LOOK_SECONDS:
             return
         self._looked = now
-        if self._diligence.look(now, self._blender.worked(), 0):
+        if self._diligence.look(now, self._blender.worked(), 0) or self._may_idle:
             self._worked = now
         silent = now - self._heard
         if silent > SILENT_SECONDS or (silent > IDLE_SECONDS and now - self._worked > IDLE_SECONDS):

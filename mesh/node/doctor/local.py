@@ -15,6 +15,7 @@ from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
 from mesh.engines.registry import engines
 from mesh.engines.sandbox.setting import unsandboxed_renderers
+from mesh.engines.sandbox.trial import sandbox_error
 from mesh.identity.folder import damage
 from mesh.identity.identity import Identity
 from mesh.identity.renewal import WARN_BEFORE
@@ -188,6 +189,28 @@ def check_devices(config: NodeConfig, builds: Sequence[EngineBuild]) -> Iterator
         with_gpu = [f"{one.name} {one.build}" for one in builds if "gpu" in one.offers]
         offered = f"{listed(with_gpu)} can use a GPU" if with_gpu else "No renderer uses a GPU"
         yield passed("devices", f"{offered}. `mesh engines test` renders on each device.")
+
+
+def check_rendering(paths: Paths, config: NodeConfig, seconds: float) -> Iterator[CheckResult]:
+    """Enter the sandbox and render a tiny frame, to find causes that no other check knows. A frame gets `seconds`."""
+    if not config.slots:
+        return
+    if sandbox.confinement().whole and (error := sandbox_error(paths)):
+        fix = (
+            "Update the system, or allow the refused call in the container's or the service's profile. "
+            "Otherwise report a bug, with the output of `mesh engines test`."
+        )
+        yield failed("sandbox", f"Renderers cannot enter their sandbox: {error.rstrip('.')}.", fix)
+        return
+    disabled = disabled_engines(paths, config)
+    for engine in (one for one in engines() if one.name not in disabled):
+        if result := engine.test_quickly(config.engines.get(engine.name, {}), seconds):
+            tested = f"{result.engine} {result.build}"
+            if result.ok:
+                yield passed("engines", f"It has rendered a test frame with {tested}.")
+            else:
+                message = f"A test frame with {tested} fails. {result.error.rstrip('.')}."
+                yield failed("engines", message, "Run `mesh engines test` for the renderer's log.")
 
 
 def check_notify(paths: Paths, config: NodeConfig, results: Sequence[SendResult]) -> Iterator[CheckResult]:

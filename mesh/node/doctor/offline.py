@@ -23,7 +23,7 @@ from mesh.net.discovery.interfaces import describe_search, usable_interfaces
 from mesh.net.transport import tls
 from mesh.net.transport.endpoint import open_endpoint
 from mesh.net.transport.websocket import Broken
-from mesh.node.doctor.local import check_machine, check_notify, disabled_engines
+from mesh.node.doctor.local import check_machine, check_notify, check_rendering, disabled_engines
 from mesh.node.doctor.probes import PROBE_SECONDS
 from mesh.node.journal.sending import check_urls
 from mesh.node.membership.local_member import check_member
@@ -34,6 +34,7 @@ from mesh.wire.effects import Address
 from mesh.wire.gossip import EngineBuild
 
 _MAX_DIALLED = 8
+_TEST_FRAME_SECONDS = 60.0
 
 
 async def check_offline(
@@ -62,6 +63,8 @@ async def check_offline(
     try:
         builds = await trio.to_thread.run_sync(_find_builds, paths, config, abandon_on_cancel=True)
         results += check_machine(paths, config, identity, builds, utc_now())
+        rendering = check_rendering(paths, config, _TEST_FRAME_SECONDS)
+        results += await trio.to_thread.run_sync(list, rendering, abandon_on_cancel=True)
     except MeshError as error:
         results += [from_error("engines", one) for one in error.each]
     return [*results, *check_notify(paths, config, await check_urls(config.notify))]

@@ -21,7 +21,7 @@ from mesh.model.ids import NodeId
 from mesh.model.status import Stage
 from mesh.net.discovery.beacons import INTERVAL
 from mesh.node.doctor.farm import Examination, FarmComparison, clock_offset, is_online
-from mesh.node.doctor.local import check_machine, check_notify
+from mesh.node.doctor.local import check_machine, check_notify, check_rendering
 from mesh.node.doctor.probes import PortProber
 from mesh.node.journal.sending import check_urls
 from mesh.node.journal.service import JournalService
@@ -36,6 +36,8 @@ from mesh.wire.journal import MAX_CHECKS, CheckupAnswer, CheckupLine, CheckupReq
 ANSWER_SECONDS = 25.0
 _EXPLORE_SECONDS = 10.0
 """How long a node that has just started waits for its search for renderers."""
+_CHECKUP_SECONDS = 15.0
+"""The test frame must end this long after a checkup began, so that the answer is in time."""
 _AT_ONCE = 64
 _MAX_ASKERS = 8
 _WITNESSES = 3
@@ -119,6 +121,7 @@ class Doctor:
 
     async def _checkup(self) -> CheckupAnswer:
         node, config = self._node, self._node.config
+        deadline = trio.current_time() + _CHECKUP_SECONDS
         hears_beacons = await self._hears_beacons()
         async with self._checking:
             with trio.move_on_after(_EXPLORE_SECONDS):
@@ -129,11 +132,12 @@ class Doctor:
             errors = self._journal.errors
             sent = [replace(one, error=one.error or errors.get(one.destination, "")) for one in self._urls]
             builds, port = node.presence.meta().engines, self._me.address[1]
-            destinations = self.destinations()
+            destinations, seconds = self.destinations(), deadline - trio.current_time()
 
             def check() -> tuple[list[CheckResult], list[str]]:
                 ports = (("tcp", port), ("udp", port), ("udp", config.discovery.port))
                 found = check_machine(node.paths, config, node.identity, builds, utc_now(), destinations)
+                found += check_rendering(node.paths, config, seconds) if seconds > 0 else ()
                 return [*found, *check_notify(node.paths, config, sent)], [
                     commands.open_port(*one) for one in ports
                 ]

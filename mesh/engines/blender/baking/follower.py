@@ -25,6 +25,8 @@ class CacheDeleted(FailedHere):
 
 
 class FollowerSession(BlenderSession):
+    _may_force_data = False  # no data outlives a frame here, so it would only cost memory
+
     def __init__(self, scene: Scene[Options], bake: BakeOptions) -> None:
         self._bake = bake
         super().__init__(scene)
