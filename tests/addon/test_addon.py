@@ -22,7 +22,7 @@ from mesh.addon.render_mesh import program
 from mesh.addon.render_mesh.animation import Animation
 from mesh.addon.render_mesh.errands import Errand, Finding, Sending
 from mesh.addon.render_mesh.farm import Farm
-from mesh.addon.render_mesh.frames import buckets_of, frame_set, output_pattern
+from mesh.addon.render_mesh.frames import buckets_of, frame_set, frames_left, output_pattern
 from mesh.addon.render_mesh.history import History
 from mesh.addon.render_mesh.node import Node, NoNode, Refused
 from mesh.addon.render_mesh.program import Installation
@@ -33,6 +33,7 @@ from mesh.addon.render_mesh.words import (
     delivery_words,
     ended_words,
     farm_words,
+    folded_lines,
     for_blender,
     job_icon,
     lines_of,
@@ -43,6 +44,7 @@ from mesh.addon.render_mesh.words import (
 )
 from mesh.api.bodies.core import JobDetail
 from mesh.api.bodies.delivery import DeliveredFrame, DeliveryDetail
+from mesh.api.bodies.plans import InboxOutcome, ShotPlan, UpdateAction
 from mesh.api.convert import to_json
 from mesh.cli.local.addon import own_program
 from mesh.config.paths import Paths
@@ -217,6 +219,18 @@ def test_a_line_ends_within_a_word_only_where_that_is_longer(text: str, lines: l
 
 
 @pytest.mark.parametrize(
+    ("text", "lines"),
+    [
+        ("in /home/ada/film/out", ["in …/film/out"]),
+        ("in C:\\Users\\ada\\out\\a.png", ["in", "…\\out\\a.png"]),
+        ("one two three four five six seven", ["one two three", "four five…"]),
+    ],
+)
+def test_a_shortened_text_keeps_whole_words_and_the_end_of_a_path(text: str, lines: list[str]) -> None:
+    assert folded_lines(text, 13, 2) == lines
+
+
+@pytest.mark.parametrize(
     ("path", "pattern"),
     [
         ("/tmp/{:04d}.png", "/tmp/####"),
@@ -295,8 +309,9 @@ def test_nobody_waits_for_a_node_or_a_job_that_is_gone_and_every_end_has_words(
 
 @pytest.mark.parametrize(("kept", "shown"), [("out/1.png", ""), ("out/masks/1.png", "out/1.png")])
 def test_a_picture_that_was_left_as_it_was_is_not_shown_as_the_mesh_s(
-    monkeypatch: pytest.MonkeyPatch, kept: str, shown: str
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, kept: str, shown: str
 ) -> None:
+    monkeypatch.setenv("MESH_HOME", str(tmp_path))
     farm = Farm(Installation())
     job = job_status(done=1, total=1, delivery="delivered")
     frame = DeliveredFrame(1, ("out/1.png", "out/masks/1.png"), (kept,))
@@ -305,10 +320,9 @@ def test_a_picture_that_was_left_as_it_was_is_not_shown_as_the_mesh_s(
         "7f": {"status": to_json(job)},
         "delivery": to_json(DeliveryDetail(folder="out", written="1", recent=(frame,))),
     }
-    monkeypatch.setattr(farm, "node", SimpleNamespace(get=lambda path, **_: answers[Path(path).name]))
-    monkeypatch.setattr(
-        farm.installation, "run", lambda _, hear, *__: hear({"event": "submitted", "job": "7f"})
-    )
+    outcome = to_json(InboxOutcome(True, job="7f", shot=ShotPlan("shot", UpdateAction.SUBMIT, "")))
+    node = SimpleNamespace(get=lambda path, **_: answers[Path(path).name], post=lambda _: outcome)
+    monkeypatch.setattr(farm, "node", node)
     sending = ended(Animation(farm, "shot", ["shot.blend"]).begin())
     assert (sending.trouble, sending.picture, sending.folder) == ("", shown, "out")
 
@@ -486,12 +500,11 @@ def test_the_program_that_the_user_names_comes_first(tmp_path: Path, monkeypatch
 
 
 def test_a_cancelled_animation_says_which_frames_are_its_own() -> None:
-    assert cut_short_words("1-2,7-8,11", overwrites=True).startswith(
-        "cancelled after writing frames 1-2, 7-8, 11. To continue, enable “Only Missing or Stale Frames”"
+    assert cut_short_words("1-2,7-8,11").startswith(
+        "cancelled after writing frames 1-2, 7-8, 11. To continue"
     )
-    assert cut_short_words("3", overwrites=False).startswith(
-        "cancelled after writing frame 3. Press Render Animation to render the missing"
-    )
+    assert cut_short_words("3").startswith("cancelled after writing frame 3. ")
+    assert [frames_left("-2-9", "-2,1-2,7"), frames_left("1-7x2", "")] == ["-1-0,3-6,8-9", "1,3,5,7"]
 
 
 def test_an_animation_waits_for_the_successor_that_has_taken_over_its_files(monkeypatch):
@@ -507,7 +520,7 @@ def test_an_animation_waits_for_the_successor_that_has_taken_over_its_files(monk
     farm = SimpleNamespace(
         is_left=False, node=node, job=lambda job: statuses[job].pop(0), wait=lambda _: None
     )
-    animation = Animation(farm, "shot", ["shot.blend"])
+    animation = Animation(farm, "shot", ["shot.blend"], request=object())
     animation.job = "old"
     monkeypatch.setattr(animation, "_look", lambda _: None)
     monkeypatch.setattr("mesh.addon.render_mesh.animation.delivery_words", lambda _: "")

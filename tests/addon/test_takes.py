@@ -1,15 +1,14 @@
 """A later take does not silently change or cancel an earlier one."""
 
 import os
-import sys
 import time
 from unittest.mock import Mock
 
 import pytest
 
 from mesh.addon.render_mesh.animation import Animation
-from mesh.addon.render_mesh.history import History
-from mesh.addon.render_mesh.program import Installation
+from mesh.addon.render_mesh.errands import Sending
+from mesh.addon.render_mesh.history import History, Take
 
 
 @pytest.mark.parametrize(("movie", "is_cancelled"), [("pending", False), ("replaced", True)])
@@ -22,23 +21,13 @@ def test_a_job_that_lost_its_frames_continues_for_a_movie_with_another_name(movi
         },
     }.get
 
-    Animation(farm, "shot", ["shot.blend"])._cancel_displaced(["old"])
+    Animation(farm, "shot", ["shot.blend"], request=Mock())._cancel_displaced(["old"])
 
     assert farm.node.post.called == is_cancelled
 
 
-@pytest.mark.parametrize(
-    ("options", "written", "named"),
-    [
-        ([], [], ""),
-        ([], ["shot.blend"], "shot.blend"),
-        ([], ["wood.png"], "wood.png"),
-        ([], ["wood.png", "shot.blend"], "shot.blend and 1 other file"),
-        (["--snapshot", "copy.blend"], ["shot.blend"], ""),
-        (["--snapshot", "copy.blend"], ["wood.png"], "wood.png"),
-    ],
-)
-def test_a_file_that_changes_during_the_submission_is_named(tmp_path, options, written, named):
+@pytest.mark.parametrize(("written", "named"), [(["shot.blend"], ""), (["wood.png"], "wood.png")])
+def test_a_texture_that_changes_before_its_upload_stops_a_frame(tmp_path, written, named):
     def write(name, seconds_from_now=0):
         (tmp_path / name).touch()
         os.utime(tmp_path / name, (time.time() + seconds_from_now,) * 2)
@@ -48,28 +37,23 @@ def test_a_file_that_changes_during_the_submission_is_named(tmp_path, options, w
         write(name, date)
     files = [{"path": name} for name in dates]
     farm.node.get.return_value = {"manifest": {"entry": "shot.blend"}, "files": files}
-    animation = Animation(farm, "shot", [str(tmp_path / "shot.blend"), *options])
+    farm.installation.run = lambda _words, hear, *_: hear({"event": "submitted", "job": "new"})
+    frame = Sending(farm, "shot", [str(tmp_path / "shot.blend"), "--snapshot", "copy.blend"])
+    frame._follow = lambda: ""
 
     for name in written:
         write(name)
-    animation._hear({"event": "submitted", "job": "new"})
 
-    assert animation.warning.partition(" changed while")[0] == named
+    assert frame.do().partition(" changed before the upload")[0] == named
+    assert farm.node.post.called == bool(named)
 
 
-def test_a_refusal_is_kept_until_the_user_has_had_a_chance_to_see_it(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    (tmp_path / "submit").write_text("import sys; sys.stderr.write(sys.argv[1])")
-    farm = Mock(installation=Installation(sys.executable))
+def test_a_take_knows_the_camera_of_each_frame_and_outlasts_a_damaged_record(tmp_path):
+    history = History(str(tmp_path), "shot.blend", "Scene", Take(1.0, [[5, "Wide"], [9, "Close"]]))
+    history.add("first")
+    with next(tmp_path.glob("*.takes")).open("a") as file:
+        file.write('["cut sh\n')
+    history.add("second")
 
-    def history(scene="Scene"):
-        return History(str(tmp_path / "sent [1]"), "shot.blend", scene)
-
-    refused = Animation(farm, "shot", ["Inspecting\nmesh: No camera.\nAdd one.\n"], history=history())
-    overtaking = Animation(farm, "shot", ["Note: a mesh: fine\n"], history=history(), earlier=[refused])
-    refused._run()
-    overtaking._run()
-    assert (history().refusal(), history("Other").refusal()) == ("No camera. Add one.", "")
-
-    Animation(farm, "shot", ["Note: a mesh: fine\n"], history=history(), earlier=[refused])._run()
-    assert history().refusal() == ""
+    assert list(history.takes()) == ["first", "second"]
+    assert [history.takes()["first"].camera_at(frame) for frame in (1, 8, 9)] == ["Wide", "Wide", "Close"]

@@ -85,6 +85,7 @@ def test_a_machine_whose_owner_agrees_gets_the_blender_of_a_waiting_job(machines
     ada.joins("mesh join --create --no-render")
     node = grace.is_let_in(ada.types("mesh invite"))
     node.until("[y/N]")
+    assert "one question for you" in node.shown and "Watch the mesh" not in node.shown
     node.press("y" + ENTER)
     node.until("now downloads")
     with ada.client() as client, grace.client() as own:

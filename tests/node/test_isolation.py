@@ -46,7 +46,7 @@ def test_a_node_that_finds_nobody_says_so_until_somebody_answers() -> None:
     # and again when all are gone, with what it means for their jobs
     assert not searching.look([(DEAD, MET)], True, 4 * GRACE_SECONDS)
     assert searching.look([(DEAD, MET)], True, 5 * GRACE_SECONDS)
-    assert "Tried 192.0.2.5:7401, 192.0.2.4:7401, and" in searching.sentence
+    assert "probably switched off" in searching.sentence and "firewall" not in searching.sentence
     assert "`mesh retry JOB`" in searching.sentence
 
 

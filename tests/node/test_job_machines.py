@@ -119,6 +119,11 @@ def test_a_machine_prefers_the_jobs_build_and_then_the_nearest_one_with_what_the
     assert build_for(replace(MIXED, needs=("fluids",)), offered).build == "4.5.1"
 
 
+def test_a_machine_that_is_still_testing_its_blender_is_not_said_to_have_none():
+    found = machines(peer("new"), peer("starting"))
+    assert found.reasons.endswith("new has no Blender; starting has not finished looking for Blender")
+
+
 def test_the_status_names_each_reason_and_proposes_what_reaches_more_machines():
     found = machines(
         *(peer("pc1", "4.5.3"), peer("pc2", "4.5.3"), peer("mac", "4.5.9-arm64"), peer("new")),

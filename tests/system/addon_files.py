@@ -5,9 +5,9 @@ python addon_files.py CASE ADDON.zip
 
 import json
 import os
+import signal
 import sys
 import time
-from queue import SimpleQueue
 from types import SimpleNamespace
 from typing import Any
 from unittest.mock import Mock
@@ -42,6 +42,14 @@ def sent_by(button: Any) -> Any:
     while not sending.is_over and time.monotonic() < deadline:
         time.sleep(0.05)
     return sending
+
+
+def wait_until(is_so: Any) -> None:
+    deadline = time.monotonic() + 120
+    while not is_so():
+        assert time.monotonic() < deadline, panel().text
+        time.sleep(0.05)
+        session.session.look()
 
 
 def stranger() -> dict[str, str]:
@@ -145,7 +153,9 @@ def single_layer() -> dict[str, Any]:
 def differences() -> dict[str, Any]:
     """What the buttons cannot do as Blender does. This needs Blender 5.3, and submits nothing."""
     scene = small_scene()
-    session.session.farm.installation.run = Mock(return_value="")
+    session.Animation.begin = session.Sending.begin = lambda sending: (
+        setattr(sending, "is_over", True) or sending
+    )
     scene.render.image_settings.file_format, scene.frame_subframe = "JPEG", 0.5
     scene.timeline_markers.new("cut", frame=2).camera = scene.camera.copy()
     scene.timeline_markers.new("start", frame=1).camera = scene.objects["Camera"]
@@ -161,27 +171,84 @@ def differences() -> dict[str, Any]:
 
 
 def refused_late() -> dict[str, Any]:
-    """The first of three animations is refused after the second was started."""
-    small_scene()
-    errors, shown = SimpleQueue(), []
-    session.session.farm.installation.run = lambda *_: errors.get()
-    bpy.ops.render_mesh.animation()
-    for answers in (["No camera.", ""], [""]):
-        bpy.ops.render_mesh.animation()
-        for answer in answers:
-            errors.put(answer)
-        session.session.finish_submitting()
-        shown.append("No camera." in panel().text)
-    return {"shown": shown}
-
-
-def refused_earlier() -> dict[str, Any]:
-    """The file is opened in a new session after its animation was refused."""
-    small_scene().render_mesh.frame_timeout = "soon"
+    """An animation is refused after a second one was started, and the file is opened in a new session after a third."""
+    settings, mesh = small_scene().render_mesh, session.session
+    pid = mesh.farm.node.get("/v1/program")["pid"]
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        for settings.frame_timeout in ("soon", "later"):
+            bpy.ops.render_mesh.animation()
+    finally:
+        os.kill(pid, signal.SIGCONT)
+    wait_until(lambda: all(sending.is_over for sending in mesh.sent))
+    shown = ["soon" in panel().text]
+    settings.frame_timeout = "never"
     sent_by(bpy.ops.render_mesh.animation)
+    shown.append("soon" in panel().text)
     session.begin()
     bpy.ops.wm.open_mainfile(filepath=str(BLEND))
-    return {"panel": panel().text}
+    wait_until(lambda: session.session.farm.status)
+    return {"shown": shown, "next day": panel().text}
+
+
+def snapshots() -> dict[str, Any]:
+    """The file is changed and saved right after the press. Its frame is then looked up with other cameras and scenes."""
+    scene, mesh = small_scene(), session.session
+    scene.frame_end, scene.render.filepath, scene.render.film_transparent = 9, "//out/", True
+    scene.render_mesh.job_name, scene.render_mesh.frames, scene.render_mesh.new_version = "take", "1, 3", True
+    bpy.ops.render_mesh.animation()
+    sent = BLEND.read_bytes()
+    scene.render.film_transparent = False
+    bpy.ops.wm.save_mainfile()
+    wait_until(lambda: mesh.sent[0].is_over and not mesh.sent[0].request.is_waiting)
+    facts = {"trouble": mesh.sent[0].trouble, "blend": str(BLEND), "captions": []}
+
+    def show() -> None:
+        mesh.shown = ""
+        bpy.ops.render_mesh.show()
+        facts["captions"].append(mesh.word or mesh.shown)
+
+    show()
+    scene.camera = scene.camera.copy()
+    show()
+    scene.camera, scene.render.filepath, scene.render_mesh.frames = scene.objects["Camera"], "//next/", "1"
+    sent_by(bpy.ops.render_mesh.animation)
+    show()
+    bpy.ops.wm.open_mainfile(filepath=str(BLEND))
+    show()
+    facts["managed"] = [bpy.data.images["Mesh Render"].use_view_as_render]
+    scene = bpy.context.scene
+    scene.render.use_border = True
+    for picture in (sent_by(bpy.ops.render_mesh.frame).picture, mesh.sent[1].picture):
+        window.show_image(picture)
+        image = bpy.data.images["Mesh Render"]
+        facts["managed"].append(image.use_view_as_render and image.colorspace_settings.name != "sRGB")
+    BLEND.write_bytes(sent)
+    return facts
+
+
+def same_output() -> dict[str, Any]:
+    """Two files from one template write to one folder. No machine has the tag, so their jobs stay unfinished."""
+    scene, mesh = small_scene(), session.session
+    scene.render.filepath, scene.render_mesh.tags = "//render/", "later"
+    bpy.ops.render_mesh.animation()
+    bpy.ops.wm.save_as_mainfile(filepath=str(BLEND.with_name("garden.blend")))
+    facts: dict[str, Any] = {"refusal": ""}
+    try:
+        bpy.ops.render_mesh.animation()
+    except RuntimeError as error:
+        facts["refusal"] = str(error)
+    bpy.ops.render_mesh.animation(conflict="NEW_FOLDER")
+    wait_until(lambda: all(mesh.farm.job(sending.job) for sending in mesh.sent))
+    facts["jobs"] = [
+        [job["state"], job["destination"]] for job in (mesh.farm.job(one.job) for one in mesh.sent)
+    ]
+    for sending in mesh.sent:
+        mesh.selected = sending.job
+        cancel, properties = panel().button("Cancel…")
+        cancel(**properties)
+        wait_until(lambda sending=sending: sending.is_over)
+    return facts | {"offered": bool(panel().button("Render the Remaining Frames"))}
 
 
 def two_movies() -> dict[str, Any]:
@@ -208,13 +275,6 @@ def missing() -> dict[str, Any]:
     bpy.ops.render_mesh.frame()
     mesh = session.session
     sending = mesh.sent[0]
-
-    def wait_until(is_so: Any) -> None:
-        deadline = time.monotonic() + 120
-        while not is_so():
-            assert time.monotonic() < deadline, (sending.trouble, mesh.word)
-            time.sleep(0.05)
-            mesh.look()
 
     wait_until(lambda: (mesh.farm.job(sending.job) or {}).get("missing"))
     lines, layout = [], Mock()

@@ -146,3 +146,5 @@ def play(steps: Steps, facts: dict[str, object]) -> None:
         if area.type == "VIEW_3D":  # which takes seconds to draw without a graphics card
             area.type = "INFO"
     bpy.app.timers.register(tick, persistent=True)
+    # With simulated events, Blender's main loop never sleeps by itself, and would take a whole core.
+    bpy.app.timers.register(lambda: time.sleep(0.02) or 0.0, persistent=True)

@@ -47,7 +47,7 @@ scene.frame_set(6)
 before = project_files()
 bpy.ops.render_mesh.animation()
 sending, deadline = session.session.sent[0], time.monotonic() + PATIENCE
-while not sending.is_over and time.monotonic() < deadline:
+while (sending.request.is_waiting or not sending.is_over) and time.monotonic() < deadline:
     time.sleep(0.05)
 facts = {
     "trouble": sending.trouble,

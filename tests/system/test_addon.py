@@ -164,18 +164,47 @@ def test_differences_from_blender_are_noted_and_a_second_scene_in_a_group_is_fou
     assert said["as a render result"] == [True, False]
 
 
-def test_a_refusal_is_shown_although_a_later_take_has_begun(
+def test_a_refusal_is_shown_although_a_later_take_has_begun_or_blender_was_closed(
     tmp_path: Path, blender: Path, ada: NodeProcess
 ) -> None:
-    assert with_files("refused_late", tmp_path, blender, ada)["shown"] == [True, False]
+    said = with_files("refused_late", tmp_path, blender, ada)
+
+    assert said["shown"] == [True, False]
+    assert "never" in said["next day"].partition("could not be sent last time")[2]
 
 
-def test_a_refusal_is_shown_when_the_file_is_opened_again(
+def test_a_job_is_the_file_as_it_was_at_the_press_and_its_frames_are_shown_with_a_caption(
     tmp_path: Path, blender: Path, ada: NodeProcess
 ) -> None:
-    text = with_files("refused_earlier", tmp_path, blender, ada)["panel"]
+    said = with_files("snapshots", tmp_path, blender, ada)
 
-    assert "soon" in text.partition("could not be sent last time")[2]
+    blend = Path(said["blend"])
+    frames = sorted((blend.parent / "out" / "v001").iterdir())
+    assert (said["trouble"], [frame.name for frame in frames]) == ("", ["0001.png", "0003.png"])
+    assert OpenImageIO.ImageBuf(str(frames[0])).get_pixels()[0, 0, 3] == 0, "the film was transparent"
+    edited, other_camera, *current = said["captions"]
+    assert edited.startswith("Frame 1 from the farm · Camera · sent ") and edited.endswith(
+        "scene changed since"
+    )
+    assert "with the camera “Camera.001”" in other_camera
+    assert ["sent" in caption and "changed" not in caption for caption in current] == [True, True]
+    assert said["managed"] == [False, True, False], "only a linear picture gets the view transform"
+    # The receipts name the artist's file, which has its content of the first press again.
+    update = ("--name=take", "--scene=Scene", "--frames=1,3", f"--output={frames[0].parent}/####", "--update")
+    assert "take: up to date" in mesh_command(ada.home, "submit", str(blend), *update, "--dry-run").stdout
+
+
+def test_another_file_s_output_is_not_taken_without_asking(
+    tmp_path: Path, blender: Path, ada: NodeProcess
+) -> None:
+    said = with_files("same_output", tmp_path, blender, ada)
+
+    assert "Küche 1, a job of another file or scene, is still to write to //render/" in said["refusal"]
+    assert [(state, path.partition("shots/")[2]) for state, path in said["jobs"]] == [
+        ("waiting", "render/garden/####.png"),
+        ("waiting", "render/####.png"),
+    ]
+    assert said["offered"]
 
 
 def test_images_that_are_painted_on_are_named_and_not_written(

@@ -59,8 +59,8 @@ def said(blender, tmp_path_factory):
             return done.result()
 
 
-def test_a_note_takes_one_line_until_it_is_unfolded(said):
-    assert said["lines of a note"] == 1
+def test_a_note_takes_three_lines_until_it_is_unfolded(said):
+    assert said["lines of a note"] == 3
     assert ["with an end" in said[one] for one in ("folded", "unfolded")] == [False, True]
 
 

@@ -56,15 +56,12 @@ def _parts(job: dict) -> list[dict]:
 
 
 def _selected_index(_list: object = None) -> int:
-    return next((row for row, job in enumerate(shots()) if job["job"] == session.session.selected), 0)
+    chosen = session.session.selected_job()
+    return next((row for row, job in enumerate(shots()) if job["job"] == chosen), 0)
 
 
 def _select(_list: object, row: int) -> None:
     session.session.selected = "".join(job["job"] for job in shots()[row : row + 1])
-
-
-def selected() -> dict | None:
-    return next(iter(shots()[_selected_index() :]), None)
 
 
 class RenderMeshJobList(bpy.types.PropertyGroup):
@@ -152,7 +149,7 @@ class RENDER_PT_mesh_jobs(SubPanel, bpy.types.Panel):
         self.layout.template_list(
             "RENDER_MESH_UL_jobs", "", jobs, "rows", jobs, "active", rows=ROWS, maxrows=ROWS
         )
-        if job := selected():
+        for job in shots()[jobs.active : jobs.active + 1]:
             for shown in (job, *listed_jobs(_parts(job))):
                 _draw_job(context, self.layout, shown)
 

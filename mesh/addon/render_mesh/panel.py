@@ -71,14 +71,12 @@ class RENDER_PT_mesh(bpy.types.Panel):
         job = session.session.farm.job(sending.job)
         if not (job or sending.is_over):
             write(context, self.layout, f"{sending.name}: {sending.stage}", icon="SORTTIME")
-        shown = job_list.selected()
-        if sending.trouble and not (shown and _has_failed_as(shown, sending)):
+        if sending.trouble:
             message(context, self.layout, sending.trouble, "ERROR")
         if job and not listed_jobs([job]):
             job_list.draw_warnings(context, self.layout, job)
-        column = self.layout.column(align=True)
         for text in sending.notes:
-            note(context, column, f"{sending.name}: {text}", folder=sending.folder)
+            note(context, self.layout, f"{sending.name}: {text}", folder=sending.folder)
         if sending.folder and sending.is_over:
             _draw_folders(context, self.layout, sending)
 
@@ -118,14 +116,6 @@ def _draw_animation_settings(scene, layout):
     column.prop(settings, "new_version")
     if not scene.render.is_movie_format:
         column.prop(*checkbox(scene, "--update"))
-
-
-def _has_failed_as(job, sending):
-    """Whether the details of this job show the sending's error already."""
-    return job["state"] == "failed" and job["job"] in (
-        sending.job,
-        sending.is_animation and sending.request.id,
-    )
 
 
 def _draw_folders(context, layout, sending):

@@ -42,7 +42,8 @@ class Session:
         self._earlier = []
         """The newest job or request of each scene when the file was opened, with the scene's name."""
         self.selected = ""
-        """The job whose details the panel shows. The default is the first in the list."""
+        """The job or the request whose details the panel shows. The default is the first in the list."""
+        self.has_news = False
         self.invite = ""
         """The invite code that was created last."""
         self.shown = ""
@@ -104,7 +105,7 @@ class Session:
 
     def send_animation(self, name, words, output, scene, is_saved, request, **start):
         """Have the farm render all frames. This machine's node writes them to `output`, in place of any older job."""
-        self.word = self.selected = ""
+        self.word, self.selected = "", request.id
         self._earlier = [(other, job) for other, job in self._earlier if other != scene.name]
         target, writer = _output(scene), _writer(name, scene, request.id)
         is_movie = scene.render.is_movie_format  # Blender then hides Overwrite, and always replaces the movie
@@ -150,9 +151,16 @@ class Session:
         )
 
     def render_remaining(self, job, is_whole):
-        self.word = self.selected = ""
         self.overtaken = [one for one in self.sent if not one.is_over]
         self.sent.insert(0, Remainder(self.farm, job, is_whole).begin())
+        self.word, self.selected = "", self.sent[0].request.id
+
+    def selected_job(self):
+        """A request stays selected when it becomes a job."""
+        requests = (
+            sending for sending in self.sent if sending.is_animation and sending.request.id == self.selected
+        )
+        return next((sending.job for sending in requests if sending.job), self.selected)
 
     def is_reading(self, file):
         """Whether a job that is being submitted links this .blend, and needs it as it is on the disk."""
@@ -386,7 +394,9 @@ def redraw():
 @writes.allowed
 def _tick():
     with session.telling():
-        if session.look():
+        # Blender places subpanels by the sizes of the previous drawing, so rows overlap until it has drawn again.
+        had_news, session.has_news = session.has_news, session.look()
+        if had_news or session.has_news:
             redraw()
     return INTERVAL
 

@@ -35,13 +35,22 @@ def overridden_by_file(paths: Paths) -> str:
     return f"`automatic` under [installs] in {paths.config_file} overrides your answer. Remove it, and restart the node."
 
 
-def offer_auto_install(paths: Paths, config: NodeConfig) -> None:
-    """Ask while the node runs, because scripts that start it in a terminal give no answer."""
-    if not config.slots or auto_install(paths.home, config.installs) is not None:
-        return
-    if not (sys.stdin.isatty() and sys.stdout.isatty() and keyboard.is_foreground()):
+def _is_undecided(paths: Paths, config: NodeConfig) -> bool:
+    return bool(config.slots) and auto_install(paths.home, config.installs) is None
+
+
+def can_ask(paths: Paths, config: NodeConfig) -> bool:
+    is_watched = sys.stdin.isatty() and sys.stdout.isatty() and keyboard.is_foreground()
+    return is_watched and _is_undecided(paths, config)
+
+
+def hint_auto_install(paths: Paths, config: NodeConfig) -> None:
+    if _is_undecided(paths, config):
         click.echo(_HINT)
-        return
+
+
+def ask_auto_install(paths: Paths, config: NodeConfig) -> None:
+    """Ask while the node runs, because scripts that start it in a terminal give no answer."""
     click.echo(textwrap.fill(f"{config.installs.question} [y/N]", 79))
     threading.Thread(target=_read_answer, args=(paths,), daemon=True).start()
 
@@ -54,6 +63,7 @@ def _read_answer(paths: Paths) -> None:
             save_auto_install(paths.home, allow=allow)
         else:
             click.echo(result if allow else _HINT)
+            click.echo("Watch the mesh with `mesh status`.")
     except EOFError:
         return
     except MeshError as error:

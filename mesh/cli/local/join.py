@@ -15,7 +15,13 @@ from click.core import ParameterSource
 
 from mesh.api.errors import NoNode
 from mesh.cli.local.admission import Admitted, Wanted, admit
-from mesh.cli.local.auto_install import offer_auto_install, overridden_by_file, send_auto_install
+from mesh.cli.local.auto_install import (
+    ask_auto_install,
+    can_ask,
+    hint_auto_install,
+    overridden_by_file,
+    send_auto_install,
+)
 from mesh.cli.local.cluster_worker import (
     IDLE_SECONDS,
     MAX_CODE_LINE,
@@ -276,10 +282,13 @@ def join(
             _say(config, f"Using saved options: {earlier}; `mesh join --reset` forgets them.")
         if not solo:
             remember(ctx, paths)
-        if not config.headless:
+        if is_new and can_ask(paths, config):
+            _say(config, "The node is running (stop with Ctrl-C), and it has one question for you.\n")
+            ask_auto_install(paths, config)
+        elif not config.headless:
             _say(config, "Watch the mesh with `mesh status`; stop with Ctrl-C.")
-        if is_new:
-            offer_auto_install(paths, config)
+            if is_new:
+                hint_auto_install(paths, config)
 
     if code is not None:
         click.echo(_CODE_IS_VISIBLE, err=True)

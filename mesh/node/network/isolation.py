@@ -16,6 +16,7 @@ GRACE_SECONDS = 10.0
 """Seconds to wait before warning. Running nodes answer within one or two."""
 _NAMED = 4
 _LEFT = " Jobs wait until one does; run `mesh retry JOB` to continue a job on this node alone."
+_SWITCHED_OFF = "The other machines have answered before, so they are probably switched off or asleep. If they are not, run `mesh doctor`."
 
 
 def misses_others(missed: bool, states: Collection[NodeState]) -> bool:
@@ -36,6 +37,7 @@ class IsolationDetector:
         self._port = port
         self._known = known
         self._missed = bool(known)
+        self._has_met = False
         self._since: float | None = None
         self.sentence = ""
         """The warning for users. Empty while a peer is online or none is expected."""
@@ -44,6 +46,7 @@ class IsolationDetector:
         """Update the warning, and return whether a new one was raised. `others` lists all known peers, and
         `waiting` is whether jobs are waiting for them."""
         self._missed = misses_others(self._missed, {state for state, _ in others})
+        self._has_met |= any(state is NodeState.ALIVE for state, _ in others)
         if not self._missed:
             self._since, self.sentence = None, ""
             return False
@@ -52,9 +55,9 @@ class IsolationDetector:
             return False
         asked = dict.fromkeys((*(address for _, address in others), *self._known))
         left = _LEFT if waiting else ""
-        self.sentence = (
-            f"no other node answers.{left} {what_was_tried(self._config, self._port, tuple(asked))}"
-        )
+        is_reachable = self._has_met and not _is_gone(self._config.listen.host)
+        advice = _SWITCHED_OFF if is_reachable else what_was_tried(self._config, self._port, tuple(asked))
+        self.sentence = f"no other node answers.{left} {advice}"
         return True
 
 

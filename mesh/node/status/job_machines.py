@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from mesh.model.builds import BLENDER, is_same_series, mixes, series_of
 from mesh.model.ids import NodeId
 from mesh.model.job_machines import MAX_LISTED, JobMachines, UnableMachines
+from mesh.model.status import Stage
 from mesh.model.words import listed, plural
 from mesh.node.status.fixes import Fixes, missing_needs
 from mesh.node.status.install_fixes import InstallAdvisor
@@ -14,14 +15,22 @@ from mesh.node.status.wait_reasons import WaitReasons, gigabytes
 from mesh.sched.eligibility import NodeGroup
 from mesh.sched.view_types import JobView, Obstacle
 
+_NO_BLENDER = "no Blender"
+
 
 def job_machines(
     view: JobView, groups: Sequence[NodeGroup], reasons: WaitReasons, advisor: InstallAdvisor
 ) -> JobMachines:
     alike: dict[tuple[Obstacle, str], list[NodeId]] = {}
     for group in groups:
-        if group.obstacle is not None:
-            alike.setdefault((group.obstacle, _equipment(view, group)), []).extend(group.nodes)
+        if group.obstacle is None:
+            continue
+        equipment = _equipment(view, group)
+        for node in group.nodes:
+            is_unknown = equipment == _NO_BLENDER and _is_exploring(advisor, node)
+            alike.setdefault(
+                (group.obstacle, "not finished looking for Blender" if is_unknown else equipment), []
+            ).append(node)
     unable = []
     for (obstacle, has), nodes in alike.items():
         who, first = reasons.subject(nodes), sorted(nodes[:MAX_LISTED], key=reasons.node_name)
@@ -43,6 +52,11 @@ def job_machines(
     )
 
 
+def _is_exploring(advisor: InstallAdvisor, node: NodeId) -> bool:
+    member = advisor.member(node)
+    return member is not None and member.meta.stage == Stage.EXPLORING
+
+
 def _equipment(view: JobView, group: NodeGroup) -> str:
     """Return what the machines have or lack, as text that follows `has`. It is empty for the other obstacles."""
     manifest = view.manifest
@@ -55,4 +69,4 @@ def _equipment(view: JobView, group: NodeGroup) -> str:
     builds = [one.build for one in group.example.engines if one.name == BLENDER]
     builds = [build for build in builds if is_same_series(manifest, build)] or builds
     wanted = series_of(BLENDER, manifest.build) if mixes(manifest) else manifest.build
-    return f"Blender {listed(builds)} instead of {wanted}" if builds else "no Blender"
+    return f"Blender {listed(builds)} instead of {wanted}" if builds else _NO_BLENDER

@@ -130,7 +130,7 @@ class SandboxedScenes:
             self._options(job, planned.options),
             needs=planned.needs,
             beside=planned.beside,
-            movie=MovieExport(partial(_scene_movie, planned, scene, readable), planned.manual_note),
+            movie=movie_export(planned, scene, readable),
         )
         terms = replace(job.terms, memory_bytes=max(job.terms.memory_bytes, planned.memory))
         # It has no `Source`, so the node never looks on its own disk for files that a renderer misses.
@@ -146,6 +146,14 @@ class SandboxedScenes:
 def _installed(task: PlanTask) -> tuple[Path, ...]:
     """Return the folders outside the upload whose files a scene may use."""
     return tuple(map(Path, (*task.libraries, *(one for build in task.builds for one in build.reads))))
+
+
+def movie_export(planned: PlannedUpload, scene: str, readable: Sequence[Path]) -> MovieExport:
+    """A scene whose output is no movie needs no encoder."""
+    is_movie = planned.movie is not None or planned.movie_error is not None
+    return MovieExport(
+        partial(_scene_movie, planned, scene, readable) if is_movie else None, planned.manual_note
+    )
 
 
 def _scene_movie(

@@ -21,7 +21,7 @@ export function attention() {
     (job) => !job.folded && !OBSOLETE.includes(job.verdict) && (!hasEnded(job) || job.ended_ms > since),
   );
   const problems = [...jobs.flatMap(jobProblems), ...farm.nodes.flatMap(machineProblems)];
-  if (farm.alone) problems.unshift({ tone: "bad", subject: "Network", path: "/sites", text: farm.alone });
+  if (farm.alone) problems.unshift({ tone: "warn", subject: "Network", path: "/sites", text: farm.alone });
   return problems.sort((a, b) => Number(b.tone === "bad") - Number(a.tone === "bad"));
 }
 

@@ -30,7 +30,7 @@ export function open(signal) {
       const check = may("worker") && h("button", { onclick: checkSites }, icon("check"), "Check connections");
       return [
         h("div.row", {}, h("h1.grow", {}, "Sites"), check),
-        farm.alone && callout("bad", capitalised(farm.alone)),
+        farm.alone && callout("warn", capitalised(farm.alone)),
         sites.error && !farm.staleSince && callout("bad", sites.error),
         status ? drawSites(status) : empty("Loading…"),
       ];
