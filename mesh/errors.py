@@ -61,6 +61,12 @@ class MeshError(Exception):
         """The individual errors: this one, or those that it combines."""
         return (self,)
 
+    @property
+    def remedies(self) -> list[tuple[str, ...]]:
+        """The alternative options of `mesh submit` that overcome it, the best first, from the detail of that name."""
+        remedies = self.details.get("remedies")
+        return remedies if isinstance(remedies, list) else []
+
 
 class SeveralErrors(MeshError):
     """{sentences}"""

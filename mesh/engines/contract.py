@@ -517,6 +517,10 @@ class Engine(ABC, Generic[Options]):
         """The remedy to suggest if no node has everything that a job `needs`."""
         return "`mesh engines` lists what each node offers."
 
+    def fallback(self, need: str) -> tuple[str, ...]:  # noqa: ARG002 - as above
+        """The words of `mesh submit` with which a job does without a need, if there are any."""
+        return ()
+
     def playback(self, options: Options, read: Callable[[str], bytes | None]) -> Playback:  # noqa: ARG002 - for those whose options say
         """The job's frame rate and view transform. `read` returns a small file of its scene, or None if there is none."""
         from mesh.engines.playback_files import stored_playback  # it loads the wire codec

@@ -91,6 +91,8 @@ class JobWish:
     """How previews show results that are pixels, unless the job has a destination with a look of its own."""
     may_lack_files: bool = field(default=False, kw_only=True)
     """Return the errors about missing files in `Prepared.lacking`, because another job may still write those."""
+    hear_plan: Callable[[Plan[Any]], None] | None = field(default=None, kw_only=True, compare=False)
+    """Gets the engine's plan even if the scene is refused, so that the caller can make its other checks."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -250,6 +252,8 @@ def _prepare(job: JobWish) -> Prepared:
         wish = replace(wish, extra=(*wish.extra, *find_extra(job.extra, wish, left_out.append)))
     with mistakes:
         plan = with_extra(job.engine.plan(wish), wish.extra)
+        if job.hear_plan:
+            job.hear_plan(plan)
         if job.confined_to is not None:
             plan = confine_plan(job.engine, wish, plan, job.confined_to, job.libraries)
             job = replace(job, allow_outside=False)
@@ -351,8 +355,34 @@ def choose_build(engine: Engine[Any], options: Any, needs: Sequence[str], mesh: 
         if not needs:
             raise
         engine.choose(options, known_builds(engine.name, (), mesh))
-        which = f" with {' and '.join(needs)}"
-        raise NoBuild(engine=engine.name, which=which, hint=engine.without(options, needs)) from None
+        raise unmet_needs(
+            engine, options, needs, lambda some: known_builds(engine.name, some, mesh)
+        ) from None
+
+
+def unmet_needs(
+    engine: Engine[Any],
+    options: Any,
+    needs: Sequence[str],
+    builds_with: Callable[[Sequence[str]], Sequence[str]],
+) -> NoBuild:
+    """Return the error for a job whose needs no build meets. It names only those that are to blame."""
+
+    def is_met(some: Sequence[str]) -> bool:
+        with suppress(NoBuild):
+            return bool(engine.choose(options, builds_with(some)))
+        return False
+
+    blamed = [need for need in needs if not is_met((need,))] or list(needs)
+    hints = dict.fromkeys(engine.without(options, (need,)) for need in blamed)
+    words = [word for need in blamed for word in engine.fallback(need)]
+    is_enough = words and is_met([need for need in needs if not engine.fallback(need)])
+    return NoBuild(
+        engine=engine.name,
+        which=f" with {' and '.join(blamed)}",
+        hint=" ".join(hints),
+        remedies=[tuple(words)] if is_enough else [],
+    )
 
 
 def known_builds(engine: str, needs: Sequence[str], mesh: MeshStatus) -> tuple[str, ...]:

@@ -79,6 +79,7 @@ class _Target:
 @click.option(
     "--allow-scripts", is_flag=True, help="Allow the bake to run the scripts and drivers in the file."
 )
+@click.option("--no-scripts", is_flag=True, help="Bake a file that has scripts without running them.")
 @click.option(
     "--addon",
     "addons",
@@ -143,6 +144,8 @@ def _request(file: Path, given: dict[str, Any]) -> JobWish:
     options = {name: given[name] for name in ("scene", "blender", "allow_scripts")}
     if given["addons"]:  # other engines have no such option
         options["addons"] = list(given["addons"])
+    if given["no_scripts"]:
+        options["no_scripts"] = True
     return single_wish(replace(typed_spec(file), options=options), config)
 
 

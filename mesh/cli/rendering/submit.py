@@ -15,11 +15,11 @@ from mesh.cli.local.consent import before_submitting
 from mesh.cli.options.spec import typed_spec
 from mesh.cli.shared.misuse import slips
 from mesh.cli.shared.volume_paths import VolumePath
-from mesh.cli.submitting.command import SubmitCommand
+from mesh.cli.submitting.command import TYPED, SubmitCommand
 from mesh.cli.submitting.farm import farm_node
 from mesh.cli.submitting.planning import NodeIsNeeded, command_caller, print_notes, print_plan, require_node
 from mesh.cli.submitting.sending import submit_jobs
-from mesh.errors import ExitCode
+from mesh.errors import ExitCode, MeshError
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.planner import Planner
 
@@ -68,10 +68,18 @@ def submit(
       {examples}
     """
     caller = command_caller(notes := list[PlanNote](), is_dry_run=dry_run, install_blender=install_blender)
-    with suppress(NodeIsNeeded):
-        sys.exit(_submit(scene, job_options, caller, notes))
-    with farm_node():
-        sys.exit(_submit(scene, job_options, caller, notes))
+    try:
+        with suppress(NodeIsNeeded):
+            sys.exit(_submit(scene, job_options, caller, notes))
+        with farm_node():
+            sys.exit(_submit(scene, job_options, caller, notes))
+    except MeshError as error:
+        if not any(one.remedies for one in error.each):
+            raise
+        from mesh.cli.submitting.refusal import answer_refusal
+
+        words = answer_refusal(error, click.get_current_context().meta[TYPED])
+    submit.main(words, prog_name="mesh submit", standalone_mode=False)
 
 
 def _submit(

@@ -28,6 +28,8 @@ from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.keys import Key
 from mesh.jobs.spec.options import ARCHIVE, keys_for
 
+TYPED = "mesh.typed"
+"""The key in `Context.meta` of the words after `mesh submit`."""
 _DRY_RUN = "--dry-run"
 _INSTALL = "--install-blender"
 
@@ -36,6 +38,7 @@ class SubmitCommand(Sectioned):
     """Has the options of `JobSpec` and of the engine that renders the scene, between its argument and its own options."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        ctx.meta.setdefault(TYPED, list(args))
         try:
             args = with_wildcards_expanded(args)
             _choose_renderer(ctx, args)

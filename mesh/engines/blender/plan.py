@@ -17,21 +17,30 @@ from typing import Any
 from mesh.config.volumes import foreign_prefixes
 from mesh.engines.blender.addons.planning import plan_addons
 from mesh.engines.blender.baking.planning import plan_baking, plan_rendering
-from mesh.engines.blender.builds import DENOISES, DRAWS, FLOWS, BuildLocation, find
+from mesh.engines.blender.builds import BuildLocation, find
 from mesh.engines.blender.colors import color_config
 from mesh.engines.blender.header import saved_by
 from mesh.engines.blender.inside.piece_versions import CUTS_SINCE, SUMS_SINCE
 from mesh.engines.blender.log_warnings import color_names, color_note, unresolved_note
 from mesh.engines.blender.movie import scene_movie
 from mesh.engines.blender.movie_note import IS_MOVIE, movie_note
+from mesh.engines.blender.obstacles import (
+    NotAsItIs,
+    device_of,
+    may_read_anything,
+    needs,
+    obstacles,
+    substitution_notes,
+)
 from mesh.engines.blender.playback import playback_files
 from mesh.engines.blender.reuse.planning import plan_reuse
 from mesh.engines.blender.sampling.planning import plan_sampling, sampling_mode
 from mesh.engines.blender.scanning import Scanner, scanner_for
 from mesh.engines.blender.settings import Device, Options, origin_of
 from mesh.engines.blender.snapshot import in_place_of, with_real_paths
+from mesh.engines.blender.unread import leave_out_unread, unread_notes
 from mesh.engines.blender.uploads import uploads
-from mesh.engines.blender.versions import dotted, how_to_get, numbers, older_than_file, too_old
+from mesh.engines.blender.versions import dotted, how_to_get, numbers, older_than_file
 from mesh.engines.contract import Build, Plan, Wish
 from mesh.engines.scene_movie import MovieExport
 from mesh.engines.support.job_names import default_job_name
@@ -63,10 +72,6 @@ class OlderBlenderHere(MeshError):
     """{file} was saved by Blender {version}. The newest Blender on this machine, {newest}, is too old to inspect it. {hint}"""
 
 
-class NotAsItIs(MeshError):
-    """{file} cannot be rendered. {reason}"""
-
-
 def plan(wish: Wish[Options]) -> Plan[Options]:
     """Raises NoBlenderHere, OlderBlenderHere, and BlenderFailed for a file that cannot be opened or has not what is wished for."""
     scene = Path(os.path.normpath(wish.scene.absolute()))
@@ -80,7 +85,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     )
     project, addons = project_of(scene, ABOVE), plan_addons(wish, build, program, place.addons.values())
     scanner = scanner_for(wish, project, build, program, colors, addons)
-    facts = with_real_paths(_look(scanner, wish), wish.scene, scene)
+    facts = with_real_paths(_look(scanner, wish, project), wish.scene, scene)
     if addons.local:
         facts["scan"]["bundled"] = _bundled(facts, build, addons.sources)
         renderers = tuple(facts["addon_renderers"])
@@ -90,7 +95,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     # Scripts may add simulations that the scan cannot see.
     simulates = bool(facts["simulated"]) or (wish.options.play_simulations and wish.options.allow_scripts)
     options = replace(wish.options, saved_by=tuple(facts["saved_by"]), simulates=simulates)
-    options = replace(options, origin=origin_of(scene))
+    options = replace(options, origin=origin_of(scene), newly_accepted=facts.get("newly_accepted", False))
     options = replace(options, looked_by=numbers(build.name)[:2], colors=colors.name)
     first, last, step = facts["frames"]
     frames = wish.frames or ((facts["frame"],) if options.sampling else tuple(range(first, last + 1, step)))
@@ -119,21 +124,26 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     is_newly_cut = picture.has_last_step and options.looked_by >= _CUT_SINCE_0_2
     options = replace(options, corrected=facts["corrected"] or is_newly_cut)
     if whole and len(frames) == 1 and not is_small and not options.sampling:
-        notes.append(f"this frame is rendered by a single node because of {listed(whole)}")
+        can_sum = facts.get("can_sum") and frames[0] >= 0 and not options.simulates
+        advice = ". Several nodes can share it with --progressive" if can_sum else ""
+        notes.append(f"this frame is rendered by a single node because of {listed(whole)}{advice}")
     if wish.to_bake:  # which needs neither a camera nor a renderer
         facts |= {"problems": [], "foreign": {}}
-    problems = [NotAsItIs(file=scene.name, reason=problem) for problem in _problems(facts, options)]
-    problems += [NotAsItIs(file=scene.name, reason=problem, wanted=sent.missing) for problem in sent.problems]
+    problems = list(obstacles(facts, options, scene.name))
+    problems += [
+        NotAsItIs(file=scene.name, reason=problem, wanted=sent.missing, remedies=[("--allow-missing",)])
+        for problem in sent.problems
+    ]
     planned = Plan(
         files=(*sent.files, *colors.tables),
         frames=frames,
         picture=picture,
-        options=options,
+        options=replace(options, no_scripts=False),
         project=project,
         notes=tuple(notes),
         problems=tuple(problems),
-        needs=(*_needs(facts, options), *addons.needs),
-        beside=tuple(facts["beside"]),
+        needs=(*needs(facts, options), *addons.needs),
+        beside=() if options.allow_scripts and facts.get("scripted_output") else tuple(facts["beside"]),
         name=name,
         output=facts["output"],
         output_notes=tuple(facts["output_notes"]),
@@ -177,7 +187,7 @@ def _kept_whole_by(facts: Any, options: Options) -> Iterator[str]:
     yield from facts["whole"]
     if options.simulates:
         yield "a simulation that is not baked"
-    if _device(facts, options) is not Device.CPU:
+    if device_of(facts, options) is not Device.CPU:
         yield "GPU rendering (use --device cpu to render on CPUs)"
 
 
@@ -205,7 +215,7 @@ def _bundled(facts: Any, build: Build, of_addons: Sequence[Path]) -> list[str]:
     return [*checked, *(file for file in facts["files"] if file in own)]
 
 
-def _look(scanner: Scanner, wish: Wish[Options]) -> Any:
+def _look(scanner: Scanner, wish: Wish[Options], project: Path) -> Any:
     printed: list[str] = []
     with scanner.start("inspect", printed.append) as it:
         facts = it.ask(
@@ -221,34 +231,14 @@ def _look(scanner: Scanner, wish: Wish[Options]) -> Any:
         facts["generated"] = playback_files(
             it, facts, is_trusted=not scanner.addons and scanner.reads is None
         )
+        if not may_read_anything(facts, wish.options):
+            leave_out_unread(it, facts, wish, project)
     return facts | {"foreign": {scene: renderer for renderer, scene in _FOREIGN.findall("\n".join(printed))}}
 
 
-def _problems(facts: Any, options: Options) -> Iterator[str]:
-    yield from facts["problems"]
-    if sentence := too_old(options):
-        yield sentence
-    foreign, (own, *others) = facts["foreign"], facts["renderers"]
-    if own in foreign and not options.renderer:
-        yield (
-            f"It uses the renderer {foreign[own]}, an add-on that is not available on the farm. "
-            "Choose another with --renderer, or add the add-on with --addon."
-        )
-    for other in filter(foreign.get, others):
-        yield (
-            f"It includes the scene {other!r}, which uses the renderer {foreign[other]}, an add-on that "
-            "is not available on the farm. Choose another renderer for that scene in Blender, or add the add-on with --addon."
-        )
-    if options.samples and (renderer := facts["renderers"][own]) in options.addon_renderers:
-        yield f"--samples has no effect on the renderer {renderer}. Set its samples in Blender instead."
-    if facts["scripts"] and not options.allow_scripts:
-        yield (
-            f"It contains Python code, which runs only with your permission: {listed(facts['scripts'])}. "
-            "Allow it for this job with --allow-scripts."
-        )
-
-
 def _notes(facts: Any, options: Options) -> Iterator[str]:
+    yield from unread_notes(facts)
+    yield from substitution_notes(facts, options)
     if facts["unknown_colors"]:
         yield color_note(facts["unknown_colors"])
     if facts["unresolved"] and not options.allow_scripts:  # scripts may define them
@@ -304,19 +294,3 @@ def _output_notes(facts: Any, job: str, frames: Sequence[int]) -> Iterator[str]:
         yield movie_note(job, frames, facts)
     elif facts["unknown_format"]:
         yield "Blender does not support the file's output format, so the frames are PNG. Choose another with --file-format"
-
-
-def _needs(facts: Any, options: Options) -> Iterator[str]:
-    if facts["draws"]:
-        yield DRAWS
-    if facts["denoises"]:
-        yield DENOISES
-    if facts["flows"]:
-        yield FLOWS
-    if (device := _device(facts, options)) is not Device.CPU:
-        yield device.value
-
-
-def _device(facts: Any, options: Options) -> Device:
-    """What nodes must have. Where nobody asks for one, each scene keeps its own: some things render on processors only."""
-    return options.device or (Device.GPU if facts["gpu"] else Device.CPU)

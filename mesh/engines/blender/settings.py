@@ -199,6 +199,10 @@ class Options:
         feature=Feature.EXTENSIBLE_RECORDS,
     )
     """Planning turns it off again, because every node renders with scripts off unless they are allowed."""
+    newly_accepted: bool = added(False, Feature.SCENE_CHECKS)
+    """Nodes up to release 0.3.0 would refuse the scene, so they must not take part."""
+    scripted_output: bool = added(False, Feature.SCRIPTED_OUTPUT)
+    """A script may move or write output files, which nodes up to release 0.3.0 would lose."""
 
     @property
     def reuses(self) -> bool:

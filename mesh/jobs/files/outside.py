@@ -50,6 +50,7 @@ def check_outside(files: Sequence[SceneFile], project: Path | None, libraries: I
             project=project,
             names=listed([_told(file, real) for file, real in outside.items()]),
             always=_for_always(outside.values(), scene),
+            remedies=[("--allow-outside",)],
         )
 
 

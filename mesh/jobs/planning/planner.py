@@ -16,7 +16,7 @@ from mesh.api.client import ApiClient
 from mesh.api.errors import RefusedByNode
 from mesh.config.load import load_config
 from mesh.config.settings import NodeConfig
-from mesh.engines.contract import Engine
+from mesh.engines.contract import Engine, Plan
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.kinds.movie.wish import OVERWRITE_IT
@@ -53,9 +53,10 @@ from mesh.jobs.results.versions import existing_versions, in_version, next_versi
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
 from mesh.jobs.spec.options import ARCHIVE, chosen_scenes, is_container
 from mesh.jobs.spec.parts import check_look, existing_of, look_of, terms_of
-from mesh.jobs.submission import find_build, job_name, prepare
+from mesh.jobs.submission import find_build, job_name, prepare, unmet_needs
 from mesh.model.frames import parse_frames
 from mesh.model.look import Look
+from mesh.model.needs import unmet
 from mesh.system.staging import staging_folder
 
 if TYPE_CHECKING:  # most requests check nothing out, and update nothing
@@ -147,6 +148,7 @@ class Planner:
         self, scene: InspectedScene, checkout: Checkout | None, mistakes: Mistakes
     ) -> InspectedScene:
         spec, file = scene.spec, scene.target.file
+        plans: list[Plan[Any]] = []
         with mistakes:
             if is_container(file, ARCHIVE, spec.engine):
                 from mesh.jobs.planning.archived import prepare_archived
@@ -154,7 +156,9 @@ class Planner:
                 with self.caller.working(f"Unpacking {file.name}."):
                     return replace(scene, prepared=prepare_archived(scene, self._scratch_folder()))
             wish = job_wish(scene, self._config, checkout)
-            wish = replace(wish, wish=replace(wish.wish, environment=self.caller.environment))
+            wish = replace(
+                wish, wish=replace(wish.wish, environment=self.caller.environment), hear_plan=plans.append
+            )
             scene = replace(scene, wish=wish)
             # A scene that is opened in a sandbox is checked there too.
             if spec.update and not self.caller.prepare and (known := unchanged_scan(scene, self.records)):
@@ -168,7 +172,7 @@ class Planner:
                 raise FramesUnknown(scene=file.name)
             job_name(wish)
             return replace(scene, is_late=True)
-        return scene
+        return replace(scene, refused=plans[-1] if plans else None)
 
     def _scan(self, scene: InspectedScene, *, may_prepare: bool) -> InspectedScene:
         """If it `may_prepare`, a missing renderer is offered, and idle nodes start theirs."""
@@ -333,6 +337,7 @@ class Planner:
         with self.caller.connect(scene.spec) as client:
             kept = list(kept_frame_notes(job, client, owners, self.records)) if job and not update else []
             if client is None:
+                self._check_alone(scene)
                 return kept
             client.check(CheckRequest(terms))
             if job is not None and job.is_written and scene.spec.destination is None:
@@ -345,8 +350,8 @@ class Planner:
                         earlier = client.job(earlier.successor).status
                     notes += check_reads(scene, earlier, client.delivery(earlier.job), owners)
             with self.caller.working("Waiting for nodes to detect their renderers."):
-                if scene.prepared is not None:
-                    find_build(scene.engine, scene.prepared.plan.options, scene.prepared.plan.needs, client)
+                if scene.plan is not None:
+                    find_build(scene.engine, scene.plan.options, scene.plan.needs, client)
                 elif (
                     scene.wish
                     and not scene.is_late
@@ -357,6 +362,20 @@ class Planner:
             return notes + [
                 PlanNote(NoteKind.SCENE, str(error).rstrip("."), scene.name) for error in replaced
             ]
+
+    def _check_alone(self, scene: InspectedScene) -> None:
+        """A refused scene starts no temporary node that could be asked. Without a farm, this machine's builds answer. Raises NoBuild."""
+        if scene.refused is None or scene.wish is None or not (needs := scene.refused.needs):
+            return
+        from mesh.node.membership.local_member import has_let_in  # loads the cryptography library
+
+        builds = scene.engine.builds(scene.wish.wish.settings)
+
+        def offering(some: Sequence[str]) -> list[str]:
+            return [build.name for build in builds if not unmet(some, build.offers)]
+
+        if builds and not offering(needs) and not has_let_in(self.caller.paths.identity):
+            raise unmet_needs(scene.engine, scene.refused.options, needs, offering)
 
     # --- resources ------------------------------------------------------------------------------------
 

@@ -12,15 +12,18 @@ from .overrides import action_curves
 
 
 def unresolved_paths(scene: Any) -> list[str]:
-    """Return each such path with its data-block, for the data-blocks that the scene uses."""
-    found = [
-        (owner, f"{path} of {block.name!r}" if block else f"{path} in a driver of {owner.name!r}")
-        for owner, animated in animated_blocks()
-        for block, path in _paths(animated)
-        if not _resolves(block, path)
-    ]
+    """Return each such path with its data-block, for the data-blocks that the scene refers to."""
+    found = list(unresolved())
     used = reachable([scene], references()) if found else set()
     return list(dict.fromkeys(text for owner, text in found if owner in used))
+
+
+def unresolved() -> Iterator[tuple[Any, str]]:
+    """Yield each such path in the file, after the data-block that is animated."""
+    for owner, animated in animated_blocks():
+        for block, path in _paths(animated):
+            if not _resolves(block, path):
+                yield owner, f"{path} of {block.name!r}" if block else f"{path} in a driver of {owner.name!r}"
 
 
 def _paths(block: Any) -> Iterator[tuple[Any, str]]:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -101,6 +101,12 @@ class Scan:
                 "fluids": self._fluids,
             },
         }
+
+    def files_of(self, chosen: Iterable[Name]) -> dict[str, Any]:
+        """Return the `files` and `sequences` of some names. Call this instead of `facts`."""
+        for name in chosen:
+            self._add_name(name)
+        return {"files": list(self._files), "sequences": list(self._sequences.values())}
 
     def _drop_played_frames(self) -> None:
         """The farm simulates unbaked caches again, and Blender may rewrite their files whenever it opens the scene."""

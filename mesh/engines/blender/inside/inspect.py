@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from contextlib import nullcontext
 from typing import Any
@@ -9,15 +10,25 @@ from typing import Any
 import bpy
 
 from . import addons
-from .animation import unresolved_paths
+from .animation import unresolved
 from .bakes import missing_bakes
-from .datablocks import drivers, grease_pencils, node_trees, strips
+from .datablocks import animated_blocks, grease_pencils, node_trees, strips
 from .files import Scan
 from .frame_shape import file_size, garbles_strips, main_files
 from .live_scene import inspect_live
 from .machine import device_of, of_cycles
-from .outputs import compositing_nodes, node_files, output_notes, output_path, redirect
+from .names import names
+from .outputs import (
+    compositing_nodes,
+    has_formatted_names,
+    has_scripted_output,
+    node_files,
+    output_notes,
+    output_path,
+    redirect,
+)
 from .overrides import contested, is_animated
+from .piece_versions import SUMS_SINCE
 from .pieces import about, kept_whole_by, scenes_of
 from .request_checks import against_layers, against_size, empty_layers
 from .reuse.limits import obstacles
@@ -26,6 +37,7 @@ from .sequencer import is_sequence, shot_of
 from .settle import (
     check_camera,
     generates_mipmaps,
+    has_viewpoint,
     knows_format,
     open_file,
     saves_output,
@@ -39,6 +51,7 @@ from .sim_limits import bake_facts, listing_saved
 from .styles import style_modules
 from .timing import frames_ahead, timing
 from .unkeyed import SavedValues
+from .usage import Usage
 from .view_table import bake_view, describe_view  # noqa: F401 - `bake_view` is called by name
 from .volumes import map_prefixes
 
@@ -49,8 +62,17 @@ _IGNORED_LIVE = {
     "empty_layers": [],
     "stamps_path": False,
     "draws": False,
+    "newly_accepted": False,
+    "optix_denoiser": False,
+    "scripted_output": False,
 }
 """A live view needs no camera, and has no compositor or output files."""
+_OPTIX_DENOISER = 2
+_REACHES_DATA = re.compile(r"\b(bpy|self|depsgraph|id_data|eval|exec|getattr|globals|locals|vars)\b|__")
+"""The means by which a driver's expression gets at more than its variables."""
+
+_inspected: tuple[Usage, Scan] | None = None
+"""What `read_files` needs of the file that was inspected last."""
 
 
 def look(
@@ -66,12 +88,13 @@ def look(
 
     Raises RuntimeError if the file cannot be opened or lacks something that the options name.
     """
+    global _inspected  # noqa: PLW0603 - one Blender inspects one file
     saved = SavedValues()
     with saved.reading() if mode == "live" else nullcontext(), listing_saved() as in_file:
         open_file(file, scripts=False)  # whatever the job allows: this process may have no sandbox
     has_unkeyed = bool(saved.replaced())
     map_prefixes(mapped or {})
-    scan = Scan()
+    scan, second_scan = Scan(), Scan()
     problems = [against_size(scene_called(wishes.get("scene", "")), wishes.get("size"))]
     as_saved = contested(scene_called(wishes.get("scene", "")))
     scene = settle(**wishes)
@@ -96,7 +119,8 @@ def look(
     plays_more = any(one.first < scene.frame_start or frames_ahead(scene) > 0 for one in unbaked)
     corrected = unknown_format or unsaved or plays_more or contested(scene) != as_saved
     movie = write_images(scene)
-    whole = kept_whole_by(scene)
+    no_camera = [] if has_viewpoint(scene) else ["a scene that has no camera"]
+    whole = no_camera or kept_whole_by(scene)
     facts = {
         "saved_by": list(bpy.data.version),
         "frames": [scene.frame_start, scene.frame_end, scene.frame_step],
@@ -108,7 +132,7 @@ def look(
         "pictures": main_files(scene),
         "pieces": None if whole else about(shot_of(scene)),
         "whole": whole,
-        "against_reuse": obstacles(scene),
+        "against_reuse": [*no_camera, *obstacles(scene)],
         "movie": movie,
         "rate": scene.render.fps / scene.render.fps_base,
         "view": describe_view(scene),
@@ -116,6 +140,8 @@ def look(
         "unknown_format": unknown_format,
         "unsaved": unsaved,
         "corrected": corrected or generates_mipmaps() or len(getattr(scene, "compositor_effects", ())) > 1,
+        "newly_accepted": not to_bake and (bool(no_camera) or has_formatted_names(scene)),
+        "scripted_output": has_scripted_output(),
         "sound": any(strip.type == "SOUND" for strip in strips(scene))
         or any(thing.type == "SPEAKER" for thing in scene.objects),
         "output": output,
@@ -128,14 +154,12 @@ def look(
         "renderers": renderers,
         "addons_run_each_frame": addons.run_each_frame(),
         "addon_renderers": sorted(of_addons.keys() & renderers.values()),
-        "unresolved": unresolved_paths(scene),
-        "undefined": sorted(set(_undefined())),
         "draws": any(of_addons.get(renderer, renderer != "CYCLES") for renderer in renderers.values())
         or any(map(_has_grease_pencil, scenes_of(scene))),
         "denoises": any(map(_denoises, scenes_of(scene))),
         "flows": any(one.kind == "FLUID" for one in used),
         "gpu": "gpu" in map(device_of, of_cycles(scene)),
-        "scripts": sorted(set(_blocked(scene))),
+        "optix_denoiser": any(map(_has_optix_denoiser, of_cycles(scene))),
         "simulated": sorted({one.name for one in unbaked}),
         "scripts_may_show": sorted({one.name for one in simulations.unused})
         if addons.sources or any(text.use_module for text in bpy.data.texts)
@@ -146,13 +170,41 @@ def look(
         **scan.facts([one.settings for one in used]),
     }
     if mode == "live":
-        return (
-            facts
-            | _IGNORED_LIVE
-            | {"has_unkeyed": has_unkeyed}
-            | {"sampling": inspect_live(scene), "denoises": scene.cycles.use_preview_denoising}
-        )
-    return facts | {"sampling": inspect_sums(scene)} if mode else facts
+        facts |= _IGNORED_LIVE | {"has_unkeyed": has_unkeyed}
+        facts |= {"sampling": inspect_live(scene), "denoises": scene.cycles.use_preview_denoising}
+    elif mode:
+        facts["sampling"] = sums = inspect_sums(scene)
+        sums["obstacles"] += no_camera
+    elif not (to_bake or unbaked or no_camera) and bpy.app.version >= SUMS_SINCE:
+        facts["can_sum"] = not inspect_sums(scene)["obstacles"]
+    usage = Usage(scene, is_live=mode == "live", bakes=bool(unbaked) or to_bake, with_sound=bool(movie))
+    _inspected = usage, second_scan
+    return facts | _about_rendered_data(scene, usage)
+
+
+def read_files() -> dict[str, Any]:
+    """Return the `files` and `sequences` that a render of the inspected scene can read."""
+    assert _inspected is not None
+    usage, scan = _inspected
+    libraries = usage.libraries()
+    read = usage.rendered(lambda: ((name.owner, name) for name in names() if name.owner))
+    return scan.files_of([*(name for name in names() if name.holder in libraries), *read])
+
+
+def _about_rendered_data(scene: Any, usage: Usage) -> dict[str, object]:
+    modules = [f"the Freestyle module {name}" for one in scenes_of(scene) for name in style_modules(one)]
+    texts = [f"the text {text.name}" for text in bpy.data.texts if text.use_module]
+    reaches_data = any(_REACHES_DATA.search(text) for _, (text, _) in _python_drivers())
+    drivers = [f"{text} ({name})" for text, name in usage.rendered(_python_drivers)]
+    has_osl = any(one.cycles.shading_system for one in of_cycles(scene))
+    return {
+        "scripts": sorted({*modules, *texts, *drivers}),
+        "needs_python": sorted({*modules, *drivers}),
+        "reaches_data": bool(modules or texts or reaches_data),
+        "unresolved": list(dict.fromkeys(usage.rendered(unresolved))),
+        "undefined": sorted(set(usage.rendered(_undefined))),
+        "osl": bool(has_osl and usage.rendered(_script_nodes)) or any(map(_has_osl_camera, of_cycles(scene))),
+    }
 
 
 def _denoises(scene: Any) -> bool:
@@ -162,22 +214,39 @@ def _denoises(scene: Any) -> bool:
     )
 
 
+def _has_optix_denoiser(scene: Any) -> bool:
+    """The property hides its value on a machine without OptiX, so this reads what is stored."""
+    cycles = scene.cycles
+    stored = cycles.bl_system_properties_get() if bpy.app.version >= (5, 0) else cycles
+    return bool(cycles.use_denoising and stored and stored.get("denoiser") == _OPTIX_DENOISER)
+
+
+def _has_osl_camera(scene: Any) -> bool:
+    cameras = filter(None, (scene.camera, *(marker.camera for marker in scene.timeline_markers)))
+    return any(camera.type == "CAMERA" and camera.data.type == "CUSTOM" for camera in cameras)
+
+
 def _has_grease_pencil(scene: Any) -> bool:
     """Blender draws Grease Pencil objects with the graphics driver, even over a Cycles image."""
     return any(not one.hide_render or is_animated(one, "hide_render") for one in grease_pencils(scene))
 
 
-def _undefined() -> Iterator[str]:
-    """Yield the data-blocks with nodes that this Blender does not know."""
+def _undefined() -> Iterator[tuple[Any, str]]:
+    """Yield the data-blocks with nodes that this Blender does not know, and their names."""
     for owner, tree in node_trees():
-        if owner.users and any(node.bl_idname == "NodeUndefined" and not node.mute for node in tree.nodes):
-            yield owner.name
+        if any(node.bl_idname == "NodeUndefined" and not node.mute for node in tree.nodes):
+            yield owner, owner.name
 
 
-def _blocked(scene: Any) -> Iterator[str]:
-    """Texts that run as the file is opened or draw its lines, and drivers that are Python, without which things stand still."""
-    yield from (f"the Freestyle module {name}" for one in scenes_of(scene) for name in style_modules(one))
-    yield from (f"the text {text.name}" for text in bpy.data.texts if text.use_module)
-    for owner, driver in drivers():
-        if driver.type == "SCRIPTED" and not driver.is_simple_expression:
-            yield f"{driver.expression} ({owner.name})"
+def _script_nodes() -> Iterator[tuple[Any, str]]:
+    return (
+        (owner, node.name) for owner, tree in node_trees() for node in tree.nodes if node.type == "SCRIPT"
+    )
+
+
+def _python_drivers() -> Iterator[tuple[Any, tuple[str, str]]]:
+    """Yield the expression of each driver that needs Python and the name of what it drives, after the data-block."""
+    for owner, block in animated_blocks():
+        for driver in (curve.driver for curve in block.animation_data.drivers):
+            if driver.type == "SCRIPTED" and not driver.is_simple_expression:
+                yield owner, (driver.expression, block.name)

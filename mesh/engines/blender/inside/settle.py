@@ -10,6 +10,7 @@ import bpy
 from . import addons
 from .appearance import add_passes, set_colors
 from .handlers import replacing_handlers
+from .outputs import compositing_nodes
 from .overrides import override
 
 _RENDERERS = {"cycles": "CYCLES", "workbench": "BLENDER_WORKBENCH"}
@@ -94,12 +95,30 @@ def scene_called(name: str) -> Any:
 
 
 def check_camera(scene: Any) -> None:
-    """Raises RuntimeError where nothing says from where to look, and no sequence of strips is the picture."""
+    """Raises RuntimeError if the picture needs a camera that the scene lacks."""
+    if not (has_viewpoint(scene) or _only_composites(scene)):
+        raise RuntimeError(f"The scene {scene.name!r} has no camera. Add one and save the file.")
+
+
+def has_viewpoint(scene: Any) -> bool:
+    """Whether the scene names a camera, or strips make its picture."""
     editor = scene.sequence_editor
     strips = (editor and getattr(editor, "strips", None)) or (editor and getattr(editor, "sequences", None))
     is_sequence = scene.render.use_sequencer and strips
-    if not (scene.camera or is_sequence or any(marker.camera for marker in scene.timeline_markers)):
-        raise RuntimeError(f"The scene {scene.name!r} has no camera. Add one and save the file.")
+    return bool(scene.camera or is_sequence or any(marker.camera for marker in scene.timeline_markers))
+
+
+def _only_composites(scene: Any) -> bool:
+    """Whether it has a compositor that reads no render of a scene without a camera."""
+    nodes = list(compositing_nodes(scene))
+    inner = {node.node_tree for node in nodes if node.type == "GROUP"}
+
+    def needs_camera(node: Any) -> bool:
+        if node.type == "GROUP_INPUT" and node.id_data not in inner:  # since 5.0 it can stand for the render
+            return any(socket.is_linked for socket in node.outputs)
+        return node.type == "R_LAYERS" and not (node.scene or scene).camera
+
+    return bool(nodes) and not any(map(needs_camera, nodes))
 
 
 def write_images(scene: Any) -> float:

@@ -52,7 +52,7 @@ def needed(scene: Any, *, with_viewport: bool = False) -> SceneSimulations:
     with_bakes: set[Any] = set()
     for shot in _shots(scene):
         enabled = [one for one in rest if one.is_on("show_render")]
-        present = _evaluated_in(shot, {one.owner for one in enabled if one.modifier} | (baking - with_bakes))
+        present = evaluated_in(shot, {one.owner for one in enabled if one.modifier} | (baking - with_bakes))
         with_bakes |= present & baking
         found = [one for one in enabled if one.owner in present]
         rendered += _at_home(found, shot)
@@ -100,7 +100,7 @@ def _shots(scene: Any) -> list[Any]:
     return shown[1:] if is_replaced and not is_shown else shown
 
 
-def _evaluated_in(scene: Any, candidates: set[Any]) -> set[Any]:
+def evaluated_in(scene: Any, candidates: set[Any]) -> set[Any]:
     """Return scenes and objects that a render of a scene evaluates, including all such `candidates`.
 
     A graph costs an evaluation of the scene, so it is built only if a candidate is not plainly visible.

@@ -16,6 +16,7 @@ const REUSE = [
   ["no", "No"],
 ];
 const SCRIPTS = "Run the scripts in the file";
+const NO_SCRIPTS = "Render with scripts off";
 /** @type {[value: string, text: string][]} */
 const TEXT_USES = [
   ["", "Not in the movie"],
@@ -64,6 +65,7 @@ export function drawFields(project) {
     checkField("paused", "Start paused"),
     !archive && checkField("missing", MISSING),
     session.allowed.includes("scripts") && checkField("scripts", SCRIPTS),
+    mayBeBlender && !archive && checkField("no-scripts", NO_SCRIPTS),
     mayBeBlender && checkField("mix", MIX),
     mayBeBlender && !archive && session.allowed.includes("scripts") && drawAddons(project?.addons ?? []),
   ];
@@ -173,6 +175,7 @@ function sceneOptions(scene, form) {
   return {
     scene: textOf(form, "inner") || undefined,
     allow_scripts: form.has("scripts") || undefined,
+    no_scripts: form.has("no-scripts") || undefined,
     addons: addons.length > 0 ? addons : undefined,
   };
 }
@@ -207,6 +210,7 @@ export function inWordsOfTheForm(message) {
     fps: "Frame rate",
   })
     .replace("Allow it for this job with --allow-scripts.", scripts)
+    .replace(/Render with scripts off, (.*?), with --no-scripts\./, `Tick “${NO_SCRIPTS}” to render without it, $1.`)
     .replace("If you trust the archive, add --allow-scripts.", scripts)
     .replace(/--preset, .* need --movie FILE\./, "A frame rate and a sound need a format in the field “Movie”.")
     .replace("captions need --movie, --dcp or --imf", "captions need a format in the field “Movie”")

@@ -1,0 +1,57 @@
+"""Leaves out the files that would stop a job although no render reads them: those that are missing or outside the project.
+
+They stay in the job's file map as absent. A renderer therefore reports it if Blender does look for one, and `--update` notices
+when one appears.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from mesh.engines.blender.program import Program
+from mesh.engines.blender.settings import Options
+from mesh.engines.contract import Wish
+from mesh.scenes.pack import listed
+from mesh.scenes.project import is_inside
+from mesh.system import locations
+
+
+def leave_out_unread(blender: Program, facts: Any, wish: Wish[Options], project: Path) -> None:
+    """Change the `facts` of the file that `blender` has just inspected. Those that are left out become `unread`."""
+    scan, obstacles = facts["scan"], list(_obstacles(facts, wish, project))
+    may_have_gaps = scan["sequences"] and not wish.allow_missing
+    if not (obstacles or may_have_gaps):
+        return
+    read = blender.ask("read_files")
+    needed = set(read["files"])
+    facts["unread"] = unread = dict.fromkeys(file for file in obstacles if file not in needed)
+    facts["files"] = [file for file in facts["files"] if file not in unread]
+    scan["absent"] = list(dict.fromkeys((*scan["absent"], *unread)))
+    if not wish.allow_missing:
+        scan["sequences"] = read["sequences"]
+        scan["numbered"] = [
+            one for one in scan["numbered"] if not one["is_volume"] or one["files"][0][1] in needed
+        ]
+
+
+def _obstacles(facts: Any, wish: Wish[Options], project: Path) -> Iterator[str]:
+    """Yield the files that need an option which the request lacks. A live view may show any file that exists."""
+    access, granted = wish.access, {*facts["scan"]["bundled"], *map(str, wish.extra)}
+    folders = [access.confined_to or project, *(Path(one).expanduser() for one in access.libraries if one)]
+    folders += () if access.confined_to else map(Path, locations.SHARED_FOLDERS)
+    may_be_anywhere = wish.live or (access.allow_outside and not access.confined_to)
+    for file in facts["files"]:
+        if not os.path.isfile(file):
+            if not wish.allow_missing:
+                yield file
+        elif not (may_be_anywhere or file in granted or any(is_inside(one, file) for one in folders)):
+            yield file
+
+
+def unread_notes(facts: Any) -> Iterator[str]:
+    """Blender opens libraries with the file, so the renderer reports those."""
+    if files := [file for file in facts.get("unread", ()) if not file.endswith(".blend")]:
+        yield f"the render does not use these files, which are missing or outside the project: {listed(files)}"
