@@ -11,7 +11,7 @@ from tests.support.real_nodes import PATIENCE
 from tests.week.farm import virtual_farm
 from tests.week.film import Film, Shot
 from tests.week.film_rules import settle, shot_reports
-from tests.week.film_steps import SHOTS, delete_jobs, edit, run, submit
+from tests.week.film_steps import SHOTS, delete_jobs, edit, run, submit, update_by_watched_folder
 from tests.week.model import DESK
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
@@ -134,3 +134,12 @@ def test_a_waiting_shot_follows_a_failed_job_to_its_newer_version(film):
     edit(film, "hall")
     assert submit(film, ["hall"], "--update")[0] == 0
     assert [job.verdict for job in settle(film) if job.name == "comp"] == ["current"]
+
+
+def test_a_watched_file_is_done_if_a_command_has_replaced_its_jobs_with_current_ones(film):
+    update_by_watched_folder(film)
+    for by in (1, -1):
+        edit(film, "yard", by)
+        submit(film, SHOTS[:3], "--overwrite")
+    submit(film, SHOTS, "--update")
+    update_by_watched_folder(film)

@@ -56,7 +56,11 @@ def attempt(
             return None
         errors, notes = outcome.errors[:_MAX_MESSAGES], outcome.notes[:_MAX_MESSAGES]
         status = replace(
-            begun, state=outcome.state, errors=errors, notes=notes, jobs=outcome.jobs or begun.jobs
+            begun,
+            state=outcome.state,
+            errors=errors,
+            notes=notes,
+            jobs=outcome.jobs if outcome.jobs or outcome.state.is_submitted else begun.jobs,
         )
         write_status(file, status)
         return status

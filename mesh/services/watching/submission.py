@@ -11,6 +11,7 @@ from contextlib import nullcontext, suppress
 from dataclasses import replace
 from pathlib import Path
 
+from mesh.api.bodies.plans import ShotPlan
 from mesh.api.client import ApiClient
 from mesh.api.convert import from_json, to_json
 from mesh.blocks.errors import DiskFull, FileChanged
@@ -24,7 +25,7 @@ from mesh.jobs.planning.clashes import not_yet_written
 from mesh.jobs.planning.job_files import plan_entries
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob
 from mesh.jobs.planning.planner import Planner, spec_in_version
-from mesh.jobs.planning.submitting import PlanSubmission, attach_movie, attach_package
+from mesh.jobs.planning.submitting import PlanSubmission, attach_movie, attach_package, render_ticket
 from mesh.jobs.results.outputs import parse_output
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.parts import subtitles_of
@@ -237,6 +238,9 @@ class WatchedSubmission:
         jobs = self._history.jobs_of([self._identities[job.spec.ticket] for job in plan])
         for job, shot in submission.shots.items():
             self._notes += (f"{shot.name}: {text}" for text in (shot.reason, *shot.left))
+            if job not in submission.held:
+                ticket = self._identities[job.spec.ticket].ticket
+                jobs = [one for one in jobs if not _is_obsolete(one, ticket, shot)]
             continued = (one for one in shot.jobs if all(one != listed.job for listed in jobs))
             jobs += [WatchedJob.of(self._client.job(one).status) for one in continued]
             if shot.stays_stale:
@@ -246,6 +250,12 @@ class WatchedSubmission:
                     f"{shot.name} is updated once other frames are written."
                 )
         return jobs
+
+
+def _is_obsolete(job: WatchedJob, ticket: str, shot: ShotPlan) -> bool:
+    """Whether an earlier job of a shot has stopped or was replaced, and the update has found the files current without it."""
+    has_stopped = job.state in (WatchState.FAILED, WatchState.CANCELLED)
+    return has_stopped and render_ticket(job.ticket) == ticket and job.job not in shot.jobs
 
 
 def _mark(file: Path) -> str:
