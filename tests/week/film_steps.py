@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from functools import partial
 
 from mesh.api.bodies.core import JobAction
+from mesh.model.frames import parse_frames
 from mesh.model.kinds import Kind
 from mesh.model.status import ENDED
 from mesh.model.verdict import Verdict
@@ -76,6 +77,7 @@ def update(film: Film, only: str = "") -> None:
     jobs, files = settle(film), film.files()
     if not (only or is_stale):
         listed = (job for job in jobs if not (job.folded or job.hidden) and job.name in names)
+        listed = (job for job in listed if parse_frames(job.frames)[0] <= film.shots[job.name].length)
         _require(
             (f"{job.name} is still outdated" for job in listed if job.verdict is Verdict.OUTDATED), output
         )
