@@ -11,6 +11,7 @@ import pytest
 from rich.console import Console
 
 from mesh.api.bodies.delivery import DeliveryDetail
+from mesh.cli.shared.printed import note_if_stale
 from mesh.errors import ExitCode
 from mesh.model.delivery import DeliveryState, Destination
 from mesh.ui.status_view import render_status
@@ -138,3 +139,9 @@ def test_lists_keep_rendered_and_delivered_apart_and_leave_out_single_frames(
     assert "here" in mesh("jobs", "--last", "1").out
     assert "still" in mesh("jobs", "--all").out
     assert [job["name"] for job in json.loads(mesh("jobs", "--last", "1", "--json").out)] == ["still"]
+
+
+@pytest.mark.parametrize(("newer", "is_named"), [("ab" * 32, True), ("", False)])
+def test_a_newer_version_is_named_only_if_it_is_a_job(capsys, newer: str, is_named: bool) -> None:
+    note_if_stale(job_status("old", 1, superseded=True, newer_version=newer))
+    assert ("has a newer version, abab-abab" in capsys.readouterr().err) is is_named
