@@ -39,7 +39,7 @@ class Layout:
     def prop_enum(self, _holder, _name, value):
         self.label(value)
 
-    def template_list(self, kind, _name, data, rows, active_data, active, **_):
+    def template_list(self, kind, _name, data, rows, active_data, active, /, **_):
         kind = getattr(bpy.types, kind)
         sys.modules[kind.__module__].resize()  # a script that waits keeps Blender's timers from running
         for index, item in enumerate(getattr(data, rows)):
