@@ -248,11 +248,7 @@ def optix(scene):
     scene.cycles.device = "GPU"
     scene.render.resolution_x = 300
     denoised = scene.copy()
-    denoised.name, denoised.cycles.use_denoising, denoised.cycles.denoiser = (
-        "Denoised",
-        True,
-        "OPENIMAGEDENOISE",
-    )
+    denoised.name, denoised.cycles.use_denoising = "Denoised", True
     stored = denoised.cycles.bl_system_properties_get() if bpy.app.version >= (5, 0) else denoised.cycles
     stored["denoiser"] = 2  # the property offers OptiX only on a machine that has it
     denoised.use_fake_user = scene.cycles.shading_system = scene.render.use_border = True

@@ -15,7 +15,7 @@ from tools.differential.blenders import ROOT
 from tools.differential.compare import differences
 from tools.differential.recipes import CHOICES, BadRecipe, is_possible, names_of, parse
 from tools.differential.seeds import pairs_in, recipes_of, valid_pairs
-from tools.differential.trials import Outcome, Verdict, reduce, verdict_on
+from tools.differential.trials import Outcome, Verdict, reduce, verdict_on, verdict_without_files
 
 MODERN = frozenset(
     {"zones", "extensions", "openvdb", "alembic_support", "sample_ranges", "built_in_configurations"}
@@ -24,8 +24,8 @@ OLD = frozenset({"fluids"})
 
 
 @pytest.mark.parametrize("abilities", [MODERN, OLD], ids=["modern", "old"])
-def test_the_first_320_seeds_of_a_series_are_valid_and_cover_every_valid_pair(abilities):
-    recipes = [recipe for _, recipe in recipes_of(range(1000, 1320), abilities)]
+def test_the_first_340_seeds_of_a_series_are_valid_and_cover_every_valid_pair(abilities):
+    recipes = [recipe for _, recipe in recipes_of(range(1000, 1340), abilities)]
 
     assert all(is_possible(recipe, abilities) for recipe in recipes)
     assert set().union(*map(pairs_in, recipes)) == set(valid_pairs(abilities))
@@ -203,3 +203,19 @@ def test_scenes_without_an_effect_cover_no_pairs_and_refusals_are_limited(tmp_pa
     assert not report.has_passed(results)
     filling = set().union(*(pairs_in(recipe) for _, recipe in runs.for_uncovered_pairs(log, MODERN)))
     assert filling >= set(report.uncovered(results, MODERN))
+
+
+@pytest.mark.parametrize(
+    ("outcome", "are_needed", "verdict"),
+    [
+        (Outcome(Verdict.REFUSED, "use --allow-missing"), False, Verdict.NEEDLESS),
+        (Outcome(Verdict.REFUSED, "use --allow-missing"), True, None),
+        (Outcome(Verdict.WARNED, "rendered without them"), True, Verdict.DIFFERENT),
+        (Outcome(Verdict.SAME), False, Verdict.SAME),
+    ],
+)
+def test_a_scene_is_refused_exactly_if_blender_needs_its_missing_files(outcome, are_needed, verdict):
+    judged = verdict_without_files(outcome, are_needed=are_needed)
+
+    assert (judged and judged.verdict) is verdict
+    assert Verdict.NEEDLESS.is_fault

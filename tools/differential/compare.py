@@ -30,6 +30,8 @@ def differences(reference: Path, delivered: Path, *, is_exact: bool = True) -> I
     for name in sorted(expected & found):
         one, other = reference / name, delivered / name
         problems = _movies(one, other) if name.endswith(_MOVIES) else _images(one, other, is_exact=is_exact)
+        if name.endswith(".json"):
+            problems = iter(() if one.read_bytes() == other.read_bytes() else ("its content differs",))
         if problem := next(problems, None):
             yield f"{name}: {problem}"
 

@@ -21,7 +21,7 @@ import bpy
 from tools.differential import baking
 from tools.differential.choices.addons import disable_addons
 from tools.differential.recipes import Recipe, Slot, parse
-from tools.differential.shot import Shot
+from tools.differential.shot import GONE, Shot
 
 
 def try_fluids() -> dict[str, bool]:
@@ -95,6 +95,9 @@ def make(names: list[str], project: str, folder: str) -> dict[str, object]:
     shot = build(recipe, Path(project))
     shot.folder = Path(shutil.copytree(project, work / "copy"))
     render(shot, work / "reference", bake="simulation" in recipe[0].traits)
+    if Path(project, GONE).exists():
+        shot.folder = Path(shutil.copytree(project, work / "copy", ignore=shutil.ignore_patterns(GONE)))
+        render(shot, work / "lacking", bake="simulation" in recipe[0].traits)
     render(build(recipe, work / "without", is_control=True), work / "control", bake=False)
     return {"arguments": shot.arguments, "is_exact": shot.is_exact}
 

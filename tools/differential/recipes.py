@@ -15,6 +15,7 @@ class Slot(Enum):
     """The choices are applied in this order. The output has three slots, and the request has four."""
 
     WHAT = auto()
+    FILES = auto()
     VISIBILITY = auto()
     ROUTE = auto()
     FORMAT = auto()

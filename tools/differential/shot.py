@@ -16,6 +16,8 @@ bpy: Any = sys.modules.get("bpy")
 """None outside Blender, where only the choices' names and traits are read."""
 
 FILE = "shot.blend"
+GONE = "gone"
+"""The folder beside it whose files are missing when it is submitted."""
 LAST_FRAME = 4
 LAST_CACHED = 7
 """Caches reach past the scene's end, as they do by default, and beyond the last frame that a request names."""

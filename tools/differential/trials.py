@@ -16,7 +16,7 @@ from tools.differential.blenders import Blender, BlenderFailed
 from tools.differential.compare import differences
 from tools.differential.farm import THIS_PYTHON, Farm, running_farm
 from tools.differential.recipes import Recipe, Slot, is_possible, names_of, variables_of, with_defaults
-from tools.differential.shot import FILE
+from tools.differential.shot import FILE, GONE
 
 _HERE = Path(__file__).parent
 _PROJECT = "film/shots/010"
@@ -24,12 +24,14 @@ _REFUSALS = (2, 4)
 """The exit statuses for invalid usage and for a refused request."""
 _ADMISSION = re.compile(r"may (look different|differ|be wrong)|rendered without|are rendered as images")
 """Only a note that admits a wrong result excuses one. A note that explains how the job is rendered does not."""
-_SCENE = frozenset((Slot.WHAT, Slot.VISIBILITY, Slot.ROUTE, Slot.CACHE))
+_SCENE = frozenset((Slot.WHAT, Slot.FILES, Slot.VISIBILITY, Slot.ROUTE, Slot.CACHE))
 
 
 class Verdict(StrEnum):
     SAME = "same"
     REFUSED = "refused"
+    NEEDLESS = "needlessly refused"
+    """Blender writes the same files with and without those that the refusal names."""
     WARNED = "warned"
     DIFFERENT = "different"
     """The command succeeded without a warning, but the files are not Blender's."""
@@ -45,7 +47,7 @@ class Verdict(StrEnum):
 
     @property
     def is_fault(self) -> bool:
-        return self in (Verdict.DIFFERENT, Verdict.FAILED)
+        return self in (Verdict.NEEDLESS, Verdict.DIFFERENT, Verdict.FAILED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +63,7 @@ class Bench:
     folder: Path
 
     def folder_of(self, recipe: Recipe) -> Path:
-        """It holds the project, and the folders `reference`, `control` and `farm`."""
+        """It holds the project, and the folders `reference`, `control`, `lacking` and `farm`."""
         return self.folder / ("-".join(names_of(recipe)) or "defaults")
 
     def judge(self, recipe: Recipe) -> Outcome:
@@ -98,9 +100,20 @@ class Bench:
         if variables := variables_of(recipe, folder / "film"):
             shutil.copytree(_HERE / "ocio", folder / "film" / "ocio")
         options = ("--output", delivered / "shot.####", *made["arguments"])
-        status, printed = self.farm.submit(variables, folder / _PROJECT / FILE, *options)
-        (folder / "submit.log").write_text(printed, "utf-8")
-        return verdict_on(status, printed, list(differences(reference, delivered, is_exact=is_exact)))
+
+        def submit() -> Outcome:
+            status, printed = self.farm.submit(variables, folder / _PROJECT / FILE, *options)
+            (folder / "submit.log").write_text(printed, "utf-8")
+            return verdict_on(status, printed, list(differences(reference, delivered, is_exact=is_exact)))
+
+        if not (gone := folder / _PROJECT / GONE).exists():
+            return submit()
+        kept = gone.rename(folder / GONE)
+        are_needed = any(differences(reference, folder / "lacking", is_exact=is_exact))
+        if outcome := verdict_without_files(submit(), are_needed=are_needed):
+            return outcome
+        kept.rename(gone)
+        return submit()
 
 
 @contextmanager
@@ -123,6 +136,14 @@ def verdict_on(status: int | None, printed: str, found: list[str]) -> Outcome:
         return Outcome(verdict, "\n".join([*found, *messages]))
     is_refusal = status in _REFUSALS and "submitted as" not in printed
     return Outcome(Verdict.REFUSED if is_refusal else Verdict.FAILED, "\n".join(messages))
+
+
+def verdict_without_files(outcome: Outcome, *, are_needed: bool) -> Outcome | None:
+    """Judge a submission that lacked files. Returns None if it was rightly refused for them."""
+    if outcome.verdict is Verdict.REFUSED and "--allow-missing" in outcome.details:
+        return None if are_needed else Outcome(Verdict.NEEDLESS, outcome.details)
+    is_excused = are_needed and outcome.verdict is Verdict.WARNED
+    return Outcome(Verdict.DIFFERENT, outcome.details) if is_excused else outcome
 
 
 def reduce(recipe: Recipe, abilities: frozenset[str], still_fails: Callable[[Recipe], bool]) -> Recipe:

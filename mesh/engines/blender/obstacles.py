@@ -13,9 +13,10 @@ from mesh.scenes.pack import listed
 
 _ALLOW, _WITHOUT = "--allow-scripts", "--no-scripts"
 _SCRIPT_ADVICE = {
-    _ALLOW: f"Allow it for this job with {_ALLOW}.",
-    _WITHOUT: f"Render with scripts off, as Blender does by default, with {_WITHOUT}.",
+    _ALLOW: f"Allow it for this job with {_ALLOW}. Or render without it, with {_WITHOUT}.",
+    _WITHOUT: f"No driver needs it, so try {_WITHOUT}, which is Blender's default. Or allow it for this job with {_ALLOW}.",
 }
+"""By the option that is proposed first."""
 
 
 class NotAsItIs(MeshError):
@@ -26,7 +27,7 @@ def obstacles(facts: Any, options: Options, file: str) -> Iterator[NotAsItIs]:
     yield from (NotAsItIs(file=file, reason=reason) for reason in _without_remedy(facts, options))
     if flags := _script_options(facts, options):
         reason = f"It contains Python code, which runs only with your permission: {listed(facts['scripts'])}."
-        advice = " ".join(_SCRIPT_ADVICE[flag] for flag in flags)
+        advice = _SCRIPT_ADVICE[flags[0]]
         yield NotAsItIs(file=file, reason=f"{reason} {advice}", remedies=[(flag,) for flag in flags])
     if facts.get("osl") and (device := _other_card(options)):
         reason = f"It uses OSL, which Cycles ignores on {device} cards. Use --device cpu or --device optix."

@@ -4,6 +4,8 @@ from tools.differential.choices import (
     addons,
     animation,
     caches,
+    files,
+    handlers,
     output,
     requests,
     routes,
@@ -11,4 +13,15 @@ from tools.differential.choices import (
     visibility,
 )
 
-__all__ = ["addons", "animation", "caches", "output", "requests", "routes", "simulations", "visibility"]
+__all__ = [
+    "addons",
+    "animation",
+    "caches",
+    "files",
+    "handlers",
+    "output",
+    "requests",
+    "routes",
+    "simulations",
+    "visibility",
+]

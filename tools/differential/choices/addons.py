@@ -85,7 +85,7 @@ def _use(shot: Shot, name: str, given: Path | str, *wheels: Path) -> None:
     shot.arguments += ("--addon", str(given), "--allow-scripts")
 
 
-@choice(Slot.WHAT, has="settled geometry moves")
+@choice(Slot.WHAT, has="settled geometry moves code")
 def addon_handler(shot: Shot) -> None:
     (shot.folder / "sway.py").write_text(_SWAY, "utf-8")
     _use(shot, "sway", shot.folder / "sway.py")
@@ -93,7 +93,7 @@ def addon_handler(shot: Shot) -> None:
     shot.remove_feature = lambda: setattr(subject(), "sway", 0)
 
 
-@choice(Slot.WHAT, has="settled geometry moves", needs="extensions")
+@choice(Slot.WHAT, has="settled geometry moves code", needs="extensions")
 def extension_driver(shot: Shot) -> None:
     curves = {"wobble_curves-1.0-py3-none-any": "def wobble(frame): return frame % 3 / 2 + 0.5"}
     folder = write_extension(shot.folder / "wobble", _WOBBLE, curves)

@@ -60,8 +60,7 @@ def shot_of(seed: int, abilities: frozenset[str]) -> list[str]:
     while True:
         recipe = with_defaults(random.choice(CHOICES[slot]) for slot in slots)
         traits = frozenset[str]().union(*(one.traits for one in recipe))
-        has_addon = recipe[0].apply.__module__.endswith(".addons")
-        is_wanted = "settled" in traits and traits.isdisjoint(_NEVER_REUSED) and not has_addon
+        is_wanted = "settled" in traits and traits.isdisjoint(_NEVER_REUSED) and "code" not in traits
         if is_wanted and is_possible(recipe, abilities):
             return [*names_of(recipe), *sorted(extras)]
 

@@ -209,8 +209,8 @@ export function inWordsOfTheForm(message) {
     scene: "Scene",
     fps: "Frame rate",
   })
-    .replace("Allow it for this job with --allow-scripts.", scripts)
-    .replace(/Render with scripts off, (.*?), with --no-scripts\./, `Tick “${NO_SCRIPTS}” to render without it, $1.`)
+    .replace(/(Allow|Or allow) it for this job with --allow-scripts\./, scripts)
+    .replace("--no-scripts", `“${NO_SCRIPTS}”`)
     .replace("If you trust the archive, add --allow-scripts.", scripts)
     .replace(/--preset, .* need --movie FILE\./, "A frame rate and a sound need a format in the field “Movie”.")
     .replace("captions need --movie, --dcp or --imf", "captions need a format in the field “Movie”")
