@@ -17,14 +17,14 @@ def before(scene, *_):
         hoard.append(b"x" * 1_900_000_000)  # a process inherits the peak size of its parent, which is pytest here
 def after(scene, *_):
     if scene.frame_current == 3:
-        os.remove(scene.render.frame_path(frame=3))
+        os.truncate(scene.render.frame_path(frame=3), 0)
 bpy.app.handlers.render_pre.append(before)
 bpy.app.handlers.render_write.append(after)
 """
-TELLS = """
+TELLS = f"""
 import bpy
 def keep(words, *_):
-    with open(bpy.path.abspath("//said"), "a") as said:
+    with open({os.path.join(FOLDER, "said")!r}, "a") as said:
         print(words, file=said)
 bpy.app.handlers.render_stats.append(keep)
 """

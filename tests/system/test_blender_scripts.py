@@ -105,7 +105,6 @@ def test_progress_is_read_from_what_blender_says(opens: Opens, scenes: Path) -> 
 
 
 def test_meshes_are_kept_from_one_frame_to_the_next(opens: Opens, scenes: Path) -> None:
-    (scenes / "said").write_text("")  # the session sees only files that exist when it opens the scene
     session, said = opens("tells"), []
 
     for frame in (1, 2):

@@ -11,7 +11,7 @@ import os
 import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, Any
 
 from mesh.blocks.split import FRAMES_FILE, is_placeholder
@@ -21,6 +21,7 @@ from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Control, FailedHere, Scene
 from mesh.engines.file_map import BadFileMap, FilesNotUploaded, first_few, matches, normalized
 from mesh.engines.sandbox.launch import cache_folders
+from mesh.errors import MeshError
 from mesh.model.bounds import cut_to_bytes
 from mesh.system import file_access, files, paths
 
@@ -62,6 +63,10 @@ class PlaceholderRead(FilesNotUploaded):
         super().__init__((FRAMES_FILE,))  # the node recognises this name
 
 
+class OutputRefused(MeshError):
+    """{reason}"""
+
+
 class FileMonitor:
     """Follows one Blender from one scene to the next. `accessed` and `may_serve` are called on another thread."""
 
@@ -88,6 +93,10 @@ class FileMonitor:
         self._seen: set[str] = set()
         self._unknown: list[str] = []
         self._absent: list[str] = []
+        self._outputs: set[str] = set()
+        """Files and folders that Blender has written since the last check. It looks for them first, which is no miss."""
+        self._refusal = ""
+        """Why the output of the scene's scripts cannot be delivered."""
         self._warnings: dict[str, None] = {}
         self._reported: set[str] = set()
         self._absences_reported = 0
@@ -105,6 +114,7 @@ class FileMonitor:
             raise BadFileMap(reason="it is missing")
         self._may_wait, self._runs_scripts = file_map is not None, scene.options.allow_scripts
         self._unjudged, self._seen, self._unknown, self._absent, self._warnings = [], set(), [], [], {}
+        self._outputs, self._refusal = set(), ""
         self._view = SceneView(
             scene.folder,
             file_map or default_map(scene.options.home or str(scene.folder), scene.entry),
@@ -194,16 +204,26 @@ class FileMonitor:
         return self._view is not None and self._view.original(real_path) is not None
 
     def hear(self, about: str, what: Any) -> bool:
-        """Handle a notification from `inside/watching.py`. Returns False for any other."""
+        """Handle a notification from `inside/watching.py` or `inside/script_output.py`. Returns False for any other."""
         if about == "installed":
             self._installed = tuple(f"{normalized(folder)}/" for folder in what)
         elif about == "raised":
             self._warnings[f"{_SCRIPT_FAILED}: {what}"] = None
         elif about == "listed":
             self._check_listing(what)
+        elif about == "output":
+            self._note_outputs(what)
+        elif about == "warning":
+            self._warnings[what] = None
+        elif about == "refused":
+            self._refusal = self._refusal or _printable(self.with_original_paths(what))
         else:
             return False
         return True
+
+    def _note_outputs(self, places: list[str]) -> None:
+        for path in filter(None, map(self._view.original, places)) if self._view else ():
+            self._outputs.update(map(str, (PurePosixPath(path), *PurePosixPath(path).parents)))
 
     def _check_listing(self, path: str) -> None:
         view = self._view
@@ -224,13 +244,16 @@ class FileMonitor:
         """Whether Blender has looked for a file that the submitter may have. It does not look again for later frames."""
         while self._unjudged:
             self._judge(*self._unjudged.pop(0))
+        self._outputs.clear()
         return bool(self._unknown)
 
     def check(self) -> None:
-        """Raises FilesNotUploaded, with the newest paths first, or PlaceholderRead. That one is raised only once."""
+        """Raises FilesNotUploaded, with the newest paths first, OutputRefused, or PlaceholderRead. That one is raised only once."""
         self._check_placeholders()
         if self.has_unknown:
             raise FilesNotUploaded(self._unknown[::-1][:MAX_MISSES])
+        if self._refusal:
+            raise OutputRefused(reason=self._refusal)
 
     @contextmanager
     def judging(self, control: Control) -> Iterator[None]:
@@ -270,6 +293,8 @@ class FileMonitor:
         assert self._view is not None
         file_map = self._view.map
         if path.startswith(self._own_folders) or _PROBES.search(path) or _is_probed(path, file_map.probed):
+            return
+        if path in self._outputs:
             return
         if path.endswith(".mtl") and not self._runs_scripts:  # Import nodes look for it, and use no materials
             return

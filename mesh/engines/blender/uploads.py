@@ -75,6 +75,7 @@ def uploads(
         options,
         home=home if facts["absolute"] else "",
         needs_file_map=bool(tree.stored or scan["aliases"] or scan["needs_file_map"]),
+        scripted_output=options.allow_scripts and facts.get("scripted_output", False),
     )
     ranges = {file: read for file, read in by_frame.ranges().items() if file in names and file not in missing}
     is_split = not (wish.to_bake or wish.live) and any(

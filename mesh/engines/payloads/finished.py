@@ -38,6 +38,8 @@ _PICTURE = re.compile(
 )
 """Endings of what renderers write beside a frame."""
 _NOTES = (".txt", ".log", ".json", ".csv")
+_NUMBERED = re.compile(r"\d{4}|(?<![~\d])\d[^/]*\.[^/]*$")
+"""A name with a frame's number. Programs read files such as `package.json` because of their names, but none of these."""
 
 
 class BadFiles(MeshError):
@@ -223,10 +225,10 @@ def place_of(name: str, frame: Path) -> Path:
 
 
 def _check_name(name: str) -> None:
-    """Raises BadTree for a name that could leave its folder. What is not called after the frame is a picture, and nothing that
-    a program of the user's would run or read because of where it lies."""
+    """Raises BadTree for a name that could leave its folder. What is not called after the frame is a picture or has a number, and
+    is nothing that a program of the user's would run or read because of where it lies."""
     check_path(_example(name))
-    beside = not name.startswith("*")
+    beside = not (name.startswith("*") or _NUMBERED.search(name))
     if any(part.startswith(".") for part in PurePosixPath(_example(name)).parts) or (
         beside and _PICTURE.fullmatch(PurePosixPath(name).suffix) is None
     ):

@@ -87,25 +87,37 @@ def output_notes(scene: Any) -> Iterator[str]:
 def redirect(scene: Any, folder: str) -> dict[str, str]:
     """Have everything written below `folder`. Gives the folders that nodes name and do not get, each with its place below the
     user's. Raises RuntimeError for a node whose names would leave it."""
+    write_all(scene)
+    scene.render.filepath = os.path.join(folder, _PICTURE, "frame")
+    moved: dict[str, str] = {}
+    for node, said, place in node_places(scene):
+        if not _is_beside(said) or place != below(said):
+            moved[said] = place
+        send(node, os.path.join(folder, _NODES, place))
+    return moved
+
+
+def write_all(scene: Any) -> None:
+    """Have Blender write every file, with an extension. Only then is a node's file delivered as an image."""
     render = scene.render
     render.use_file_extension = render.use_overwrite = True
     render.use_placeholder = False
-    render.filepath = os.path.join(folder, _PICTURE, "frame")
-    taken: dict[str, str] = {}
-    moved: dict[str, str] = {}
     for node in file_outputs(scene):
-        said = _folder_of(node)
+        if hasattr(node, "use_file_extension"):  # since 5.2
+            node.use_file_extension = True
+
+
+def node_places(scene: Any) -> Iterator[tuple[Any, str, str]]:
+    """Yield each File Output node, its folder, and that folder's place below the user's. Raises RuntimeError."""
+    taken: dict[str, str] = {}
+    for node in file_outputs(scene):
+        said = folder_of(node)
         place = below(said)
         if taken.setdefault(place, said) != said:  # others, called alike
             place = os.path.join(place, re.sub(r"[/\\:]", "_", node.name))
-        if not _is_beside(said) or place != below(said):
-            moved[said] = place
-        _check_names(node)
+        check_names(node)
         _check_folder(node, place)
-        if hasattr(node, "use_file_extension"):  # since 5.2; only files with an image extension are delivered
-            node.use_file_extension = True
-        _send(node, os.path.join(folder, _NODES, place))
-    return moved
+        yield node, said, place
 
 
 def node_files(scene: Any, folder: str) -> list[str]:
@@ -113,7 +125,7 @@ def node_files(scene: Any, folder: str) -> list[str]:
     hashes for the frame's number. Those that cannot be foreseen are left out."""
     found = []
     for node in () if scene.render.use_multiview else compositing_nodes(scene):
-        for path, form in _files_of(node) if node.type == "OUTPUT_FILE" else ():
+        for path, form in files_of(node) if node.type == "OUTPUT_FILE" else ():
             padded = path if "#" in os.path.basename(path) else path + "####"
             name = os.path.relpath(padded, os.path.join(folder, _NODES)).replace(os.sep, "/")
             if form.file_format in _ENDINGS and _FORESEEN.fullmatch(name):
@@ -121,7 +133,7 @@ def node_files(scene: Any, folder: str) -> list[str]:
     return found
 
 
-def _files_of(node: Any) -> Iterator[tuple[str, Any]]:
+def files_of(node: Any) -> Iterator[tuple[str, Any]]:
     """The path of each, without number and ending, and its format."""
     linked = [place for place, socket in enumerate(node.inputs) if socket.is_linked]
     if node.format.file_format == "OPEN_EXR_MULTILAYER":
@@ -215,12 +227,12 @@ def _is_one_file(node: Any) -> bool:
     return not hasattr(node, "directory") and node.format.file_format == "OPEN_EXR_MULTILAYER"
 
 
-def _folder_of(node: Any) -> str:
+def folder_of(node: Any) -> str:
     said: str = node.directory if hasattr(node, "directory") else node.base_path
     return said.replace("\\", "/").rpartition("/")[0] + "/" if _is_one_file(node) else said
 
 
-def _send(node: Any, folder: str) -> None:
+def send(node: Any, folder: str) -> None:
     if hasattr(node, "directory"):
         node.directory = folder
     elif _is_one_file(node):
@@ -253,7 +265,7 @@ def has_scripted_output() -> bool:
     return any(map(_TOUCHES_OUTPUT.search, sources))
 
 
-def _check_names(node: Any) -> None:
+def check_names(node: Any) -> None:
     for name in (getattr(*field) for field in name_fields(node)):
         has_drive = ":" in _FORMATTED.sub("0", name)
         if name.startswith(("/", "\\")) or ".." in name.replace("\\", "/").split("/") or has_drive:

@@ -83,8 +83,8 @@ def _on_event(event: str, arguments: tuple[Any, ...]) -> None:
     if event not in ("os.listdir", "os.scandir") or isinstance(arguments[0], int):
         return
     callers = [frame.f_code.co_filename for frame, _ in traceback.walk_stack(sys._getframe())][1:]
-    is_import = bool(callers) and "importlib" in callers[0]
+    is_internal = bool(callers) and ("importlib" in callers[0] or callers[0].startswith(_OURS))
     folder = os.path.abspath(os.fsdecode(arguments[0] or "."))
-    if not is_import and folder not in _listed:
+    if not is_internal and folder not in _listed:
         _listed.add(folder)
         tell("listed", folder)
