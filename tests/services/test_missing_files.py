@@ -13,6 +13,7 @@ from mesh.engines.sleep import Sleep
 from mesh.jobs.files.extra import NoExtraFile
 from mesh.jobs.files.lookup import look_up
 from mesh.jobs.submission import JobWish, prepare
+from mesh.services.missing.series import series_of
 from mesh.services.missing.sources import Sources
 
 
@@ -56,6 +57,31 @@ def test_permission_covers_outside_files_but_not_whole_folders(film: Path) -> No
     assert look_up(str(film), allowed, ()).obstacle is MissingState.FOLDER
     assert look_up("/dev/zero", allowed, ()).files == {}
     assert look_up(f"{film}/data/a.csv", None, ()).obstacle is MissingState.OUTSIDE
+
+
+@pytest.mark.parametrize(
+    ("name", "frame", "offset", "others"),
+    [
+        ("v2_x002.txt", 2, 0, ["v2_x001.txt", "v2_x002.txt", "v2_x010.txt"]),
+        ("v2_x002.txt", 1, 1, ["v2_x002.txt", "v2_x010.txt", "v2_x011.txt"]),
+        ("v2_x10.txt", 10, 0, ["v2_x1.txt", "v2_x10.txt"]),
+        ("v2_x-01.txt", -1, 0, ["v2_x001.txt", "v2_x002.txt", "v2_x010.txt"]),
+    ],
+)
+def test_a_series_has_the_files_of_the_jobs_frames_with_the_same_pattern_inside_the_project(
+    film: Path, name: str, frame: int, offset: int, others: list[str]
+) -> None:
+    for number in ("001", "002", "010", "011", "1", "10"):
+        for pattern in ("data/v2_x{}.txt", "data/v2_x{}.key", "data/v2_y{}.txt", "v2_x{}.txt"):
+            (film / pattern.format(number)).touch()
+    (film / "data/v2_x003.txt").symlink_to(film.parent / "private" / "key")
+    (film / "data/v2_x004.txt").mkdir()
+    (film / "data/v2_x004.txt/inner").touch()
+
+    *_, series = series_of(f"{film}/data/{name}", frame)
+
+    found = [Path(path).name for one in series.files(range(1, 11), str(film)) for path in one.files]
+    assert (series.offset, found) == (offset, others)
 
 
 def test_sources_are_kept_for_known_trees_only(tmp_path: Path) -> None:

@@ -246,6 +246,20 @@ def script_data_file() -> None:
 
 
 @case
+def script_series() -> None:
+    """The script reads one file for each frame."""
+    for number in range(1, 7):
+        write(f"steps/x{number:03d}.txt", str(number - 3))
+    script(
+        "class Rows:\n"
+        "    def __getitem__(self, frame):\n"
+        "        return open(bpy.path.abspath('//steps/x%03d.txt' % frame)).read()\n"
+        "rows = Rows()",
+        frames=5,
+    )
+
+
+@case
 def script_outside() -> None:
     """The script examines and reads a file outside the project, by its absolute path."""
     path = write("../../../../library/track.csv", "0\n-2\n2\n")
@@ -255,10 +269,11 @@ def script_outside() -> None:
 @case
 def script_on_one_node() -> None:
     """Only a node with MESH_TEST_LIAR asks for the file, as a node would that forges the report."""
-    write("salaries.csv", "0\n-2\n2\n")
+    for name in ("salaries1.csv", "salaries2.csv"):
+        write(name, "0\n-2\n2\n")
     script(
         "asks = 'MESH_TEST_LIAR' in os.environ\n"
-        "rows = open(bpy.path.abspath('//salaries.csv')).read().split() if asks else [0, -2, 2]"
+        "rows = open(bpy.path.abspath('//salaries1.csv')).read().split() if asks else [0, -2, 2]"
     )
 
 

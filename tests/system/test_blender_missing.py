@@ -147,6 +147,18 @@ def test_a_scripts_modules_and_data_are_uploaded(farm: Farm, tmp_path: Path) -> 
     assert job.warnings == ()
 
 
+def test_one_confirmed_file_of_a_series_brings_those_of_the_jobs_other_frames(
+    farm: Farm, tmp_path: Path
+) -> None:
+    printed, job = farm.render("script_series", tmp_path, "--allow-scripts")
+
+    with farm.desk.connect() as client:
+        uploaded = {file.path for file in client.plan(job.job).files}
+    assert uploaded == {"shot.blend", *(f"steps/x00{frame}.txt" for frame in range(1, 6))}
+    assert printed.count(": uploaded ") == 1
+    assert job.warnings == ()
+
+
 def test_files_can_be_added_by_hand(farm: Farm, tmp_path: Path) -> None:
     library = farm.cases / "library"
 
@@ -177,7 +189,7 @@ def test_a_file_outside_the_project_waits_for_permission(farm: Farm, tmp_path: P
 def test_a_path_that_only_another_node_reports_is_uploaded_only_if_the_user_says_so(
     farm: Farm, tmp_path: Path
 ) -> None:
-    path = farm.scene("script_on_one_node").with_name("salaries.csv")
+    path = farm.scene("script_on_one_node").with_name("salaries1.csv")
 
     job, (upload, _) = farm.waiting("script_on_one_node")
 

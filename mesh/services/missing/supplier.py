@@ -1,7 +1,7 @@
 """Answers reports of missing files on the submitter's node: it uploads a file, declares it absent, or leaves it to the user.
 
 A report comes from any member and is untrusted. It only makes this node look. A file is uploaded if a sandboxed renderer on
-this machine asks for it too, or if the user names it.
+this machine asks for it too, or if the user names it. If it is one file of a series, those of the job's other frames follow.
 """
 
 from __future__ import annotations
@@ -31,6 +31,7 @@ from mesh.node.runtime import Node
 from mesh.sched import events as sched
 from mesh.sched.view_types import JobView
 from mesh.services.missing.rehearsal import rehearse
+from mesh.services.missing.series import FileSeries, series_of
 from mesh.services.missing.sources import Sources
 from mesh.services.missing.trees import CannotUpload, extend_tree, read_tree
 from mesh.system import paths as system_paths
@@ -80,6 +81,8 @@ class Supplier:
         self._views = node.jobs
         self._sources = Sources(node.paths.sources)
         self._left_to_user: dict[JobId, dict[str, MissingState]] = {}
+        self._series_read: dict[JobId, dict[FileSeries, set[int]]] = {}
+        """The frames for which this node's own renderer has read a file of each series."""
         self._checking: dict[JobId, trio.CancelScope] = {}
         self._saving = trio.Lock()
         self._newest_roots: deque[Digest] = deque(maxlen=_SUBMISSIONS_AT_ONCE)
@@ -140,7 +143,9 @@ class Supplier:
             elif one.is_outside and not decision.allow_outside:
                 mistakes.add(UploadOutside(path=path, name=name))
         mistakes.tell()
-        await self._continue_with(job, found.values(), without)
+        others = await self._of_other_frames(view, found.values())
+        others = [one for one in others if one.files.keys().isdisjoint(without)]
+        await self._continue_with(job, (*found.values(), *others), without)
         return FilesDecided(*(tuple(map(system_paths.native, paths)) for paths in (upload, without)))
 
     # --- what the node does by itself -----------------------------------------------------------------
@@ -155,6 +160,7 @@ class Supplier:
                     self._checking[job].cancel()
                 for job in self._left_to_user.keys() - set(self._views.jobs()):
                     del self._left_to_user[job]
+                    self._series_read.pop(job, None)
                 for job in waiting - self._checking.keys():
                     self._checking[job] = trio.CancelScope()
                     nursery.start_soon(self._check_safely, job)
@@ -203,10 +209,12 @@ class Supplier:
         if doubtful := {path: frames[path] for path in allowed if path not in own}:
             async with self._rehearsing:
                 confirmed |= await rehearse(self._node, view.manifest, doubtful)
-        states.update({path: MissingState.UNCONFIRMED for path in allowed if path not in confirmed})
         more = await self._look_up(confirmed - found.keys() - states.keys(), source)
         uploads = [found[path] for path in allowed if path in confirmed]
         uploads += [one for one in more.values() if one.files and not one.obstacle]
+        uploads += await self._of_other_frames(view, uploads)
+        coming = {path for one in uploads for path in one.files} | confirmed
+        states.update({path: MissingState.UNCONFIRMED for path in allowed if path not in coming})
         if undecided := [path for path in frames if path in states]:
             self._say(view.job, f"decide about {first_few(undecided)} with `mesh files {short(view.job)}`")
         if not (uploads or absent):
@@ -227,6 +235,32 @@ class Supplier:
         libraries = self._node.config.libraries
         return await trio.to_thread.run_sync(
             lambda: {path: look_up(path, source, libraries) for path in sorted(paths)}, abandon_on_cancel=True
+        )
+
+    async def _of_other_frames(self, view: JobView, confirmed: Iterable[LocalMatch]) -> list[LocalMatch]:
+        """Return the readable files that continue the `confirmed` ones for the job's other frames.
+
+        A file's number must be its frame. Another node could claim any offset, so only this node's reports can show one.
+        """
+        source, read = self._source(view), self._series_read.setdefault(view.job, {})
+        frames = {path: report.frame for report in reversed(view.missing) for path in report.paths}
+        of_own = {
+            (path, one.frame) for one in view.missing if one.node == self._node.me for path in one.paths
+        }
+        chosen: dict[FileSeries, None] = {}
+        for path in (path for one in confirmed for path in one.files if path in frames):
+            for series in series_of(path, frames[path]):
+                if (path, frames[path]) in of_own:
+                    read.setdefault(series, set()).add(frames[path])
+                if series.offset == 0 or len(read.get(series, ())) > 1:
+                    chosen[series] = None
+        if not (chosen and source):
+            return []
+        file_map = (await read_tree(self._node.disk, view.manifest.scene_root)).file_map
+        found = (one for series in chosen for one in series.files(view.manifest.frames, source.project))
+        # A file that was declared absent stays absent, because finished frames may have looked for it.
+        return await trio.to_thread.run_sync(
+            lambda: [one for one in found if not any(map(file_map.lacks, one.files))], abandon_on_cancel=True
         )
 
     async def _continue_with(
