@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs Debian trixie with its Blender 4.3 in the folder $1. Needs root, debootstrap and 2 GB.
+# Installs Debian with its Blender in the folder $1, whose name is that of the suite. Needs root, debootstrap and 2 GB.
 set -eu
 root=$1
 [ -e "$root/complete" ] && exit
@@ -8,7 +8,7 @@ root=$1
 # shellcheck disable=SC2016
 mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | head -n 1)
 rm -rf --one-file-system "$root"
-debootstrap --variant=minbase trixie "$root" "$mirror"
+debootstrap --variant=minbase "${root##*/}" "$root" "$mirror"
 cp /etc/hosts /etc/resolv.conf "$root/etc/"
 mount -t proc proc "$root/proc"
 DEBIAN_FRONTEND=noninteractive chroot "$root" apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io \

@@ -1,0 +1,70 @@
+"""An action is a word, or `word=value`. Every action is valid at any time, so any part of a sequence can be replayed."""
+
+import random
+
+COLORS = {"red": (0.8, 0.1, 0.1), "green": (0.1, 0.6, 0.1), "grey": (0.4, 0.4, 0.4), "bright": (3, 2, 0.5)}
+FILES = ("kitchen", "garden")
+"""Both were made from one template, so they have the same output path."""
+EDITS = {
+    "color": tuple(COLORS),
+    "camera": ("upright", "turned"),
+    "frame": ("1", "2"),
+    "engine": ("cycles", "cycles", "workbench", "workbench", "eevee"),
+    "region": ("on", "off"),
+    "format": ("PNG", "JPEG", "TIFF", "OPEN_EXR", "OPEN_EXR_MULTILAYER"),
+    "output": ("//render/", "//other/shot_##"),
+    "view": ("Standard", "Filmic", "Raw"),
+    "look": ("None", "Very_High_Contrast"),
+    "exposure": ("-2", "0", "1"),
+    "save_first": ("on", "off"),
+    "show_while": ("on", "on", "off"),
+}
+"""The settings of `scene.py`."""
+_PRESSES = {"animation": 5, "still": 3}
+_AFTERWARDS = {
+    "wait": 10,
+    "color=bright save": 2,
+    "camera=turned save": 2,
+    "paint=red": 1,
+    "paint=grey": 1,
+    "undo": 1,
+    "save": 1,
+    "save_as=attic": 1,
+    "open=garden": 3,
+    "open=kitchen": 2,
+    "open=garden animation": 3,
+    "wait reopen show wait": 2,
+    "wait f12 wait": 1,
+    "wait color=grey f12 wait": 1,
+    "show": 1,
+    "cancel": 1,
+    "cancel remaining": 1,
+    "pause": 1,
+    "resume": 1,
+    "busy": 1,
+    "quit": 1,
+    "kill": 2,
+    "stop": 1,
+    "stop start": 1,
+}
+"""What follows a press at once. That is when the add-on has the most to lose."""
+
+
+def sequence(seed):
+    """Return two or three rounds of edits, a press, and what the artist does next."""
+    chance, actions = random.Random(seed), []
+
+    def pick(weights):
+        return chance.choices(list(weights), list(weights.values()))[0].split()
+
+    if chance.random() < 0.25:
+        actions.append("busy")  # jobs then wait, as they do on a farm that is full
+    for _ in range(chance.randint(2, 3)):
+        actions += [
+            f"{name}={chance.choice(EDITS[name])}"
+            for name in chance.sample(list(EDITS), chance.randint(0, 4))
+        ]
+        actions += pick(_PRESSES)
+        for _ in range(chance.randint(1, 2)):
+            actions += pick(_AFTERWARDS)
+    return actions

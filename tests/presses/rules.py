@@ -1,0 +1,103 @@
+"""The three rules. Each function yields its violations, and knows only what an artist can see."""
+
+from dataclasses import dataclass
+
+import numpy
+import OpenImageIO
+
+MAX_DISPLAY_DIFFERENCE = 5
+"""Of 255. Blender dithers the window and 8-bit files, and JPEG rounds."""
+_ICONS = {
+    "waiting": "SORTTIME",
+    "running": "RENDER_ANIMATION",
+    "paused": "PAUSE",
+    "failed": "ERROR",
+    "cancelled": "REMOVE",
+    "writing": "IMPORT",
+    "held": "ERROR",
+    "outdated": "ERROR",
+    "current": "CHECKMARK",
+}
+"""By verdict. The others have a neutral icon, which is none of these."""
+
+
+@dataclass
+class Press:
+    """An animation that the add-on has accepted."""
+
+    blend: str
+    files: dict
+    """What Blender itself writes."""
+    is_disturbed: bool = False
+    """The node stopped or a texture changed before it had ended, so it may end in a message."""
+    is_cancelled: bool = False
+
+
+def pixels(path):
+    """Return each channel of each part. Raises OSError if the file is missing or unreadable."""
+    found = {}
+    for part in range(max(1, OpenImageIO.ImageBuf(str(path)).nsubimages)):
+        image = OpenImageIO.ImageBuf(str(path), part, 0)
+        values = image.get_pixels(OpenImageIO.FLOAT)
+        if image.has_error or not image.spec().nchannels:
+            raise OSError(image.geterror())
+        found |= {name: values[..., place] for place, name in enumerate(image.spec().channelnames)}
+    return found
+
+
+def _is_same(found, wanted):
+    return found.keys() == wanted.keys() and all(
+        numpy.array_equal(found[name], wanted[name]) for name in wanted
+    )
+
+
+def has_error(lines):
+    return any(icon == "ERROR" for icon, _ in lines)
+
+
+def check_files(project, presses, lines):
+    """Each file is that of the last press that writes it, unless that was cancelled or has ended in a message."""
+    paths = {path for press in presses for path in press.files}
+    written = {str(path.relative_to(project)) for path in project.glob("*/**/[!.]*") if path.is_file()}
+    for path in sorted(path for path in written - paths if "/." not in f"/{path}"):
+        yield f"{path} was written, but Blender would not write it"
+    for path in sorted(paths):
+        found = pixels(project / path) if path in written else {}
+        for press in reversed([press for press in presses if path in press.files]):
+            if _is_same(found, press.files[path]):
+                break
+            if not (press.is_cancelled or (press.is_disturbed and has_error(lines))):
+                yield f"{path} of {press.blend} is {'not the scene at the press' if found else 'missing'}"
+                break
+        else:
+            if found:
+                yield f"{path} is not the scene at any press"
+
+
+def check_survival(jobs, cancelled):
+    """Only the artist, or a newer job of the same file, ends a job. `jobs` has the newest of each file."""
+    for job in jobs:
+        if job.state == "cancelled" and job.job not in cancelled:
+            yield f"the job of {job.name} was cancelled without a question"
+
+
+def check_window(displayed, references):
+    """The render window has the colours of Blender's own, for one of the frames that it may show."""
+    if not displayed:
+        yield "no render window is open"
+    elif all(
+        numpy.abs(numpy.subtract(displayed, colors)).max() > MAX_DISPLAY_DIFFERENCE for colors in references
+    ):
+        yield f"the render window shows {displayed}, and Blender's own {' or '.join(map(str, references))}"
+
+
+def check_verdict(lines, name, verdict):
+    """A shot's row has the icon of the verdict that `mesh show` reports for its newest job."""
+    icons = [icon for icon, text in lines if text == name or text.startswith(f"{name}, ")]
+    if not icons:
+        if verdict not in ("replaced", "resubmitted"):  # these are folded away
+            yield f"the panel has no row for {name}, which is {verdict}"
+    elif not any(
+        icon == _ICONS[verdict] if verdict in _ICONS else icon not in _ICONS.values() for icon in icons
+    ):
+        yield f"`mesh show` reports {name} as {verdict}, and the panel has the icon {icons[0]}"

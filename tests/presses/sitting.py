@@ -1,0 +1,376 @@
+"""Performs sequences of actions, and checks the rules whenever the artist waits and at the end of each."""
+
+import json
+import logging
+import re
+import time
+from collections import Counter
+from contextlib import ExitStack, contextmanager
+
+from mesh.api.errors import NoNode
+from mesh.control.client import Client
+from mesh.node.storage.folder_lock import occupant
+from tests.integration.test_commands import mesh_command
+from tests.presses import rules
+from tests.presses.actions import EDITS, FILES
+from tests.presses.desk import Blender, BlenderEnded, pack_addon
+from tests.presses.reference import Reference, Shot, paint
+from tests.support.real_nodes import PATIENCE
+from tests.system.test_extension import data_folder
+
+log = logging.getLogger(__name__)
+
+QUIET_SECONDS = PATIENCE / 10
+"""A rule is violated if it stays so for this long after all work has ended."""
+_KEEP_THE_WINDOW = ("color", "camera", "save", "save_as", "save_first", "busy", "wait", "start", "resume")
+"""After these actions, Blender's own render window would look the same as before."""
+_UNFINISHED = ("waiting", "running", "paused")
+
+
+class Violation(Exception):
+    pass
+
+
+class Desk:
+    """An artist's computer, which all sequences of a run share."""
+
+    def __init__(self, folder, paths, blender, reference):
+        self.folder, self.paths, self.blender, self.reference = folder, paths, blender, reference
+        self.counts = Counter()
+        """How often each rule was checked, and each press had which outcome."""
+
+    def perform(self, actions):
+        """Raises Violation."""
+        self.counts["sequences"] += 1
+        sitting = Sitting(self, self.folder / f"project{self.counts['sequences']}")
+        try:
+            sitting.begin()
+            for action in actions:
+                log.info(action)
+                sitting.act(*action.split("=", 1))
+            sitting.finish()
+        except BlenderEnded as error:
+            raise Violation(str(error)) from None
+
+
+@contextmanager
+def running_desk(folder, version="3.4", release=""):
+    archive = pack_addon(version, release, folder)
+    with ExitStack() as stack:
+        paths = stack.enter_context(data_folder(folder / "node", "workstation"))
+        own, artist = (Blender(version, folder / name, paths.home) for name in ("own", "artist"))
+        for blender in (own, artist):
+            stack.callback(blender.kill)
+            blender.start()
+        artist.ask("install", archive)
+        artist.ask("press", "create", {})
+        reference = Reference(own, folder / "reference")
+        _until("the new farm", lambda: artist.ask("panel")["has_node"])
+        yield Desk(folder, paths, artist, reference)
+
+
+def _until(what, reached):
+    deadline = time.monotonic() + PATIENCE
+    while not reached():
+        if time.monotonic() > deadline:
+            raise Violation(f"waited in vain for {what}")
+        time.sleep(0.1)
+
+
+def _messages(lines):
+    """Yield the panel's errors and notes, with the lines that continue them."""
+    is_message = False
+    for icon, text in lines:
+        is_message = icon in ("ERROR", "INFO") or (is_message and icon == "BLANK1")
+        if is_message:
+            yield f"  The panel shows: {text}"
+
+
+class Sitting:
+    def __init__(self, desk, project):
+        self._desk, self._blender, self._project = desk, desk.blender, project
+        self._blend, self._texture = FILES[0], "green"
+        self._is_busy = False
+        self._animations = []
+        """Each is a shot and its `Press`, whose files are filled in when they are first needed."""
+        self._unchecked = []
+        """The presses that may not have ended."""
+        self._cancelled = {}
+        """The presses of each job that the artist has cancelled."""
+        self._rendered = {}
+        """By file, the shot of its last press."""
+        self._has_unchecked_press = False
+        self._window = None
+        """The shot that the render window must show, and the frames that it may show."""
+
+    def begin(self):
+        """Remove what the previous sequence has left, even if that failed."""
+        self._desk.reference.new_project(self._project)
+        self._start()
+        with Client.connect(self._desk.paths) as client:
+            client.free()
+            for job in client.jobs():
+                if job.state in _UNFINISHED:
+                    client.act(job.job, "cancel")
+            if jobs := client.jobs():
+                client.delete_jobs(*(job.job for job in jobs))
+        self._open(self._blend)
+        self._ask("restart_addon")
+        self._await_panel()
+        self._blender.clear_log()
+
+    def act(self, name, *value):
+        if name not in _KEEP_THE_WINDOW:
+            self._window = None
+        if name in EDITS:
+            self._ask("edit", {name: value[0]})
+        else:
+            getattr(self, f"_{name}")(*value)
+
+    def finish(self):
+        self._start()
+        if self._is_busy:
+            self._busy()
+        self._await_submissions()
+        for job in self._jobs():
+            if job.state == "paused":
+                self._ask("press", "act", {"job": job.job, "action": "resume"})
+        _until("jobs to resume", lambda: all(job.state != "paused" for job in self._jobs()))
+        self._wait()
+        if failure := re.search(r"Traceback .*", self._blender.printed(), re.DOTALL):
+            raise Violation(f"the add-on raised an exception:\n{failure[0][:2000]}")
+
+    def _ask(self, *request):
+        """Blender is started again only when it is needed, so the node is alone until then."""
+        if not self._blender.is_running:
+            self._blender.start()
+            self._open(self._blend)
+            self._await_panel()
+        return self._blender.ask(*request)
+
+    def _path(self, name):
+        return self._project / f"{name}.blend"
+
+    def _has_node(self):
+        return occupant(self._desk.paths.home) is not None
+
+    def _await_panel(self):
+        _until("the panel to notice the node", lambda: self._ask("panel")["has_node"] == self._has_node())
+
+    def _jobs(self):
+        """Newest first."""
+        try:
+            with Client.connect(self._desk.paths) as client:
+                return client.jobs()
+        except NoNode:
+            return ()
+
+    def _is_submitting(self):
+        inbox = self._desk.paths.home / "inbox"
+        return self._ask("panel")["is_submitting"] or (self._has_node() and any(inbox.glob("[!.]*")))
+
+    def _await_submissions(self):
+        _until("submissions to end", lambda: not self._is_submitting())
+
+    def _newest_jobs(self):
+        """Return the last animation of each file, newest first."""
+        newest = {}
+        for job in self._jobs():
+            if not job.unlisted:
+                newest.setdefault(job.name, job)
+        return list(newest.values())
+
+    # Files
+
+    def _save(self):
+        self._ask("save", self._path(self._blend))
+
+    def _save_as(self, name):
+        self._ask("save", self._path(name))
+        self._blend = name
+
+    def _open(self, name):
+        self._blend = name
+        self._ask("load", self._path(name))
+
+    def _reopen(self):
+        self._save()
+        self._open(self._blend)
+
+    def _undo(self):
+        self._ask("undo")
+
+    def _paint(self, color):
+        paint(self._project, color)
+        self._texture = color
+        self._disturb()
+        self._ask("reload_texture")
+
+    def _disturb(self):
+        for press in self._unchecked:
+            press.is_disturbed = True
+
+    # Processes
+
+    def _quit(self):
+        if self._blender.is_running:
+            self._blender.quit()
+
+    def _kill(self):
+        self._blender.kill()
+
+    def _stop(self):
+        if self._has_node():
+            self._disturb()
+            self._ask("press", "leave", {})
+            _until("the node to stop", lambda: not self._has_node())
+            self._await_panel()
+
+    def _start(self):
+        if not self._has_node():
+            self._ask("press", "start", {})
+            self._await_node()
+
+    def _await_node(self):
+        _until("the node to start", lambda: self._ask("panel")["has_node"])
+
+    # Buttons
+
+    def _render(self, operator):
+        """Return the settings at the press, or None if the add-on has refused it with a message."""
+        settings, had_node = self._ask("settings"), self._has_node()
+        refusals = self._blender.errors()
+        outcomes = self._ask("press", operator, {})
+        if outcomes[-1] == "CANCELLED":
+            if self._blender.errors() == refusals:
+                raise Violation(f"{operator} was refused without a message")
+            self._desk.counts["refusals"] += 1
+            return None
+        if "dialog" in outcomes:  # Enter chooses a new folder, which the artist then sees under Output
+            settings["output"] = self._ask("settings")["output"]
+            self._desk.counts["dialogs"] += 1
+        if not had_node:
+            self._await_node()
+        return settings
+
+    def _expect(self, settings, frames):
+        shot = Shot.of(settings, self._texture)
+        self._rendered[self._blend], self._has_unchecked_press = shot, True
+        if settings["show_while"] == "on":
+            self._window = shot, frames
+        return shot
+
+    def _still(self):
+        if settings := self._render("frame"):
+            self._expect(settings, [settings["frame"]])
+
+    def _animation(self):
+        if settings := self._render("animation"):
+            press = rules.Press(self._blend, {})
+            self._animations.append((self._expect(settings, EDITS["frame"]), press))
+            self._unchecked.append(press)
+
+    def _f12(self):
+        settings, is_free = self._ask("settings"), not self._ask("panel")["is_following"]
+        self._ask("f12")
+        if is_free:
+            self._window = Shot.of(settings, self._texture), [settings["frame"]]
+
+    def _show(self):
+        """The picture is compared only if the scene is as it was at this file's last press, and that has ended."""
+        settings, is_free = self._ask("settings"), not self._ask("panel")["is_following"]
+        shot = self._rendered.get(self._blend)
+        is_done = (
+            is_free and not self._has_unchecked_press and all(job.state == "done" for job in self._jobs())
+        )
+        was_pressed = self._ask("press", "show", {})
+        if was_pressed and is_done and shot == Shot.of(settings, self._texture):
+            self._window = shot, [settings["frame"]]
+
+    def _busy(self):
+        self._start()
+        _until("the checkbox Render for the Farm", lambda: self._ask("press", "busy", {}))
+        self._is_busy = not self._is_busy
+        wanted = ("CHECKBOX_DEHLT" if self._is_busy else "CHECKBOX_HLT", "Render for the Farm")
+        _until("that checkbox to change", lambda: list(wanted) in self._ask("panel")["lines"])
+
+    def _job_in(self, *states):
+        self._await_submissions()
+        return next((job for job in self._newest_jobs() if job.state in states), None)
+
+    def _pause(self):
+        if job := self._job_in("waiting", "running"):
+            self._ask("press", "act", {"job": job.job, "action": "pause"})
+            _until("the job to pause", lambda: job.job not in self._ids("waiting", "running"))
+
+    def _resume(self):
+        if job := self._job_in("paused"):
+            self._ask("press", "act", {"job": job.job, "action": "resume"})
+            _until("the job to resume", lambda: job.job not in self._ids("paused"))
+
+    def _ids(self, *states):
+        return [job.job for job in self._jobs() if job.state in states]
+
+    def _cancel(self):
+        if job := self._job_in(*_UNFINISHED):
+            self._cancelled[job.job] = [press for press in self._unchecked if press.blend == job.name]
+            for press in self._cancelled[job.job]:
+                press.is_cancelled = True
+            if self._ask("has_button", "cancel"):
+                self._ask("press", "cancel", {"job": job.job})
+            else:
+                self._ask("press", "act", {"job": job.job, "action": "cancel"})
+            _until("the job to end", lambda: job.job not in self._ids(*_UNFINISHED))
+
+    def _remaining(self):
+        """It is pressed only for the last animation, because the rules do not say which of two jobs then gets a file."""
+        job = self._job_in("cancelled")
+        presses = self._cancelled.get(job.job) if job else None
+        if presses and presses[-1] is self._animations[-1][1] and self._ask("has_button", "remaining"):
+            self._ask("press", "remaining", {"job": job.job})
+            presses[-1].is_cancelled = False
+            _until("the remaining frames to be submitted", lambda: job.job != self._newest_jobs()[0].job)
+
+    # Rules
+
+    def _wait(self):
+        """Wait until nothing moves and the rules hold. Files and pictures are due only if no job is held back."""
+        if not self._has_node():
+            return
+        self._await_submissions()
+        is_held = self._is_busy or bool(self._ids("paused"))
+        deadline, quiet_since = time.monotonic() + 2 * PATIENCE, None
+        while True:
+            panel = self._ask("panel")
+            if not is_held and (panel["is_following"] or self._ids(*_UNFINISHED) or self._is_writing()):
+                violations, quiet_since = ["the work does not end"], None
+            else:
+                violations = list(self._violations(panel["lines"], is_held))
+                quiet_since = quiet_since or time.monotonic()
+            if not violations:
+                break
+            if time.monotonic() > (quiet_since + QUIET_SECONDS if quiet_since else deadline):
+                raise Violation("\n".join((*violations, *_messages(panel["lines"]))))
+            time.sleep(0.2)
+        self._desk.counts["verdicts"] += len(self._newest_jobs())
+        if not is_held:
+            self._desk.counts.update(animations=len(self._unchecked), windows=bool(self._window))
+            self._unchecked, self._has_unchecked_press = [], False
+
+    def _is_writing(self):
+        return any(job.state == "done" and job.delivery == "pending" for job in self._jobs())
+
+    def _violations(self, lines, is_held):
+        reference, jobs = self._desk.reference, self._newest_jobs()
+        yield from rules.check_survival(jobs, self._cancelled)
+        if not is_held:
+            for shot, press in self._animations:
+                press.files = reference.files(shot)
+            yield from rules.check_files(self._project, [press for _, press in self._animations], lines)
+            if self._window:
+                shot, frames = self._window
+                colors = [reference.window(shot, frame) for frame in frames]
+                yield from rules.check_window(self._blender.displayed(), colors)
+        for job in jobs:
+            shown = json.loads(mesh_command(self._desk.paths.home, "show", job.job, "--json").stdout)
+            yield from rules.check_verdict(lines, job.name, shown["status"]["verdict"])
