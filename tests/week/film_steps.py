@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from functools import partial
+from subprocess import TimeoutExpired
 
 from mesh.api.bodies.core import JobAction
 from mesh.model.frames import parse_frames
@@ -26,7 +27,11 @@ SHOTS = (*PLATES, "comp", "grade")
 
 def run(film: Film, machine: str, *words: object) -> tuple[int, str]:
     command = film.start(machine, *words)
-    code = command.process.wait(4 * PATIENCE)
+    try:
+        code = command.process.wait(4 * PATIENCE)
+    except TimeoutExpired:
+        jobs = (f"{job.short} {job.name}: {job.state} {job.waiting}" for job in film.client(machine).jobs())
+        raise Violation("\n".join(("the command does not end", command.output(), *jobs))) from None
     if "Traceback" in command.output():
         raise Violation(command.output())
     return code, command.output()

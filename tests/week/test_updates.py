@@ -143,3 +143,14 @@ def test_a_watched_file_is_done_if_a_command_has_replaced_its_jobs_with_current_
         submit(film, SHOTS[:3], "--overwrite")
     submit(film, SHOTS, "--update")
     update_by_watched_folder(film)
+
+
+def test_a_movie_has_its_failed_frame_tried_again_although_that_file_is_kept(film):
+    submit(film, ["yard"], "--update")
+    film.retouch("out/yard/yard.0002.png")
+    edit(film, "yard")
+    film.farm.set_conditions(0, [2])
+    for _ in range(2):
+        assert "The movie was not made" in submit(film, ["yard"], "--update")[1]
+    film.farm.set_conditions(0, [])
+    assert "The movie is written" in submit(film, ["yard"], "--update")[1]

@@ -114,7 +114,7 @@ class PlannedPackage:
 class Continued(NamedTuple):
     job: JobStatus
     frames: str
-    """Empty for a movie or a package."""
+    """Empty for a movie or a package, and for a job that is continued only for them."""
     is_due: bool
     """Whether its node is going to write them anyway."""
 

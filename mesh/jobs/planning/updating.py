@@ -73,6 +73,7 @@ class Updater:
                 set(job.scene.frames),
                 [one for one in work.continued if not one.frames],
             )
+        self._continue_shown(work, identical, source if parts else None)
         if job.scene.prepared is not None and not (job.scene.prepared.lacking or self._is_dry_run):
             with suppress(OSError):
                 shot.refresh(states)
@@ -257,6 +258,17 @@ class Updater:
                 f"{output.name}: {found.reason}" if found.reason else f"{output.name} is missing"
             )
         return True
+
+    def _continue_shown(self, work: _Work, identical: Iterable[JobStatus], source: JobStatus | None) -> None:
+        """A movie or a package needs every frame of its job, including those whose files are kept."""
+        continued = {one.job.job for one in work.continued}
+        shown = {recipe.shot for recipe in map(self.records.recipe, continued) if recipe}
+        work.continued += [
+            Continued(one, "", is_due=True)
+            for one in identical
+            if one.state not in (JobState.DONE, JobState.CANCELLED) and one.job not in continued
+            if one.job in shown or one is source
+        ]
 
     def _adopt_part(self, job: JobStatus, today: JobRecipe) -> None:
         """The options of a movie of an earlier release are not known, so it counts as a stale version."""
