@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import ctypes
 from collections.abc import AsyncIterator, Callable
-from contextlib import ExitStack, asynccontextmanager
+from contextlib import ExitStack, asynccontextmanager, suppress
 from ctypes.wintypes import DWORD, HANDLE, LPCWSTR, LPVOID
 
 from mesh.system.windows.api import closing_handle, function, unchecked
 
+_CONTINUOUS, _SYSTEM_REQUIRED = 0x8000_0000, 0x1
 _SIMPLE_STRING = 1
-_SYSTEM_REQUIRED, _EXECUTION_REQUIRED = 1, 3
-"""Without the second request, Modern Standby suspends programs when the display turns off."""
+_EXECUTION_REQUIRED = 3
+"""Without this request, Modern Standby suspends programs when the display turns off."""
 
+_set_state = unchecked("kernel32.SetThreadExecutionState", DWORD, returns=DWORD)
 _create_request = function("kernel32.PowerCreateRequest", LPVOID, returns=HANDLE)
 _set_request = function("kernel32.PowerSetRequest", HANDLE, DWORD)
 _clear_request = unchecked("kernel32.PowerClearRequest", HANDLE, DWORD)
@@ -28,14 +30,14 @@ def can_stay_awake() -> bool:
 
 @asynccontextmanager
 async def awake(reason: str, refused: Callable[[str], None]) -> AsyncIterator[None]:
-    """The requests belong to a handle, so they end with the process. `powercfg /requests` shows the reason."""
-    context = _ReasonContext(flags=_SIMPLE_STRING, reason=reason)
+    """The state belongs to trio's thread and the request to a handle, so both end with the process."""
     with ExitStack() as stack:
-        try:
-            request = stack.enter_context(closing_handle(_create_request(ctypes.byref(context))))
-            for kind in (_SYSTEM_REQUIRED, _EXECUTION_REQUIRED):
-                _set_request(request, kind)
-                stack.callback(_clear_request, request, kind)
-        except OSError:
+        if not _set_state(_CONTINUOUS | _SYSTEM_REQUIRED):
             refused("Windows refused the request")
+        stack.callback(_set_state, _CONTINUOUS)
+        with suppress(OSError):  # only Modern Standby needs it
+            context = _ReasonContext(flags=_SIMPLE_STRING, reason=reason)
+            request = stack.enter_context(closing_handle(_create_request(ctypes.byref(context))))
+            _set_request(request, _EXECUTION_REQUIRED)
+            stack.callback(_clear_request, request, _EXECUTION_REQUIRED)
         yield

@@ -301,16 +301,20 @@ def test_renderers_and_their_programs_are_not_kept_on_efficiency_cores(tmp_path,
 
 
 def test_staying_awake_also_asks_modern_standby_not_to_suspend_the_node(monkeypatch):
-    kinds, refusals, set_request = [], [], power._set_request
+    """Wine has no power requests, so an event stands in for one."""
+    held, refusals = [], []
     monkeypatch.setattr(
-        power, "_set_request", lambda handle, kind: kinds.append(kind) or set_request(handle, kind)
+        power, "_create_request", lambda _: ctypes.windll.kernel32.CreateEventW(None, 0, 0, None)
     )
+    monkeypatch.setattr(power, "_set_request", lambda _, kind: held.append(kind))
+    monkeypatch.setattr(power, "_clear_request", lambda _, kind: held.remove(kind))
 
     async def render():
         async with power.awake("Rendering", refusals.append):
-            assert (kinds, refusals) == ([1, 3], [])
+            return list(held)
 
-    trio.run(render)
+    assert trio.run(render) == [3]
+    assert held == refusals == []
 
 
 def test_doctor_finds_no_restriction_on_a_local_disk_with_a_desktop(tmp_path: Path) -> None:
