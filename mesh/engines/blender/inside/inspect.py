@@ -51,7 +51,7 @@ from .sim_limits import bake_facts, listing_saved
 from .styles import style_modules
 from .timing import frames_ahead, timing
 from .unkeyed import SavedValues
-from .usage import Usage
+from .usage import RenderUsage
 from .view_table import bake_view, describe_view  # noqa: F401 - `bake_view` is called by name
 from .volumes import map_prefixes
 
@@ -71,7 +71,7 @@ _OPTIX_DENOISER = 2
 _REACHES_DATA = re.compile(r"\b(bpy|self|depsgraph|id_data|eval|exec|getattr|globals|locals|vars)\b|__")
 """The means by which a driver's expression gets at more than its variables."""
 
-_inspected: tuple[Usage, Scan] | None = None
+_inspected: tuple[RenderUsage, Scan] | None = None
 """What `read_files` needs of the file that was inspected last."""
 
 
@@ -177,7 +177,7 @@ def look(
         sums["obstacles"] += no_camera
     elif not (to_bake or unbaked or no_camera) and bpy.app.version >= SUMS_SINCE:
         facts["can_sum"] = not inspect_sums(scene)["obstacles"]
-    usage = Usage(scene, is_live=mode == "live", bakes=bool(unbaked) or to_bake, with_sound=bool(movie))
+    usage = RenderUsage(scene, is_live=mode == "live", bakes=bool(unbaked) or to_bake, with_sound=bool(movie))
     _inspected = usage, second_scan
     return facts | _about_rendered_data(scene, usage)
 
@@ -191,7 +191,7 @@ def read_files() -> dict[str, Any]:
     return scan.files_of([*(name for name in names() if name.holder in libraries), *read])
 
 
-def _about_rendered_data(scene: Any, usage: Usage) -> dict[str, object]:
+def _about_rendered_data(scene: Any, usage: RenderUsage) -> dict[str, object]:
     modules = [f"the Freestyle module {name}" for one in scenes_of(scene) for name in style_modules(one)]
     texts = [f"the text {text.name}" for text in bpy.data.texts if text.use_module]
     reaches_data = any(_REACHES_DATA.search(text) for _, (text, _) in _python_drivers())

@@ -28,7 +28,7 @@ _SOURCES = ("image", "clip", "node_tree", "filepath")
 _WITHOUT_EFFECT = ("GROUP_OUTPUT", "FRAME")
 
 
-class Usage:
+class RenderUsage:
     def __init__(self, scene: Any, *, is_live: bool, bakes: bool, with_sound: bool) -> None:
         """A live view and a bake evaluate the viewport, so objects that are hidden from the render count for them."""
         self._scene, self._is_live, self._bakes, self._with_sound = scene, is_live, bakes, with_sound
