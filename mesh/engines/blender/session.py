@@ -26,6 +26,7 @@ from mesh.engines.blender.progress import ProgressEstimator
 from mesh.engines.blender.reuse.backoff import ProbeBackoff
 from mesh.engines.blender.scene_view import SceneView, cache_folder
 from mesh.engines.blender.settings import Device, Options, SamplingMode
+from mesh.engines.blender.versions import numbers
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
 from mesh.engines.hosting.hang_detection import LOOK_SECONDS, HangDetector
 from mesh.engines.reuse import FindsEarlier
@@ -223,7 +224,9 @@ class BlenderSession(Session):
             blender.close()
             raise NoDevice(device=opened["lacks"], version=f"Blender {scene.build.name}")
         self._note(opened)
-        self._warnings.open(blender.take_warnings(), opened.get("unresolved", []))
+        # The submitter has noted them, unless scripts or another version of Blender may change which properties exist.
+        is_noted = not options.allow_scripts and numbers(scene.build.name)[:2] == options.looked_by
+        self._warnings.open(blender.take_warnings(), [] if is_noted else opened.get("unresolved", []))
         if is_moved:
             self._warnings.note(_COMPOSITED_ON_CPU)
         self._forces_data = opened.get("forces_data", False)
