@@ -55,9 +55,13 @@ def wait_until(is_so: Any) -> None:
 def stranger() -> dict[str, str]:
     """His file wants a key and has a script. It was saved with both allowed, and says so wherever it can."""
     scene = small_scene()
-    (FOLDER / "key").write_text("secret")
     image = bpy.data.images.new("key", 1, 1)
-    image.source, image.filepath, image.use_fake_user = "FILE", "//../../../../key", True
+    image.save_render(str(FOLDER / "key.png"))
+    image.source, image.filepath = "FILE", "//../../../../key.png"
+    tree = scene.objects["Cube"].active_material.node_tree
+    texture = tree.nodes.new("ShaderNodeTexImage")
+    texture.image = image
+    tree.links.new(texture.outputs[0], tree.nodes["Principled BSDF"].inputs[0])
     for name in ("allow_outside", "allow_scripts"):
         setattr(bpy.context.window_manager.render_mesh, name, True)
         scene.render_mesh[name] = bpy.context.window_manager.render_mesh[name] = True

@@ -141,7 +141,8 @@ def _saved(written=None, *_):
 @bpy.app.handlers.persistent
 def _opened(read=None, *_):
     """An automatic save that is recovered has the path of its file, and other contents. Blender 3.4 does not say what it `read`."""
-    is_that_file = not bpy.data.is_dirty and read in (None, bpy.data.filepath)
+    is_marked = bpy.data.is_dirty and not bpy.app.background  # without a window, the mark is always set
+    is_that_file = not is_marked and read in (None, bpy.data.filepath)
     _Seen.opened = state(bpy.context.scene), stamp_of(bpy.data.filepath) if is_that_file else None
 
 
