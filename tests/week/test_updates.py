@@ -154,3 +154,11 @@ def test_a_movie_has_its_failed_frame_tried_again_although_that_file_is_kept(fil
         assert "The movie was not made" in submit(film, ["yard"], "--update")[1]
     film.farm.set_conditions(0, [])
     assert "The movie is written" in submit(film, ["yard"], "--update")[1]
+
+
+def test_a_change_that_is_undone_and_redone_at_once_leaves_a_current_movie(film):
+    for by, flags in ((0, ()), (1, ()), (-1, ("--deliver",)), (1, ("--deliver",))):
+        edit(film, "yard", by)
+        submit(film, ["yard"], "--update", *flags)
+    settle(film)
+    assert "yard: up to date" in submit(film, ["yard"], "--update")[1]

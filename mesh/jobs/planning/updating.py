@@ -234,9 +234,10 @@ class Updater:
         for status in here:
             is_due = status.delivery in UNDER_WAY
             is_lost = status.state is JobState.CANCELLED or status.successor or part.why_stale(status.job)
-            can_restore = status.kind is Kind.MOVIE or status.verdict is not Verdict.REPLACED
             recipe = self.records.recipe(status.job)
             is_unfinished = (status.movie or status).state not in (JobState.DONE, JobState.CANCELLED)
+            can_restore = status.kind is Kind.MOVIE or status.verdict is not Verdict.REPLACED
+            can_restore &= is_unfinished or not work.is_stale  # the loss of its shot's files outdates it
             if is_lost and is_unfinished and recipe and self.records.shot_name(recipe) == work.job.name:
                 work.superseded.append(status.job)
             if (
