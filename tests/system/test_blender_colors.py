@@ -76,7 +76,6 @@ def test_what_blender_cannot_find_or_evaluate_is_reported_once(program, tmp_path
     assert 'lacks the display "Monitor", the view "Show"' in colors
     assert "properties: shake.speed of 'Cube', shake.amount of 'Cube'. " in paths
     assert warnings == [
-        paths,
         colors,
         'Blender reported: Object: "Cube", Modifier: "Cache", Missing header',
         "Blender reported: Division by Zero in Driver: '1 / (frame - 2)'",

@@ -26,14 +26,14 @@ def leave_out_unread(blender: Program, facts: Any, wish: Wish[Options], project:
     if not (obstacles or may_have_gaps):
         return
     read = blender.ask("read_files")
-    needed = set(read["files"])
-    facts["unread"] = unread = dict.fromkeys(file for file in obstacles if file not in needed)
+    idle = set(read.get("unread", ()))
+    facts["unread"] = unread = dict.fromkeys(file for file in obstacles if file in idle)
     facts["files"] = [file for file in facts["files"] if file not in unread]
     scan["absent"] = list(dict.fromkeys((*scan["absent"], *unread)))
     if not wish.allow_missing:
         scan["sequences"] = read["sequences"]
         scan["numbered"] = [
-            one for one in scan["numbered"] if not one["is_volume"] or one["files"][0][1] in needed
+            one for one in scan["numbered"] if not one["is_volume"] or one["files"][0][1] not in idle
         ]
 
 

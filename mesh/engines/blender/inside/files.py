@@ -29,6 +29,8 @@ class Scan:
         """Load the libraries whose paths are misspelled or translated. Create the scan before anything else inspects the file."""
         self._spellings = Spellings()
         self._files: dict[str, None] = {}
+        self.named: set[str] = set()
+        """The files in `facts` that only `names` lead to."""
         self._absent: dict[str, None] = {}
         self._probed: dict[str, None] = {}
         self._sequences: dict[str, dict[str, Any]] = {}
@@ -69,9 +71,10 @@ class Scan:
         for name in named:
             self._add_name(name)
             self._mapped |= name.mapping
+        self.named = set(self._files)
         for owner, cache in all_point_caches():
             if cache.use_disk_cache and not cache.use_external:
-                self._add_cache(_cache_folder(owner), required=cache.is_baked and cache in seen)
+                self.named -= self._add_cache(_cache_folder(owner), required=cache.is_baked and cache in seen)
             if cache in seen and (cache.use_external or (cache.use_disk_cache and cache.is_baked)):
                 self._describe_point_cache(owner, cache)
         self._drop_played_frames()
@@ -156,11 +159,13 @@ class Scan:
         if not os.path.isfile(found):
             self._absent[path] = None
 
-    def _add_cache(self, folder: str, *, required: bool) -> None:
-        """If a required cache is empty, its folder is what is missing."""
+    def _add_cache(self, folder: str, *, required: bool) -> set[str]:
+        """Return the files. If a required cache is empty, its folder is what is missing."""
         found = self._spellings.resolve(folder)
-        self._files.update(dict.fromkeys(cached_in(found) or ([found] if required else [])))
+        files = cached_in(found) or ([found] if required else [])
+        self._files.update(dict.fromkeys(files))
         self._probed[folder] = None
+        return set(files)
 
     def _add_sequence(self, name: Name) -> None:
         sequence = numbered_like(name.path, self._spellings)

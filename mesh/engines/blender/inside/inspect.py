@@ -71,7 +71,7 @@ _OPTIX_DENOISER = 2
 _REACHES_DATA = re.compile(r"\b(bpy|self|depsgraph|id_data|eval|exec|getattr|globals|locals|vars)\b|__")
 """The means by which a driver's expression gets at more than its variables."""
 
-_inspected: tuple[RenderUsage, Scan] | None = None
+_inspected: tuple[RenderUsage, Scan, Scan] | None = None
 """What `read_files` needs of the file that was inspected last."""
 
 
@@ -178,17 +178,18 @@ def look(
     elif not (to_bake or unbaked or no_camera) and bpy.app.version >= SUMS_SINCE:
         facts["can_sum"] = not inspect_sums(scene)["obstacles"]
     usage = RenderUsage(scene, is_live=mode == "live", bakes=bool(unbaked) or to_bake, with_sound=bool(movie))
-    _inspected = usage, second_scan
+    _inspected = usage, scan, second_scan
     return facts | _about_rendered_data(scene, usage)
 
 
 def read_files() -> dict[str, Any]:
-    """Return the `files` and `sequences` that a render of the inspected scene can read."""
+    """Return the `sequences` that a render of the inspected scene can read, and the files that it is sure not to."""
     assert _inspected is not None
-    usage, scan = _inspected
+    usage, scan, second_scan = _inspected
     libraries = usage.libraries()
     read = usage.rendered(lambda: ((name.owner, name) for name in names() if name.owner))
-    return scan.files_of([*(name for name in names() if name.holder in libraries), *read])
+    found = second_scan.files_of([*(name for name in names() if name.holder in libraries), *read])
+    return {"sequences": found["sequences"], "unread": sorted(scan.named.difference(found["files"]))}
 
 
 def _about_rendered_data(scene: Any, usage: RenderUsage) -> dict[str, object]:
