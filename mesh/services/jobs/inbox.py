@@ -33,7 +33,7 @@ _ABANDONED_SECONDS = 86400.0
 """A folder that still has no request after this time was left by a Blender that has crashed."""
 
 
-class Inbox:
+class AddonInbox:
     def __init__(self, store: PendingStore, host: Host, pauses: Pauses) -> None:
         self._store, self._host, self._pauses = store, host, pauses
         self._taking = trio.Lock()

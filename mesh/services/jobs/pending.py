@@ -27,7 +27,7 @@ from mesh.model.status import FrameStatus, JobState, JobStatus
 from mesh.node.errors import JobHasEnded, UnknownJob
 from mesh.node.journal.writer import unix_ms
 from mesh.node.monitoring.service_tasks import ServiceTasks
-from mesh.services.jobs.inbox import Inbox
+from mesh.services.jobs.inbox import AddonInbox
 from mesh.services.jobs.pending_shelf import PendingRecord, PendingStore
 from mesh.services.jobs.pending_start import Host, Pauses, PendingStarter
 
@@ -51,7 +51,7 @@ class PendingJobs:
         self._store = PendingStore(folder, keep_days, host.warn)
         self._host = host
         self._starter = PendingStarter(self._store, host, pauses or Pauses())
-        self.inbox = Inbox(self._store, host, pauses or Pauses())
+        self.inbox = AddonInbox(self._store, host, pauses or Pauses())
         self._tasks = ServiceTasks("waiting jobs")
 
     # --- looking --------------------------------------------------------------------------------------
