@@ -37,6 +37,33 @@ def test_a_frame_that_cannot_be_written_leaves_the_folder_as_it_was(
     assert [file.read_text() for file in mine.parent.iterdir()] == ["mine"]
 
 
+@pytest.mark.parametrize(
+    ("name", "delivered"),
+    [
+        ("cameras/left_7.json", "cameras/left_7.json"),
+        ("0007/camera.json", "0007/camera.json"),
+        ("test_0007.py", "test_0007.py.data"),
+        ("v1/package.json", None),
+        ("REQUIR~1.TXT", None),
+        (".git/0007.txt", None),
+        ("../0007.txt", None),
+    ],
+)
+def test_a_file_that_is_no_picture_needs_a_number_to_keep_its_name(tmp_path, name, delivered):
+    payload, frame, picture = (
+        tmp_path / "payload",
+        tmp_path / "out" / "shot.0007",
+        "x" * (len(name) - 4) + ".png",
+    )
+    payload.write_bytes(b"".join(pack([File(picture, b"note")])).replace(picture.encode(), name.encode()))
+
+    if delivered:
+        assert list(unpack([payload], frame, Existing.REFUSE)) == [frame.parent / delivered]
+    else:
+        with pytest.raises(BadFiles):
+            unpack([payload], frame, Existing.REFUSE)
+
+
 def test_a_frame_that_a_viewer_has_open_is_named_and_stays(tmp_path, monkeypatch):
     def refuse(source, target):
         raise OSError(errno.EBUSY, "In use", str(source), None, str(target))

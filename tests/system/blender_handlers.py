@@ -88,7 +88,10 @@ def _(scene):
     write(output(scene) + "/meta_%04d.xml" % scene.frame_current, os.path.basename(scene.render.filepath))
 """,
     "hard_coded": """
-on("render_write")(lambda scene: write("HOME/out/meta_%04d.json" % scene.frame_current, 0))
+@on("render_pre")
+def _(scene):
+    scene.render.filepath = "HOME/out/shot."
+    write("HOME/out/meta_%04d.json" % scene.frame_current, 0)
 """,
     "escapes": """
 on("render_pre")(lambda scene: setattr(*slot(scene), "../../up_"))
@@ -97,7 +100,7 @@ on("render_pre")(lambda scene: setattr(*slot(scene), "../../up_"))
 on("render_pre")(lambda scene: setattr(scene.render.image_settings, "file_format", "JPEG"))
 """,
 }
-OUTPUTS = {"tokens": "//out/$camera/take.", "absolute": "HOME/out/shot.", "hard_coded": "HOME/out/shot."}
+OUTPUTS = {"tokens": "//out/$camera/take.", "absolute": "HOME/out/shot."}
 COMPARED = ("observes", "moves", "moves_late")
 
 

@@ -262,7 +262,9 @@ def test_scripts_run_in_renderers_where_they_are_allowed_and_never_at_submit(
 
     # What a script writes beside the .blend stays in the renderer's work folder.
     assert [file.relative_to(tmp_path).parts[0] for file in tmp_path.rglob("ran")] == ["allowed"]
-    assert ["'thickness' is not defined" in warning for warning in warnings] == [True]
+    failed, not_delivered = warnings
+    assert "'thickness' is not defined" in failed
+    assert f"{troubles.with_name('ran')}, which is not delivered" in not_delivered
     assert red / 2 > green
 
 

@@ -142,6 +142,8 @@ class FileMonitor:
 
     def explains(self, text: str) -> bool:
         """Whether a message of Blender is about an absent file or a failed script, which are reported from here."""
+        if "Error in PyDriver" in text and not self._runs_scripts:
+            return True  # the submitter has noted the drivers that matter
         if _SCRIPT_ERROR.search(text) and any(one.startswith(_SCRIPT_FAILED) for one in self._warnings):
             return True
         return any(f"/{os.path.basename(path)}" in text.replace("\\", "/") for path in self._absent)

@@ -46,6 +46,7 @@ def _add_script(shot: Shot, source: str) -> None:
 
     shot.after_route.append(add_text)
     shot.arguments.append("--allow-scripts")
+    shot.remove_feature = lambda: shot.after_route.remove(add_text)
 
 
 @choice(Slot.WHAT, has="settled code file_output", avoids="compositor other_scene")
@@ -53,7 +54,6 @@ def moved_file_output(shot: Shot) -> None:
     """A handler names the folder of a File Output node after the scene."""
     animation.file_output(shot)
     _add_script(shot, _MOVES_PASSES)
-    shot.remove_feature = shot.after_route.pop
 
 
 @choice(Slot.WHAT, has="settled geometry code", avoids="movie")
@@ -61,4 +61,3 @@ def sidecar_files(shot: Shot) -> None:
     """Handlers write the output path that they see into a file for each frame. A movie has no such frames on the farm."""
     add()
     _add_script(shot, _WRITES_NOTES)
-    shot.remove_feature = shot.after_route.pop

@@ -48,6 +48,11 @@ class FrameLayout:
     def folders(self) -> set[str]:
         return {*map(os.path.dirname, self.stems), *self.node_folders}
 
+    def is_output(self, path: str) -> bool:
+        """An output folder above the .blend, such as /tmp, does not make the whole project output."""
+        top = self.blend_folder if is_within(path, self.blend_folder) else ""
+        return any(is_within(path, folder) and is_within(folder, top) for folder in self.folders)
+
     def name_of(self, path: str) -> tuple[str, bool]:
         """Return a file's name and whether it is shared. The name is empty if the file is not part of the output."""
         name, is_shared = self._name_of(path)
@@ -64,7 +69,7 @@ class FrameLayout:
         name = self._below(path, {one: self._place(one) for one in self.node_folders}, os.path.dirname(path))
         prefixed = "*." + name.replace("/", "_")
         if number_in(name) != abs(self.frame):
-            return prefixed if any(is_within(path, folder) for folder in self.folders) else "", True
+            return prefixed if self.is_output(path) else "", True
         is_accepted = _PICTURE.search(name) or (self.own_names and _NUMBERED.search(name))
         return name if is_accepted else prefixed, False
 

@@ -10,6 +10,7 @@ import os
 import re
 import sys
 import tempfile
+import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
@@ -142,7 +143,7 @@ class OutputPaths:
         if "{" not in said or render.is_movie_format:
             return _absolute(said)
         with temporarily([(render, {"filepath": os.path.join(said, "#")})]):
-            return os.path.dirname(os.path.normpath(render.frame_path()))
+            return os.path.dirname(os.path.normpath(str(render.frame_path())))
 
     def _checked(self, path: str) -> str:
         if not is_within(os.path.normpath(path), self._view.root):
@@ -167,23 +168,26 @@ class OutputPaths:
     @contextmanager
     def _unobserved(self) -> Iterator[None]:
         """Our own changes to the view cause the same events as a script's."""
-        self._is_busy = True
+        was_busy, self._is_busy = self._is_busy, True
         try:
             yield
         finally:
-            self._is_busy = False
+            self._is_busy = was_busy
 
     def _before_write(self, path: str, *, is_folder: bool) -> None:
         if is_within(path, self._view.root):
             self._view.open_file(path)
             if self._is_rendering:
                 self.layout.written_at[path] = self._scene.frame_current
-            if self._is_output(path):
+            if self.layout.is_output(path):
                 tell("output", [path])
             return
+        is_foreign = not is_within(path, self._work)
+        if is_foreign and self._is_rendering and threading.current_thread() is threading.main_thread():
+            self.follow()  # the running handler may just have sent the output there
         place = self._view.place(path)
         is_output = self._is_output(place)
-        if is_folder and (is_output or not is_within(path, self._work)):
+        if is_folder and (is_output or is_foreign):
             # The call fails, but `os.makedirs` then finds the folder in the view, and the script continues.
             self._view.open_folder(place, create=True)
             tell("output", [place])
