@@ -8,6 +8,7 @@ import socket
 import struct
 import subprocess
 import sys
+import tempfile
 from contextlib import suppress
 from pathlib import Path
 
@@ -50,17 +51,21 @@ class Blender:
         self._environment = {**os.environ, "HOME": str(folder), "TMPDIR": str(folder), "MESH_HOME": str(home)}
         self._environment["MESA_SHADER_CACHE_DIR"] = str(_SHADERS)
         _SHADERS.mkdir(parents=True, exist_ok=True)
-        self._command = (
-            [*windowed_blender.screen(folder), "blender"]
-            if version == "3.4"
-            else windowed_blender.command(folder, folder, folder.parent, ROOT, _SHADERS, version=version)
-        )
+        self._version = version
 
     @property
     def is_running(self):
         return self._process is not None
 
+    def _command(self):
+        if self._version == "3.4":
+            return *windowed_blender.screen(self._screen), "blender"
+        visible = self._folder.parent, ROOT, _SHADERS
+        return windowed_blender.command(self._screen, self._folder, *visible, version=self._version)
+
     def start(self):
+        # The previous X server may still be ending, and then deletes its image.
+        self._screen = Path(tempfile.mkdtemp(prefix="screen-", dir=self._folder))
         address = self._folder / "socket"
         address.unlink(missing_ok=True)
         options = (
@@ -80,7 +85,7 @@ class Blender:
             listener.listen()
             listener.settimeout(PATIENCE)
             self._process = subprocess.Popen(
-                (*self._command, *options, *script), env=self._environment, stdout=log, stderr=log
+                (*self._command(), *options, *script), env=self._environment, stdout=log, stderr=log
             )
             try:
                 connection, _ = listener.accept()
@@ -134,7 +139,7 @@ class Blender:
     def displayed(self):
         """Return the colours of the squares in the render window, as the X server has them. A closed window has none."""
         places = self.ask("picture")
-        image = (self._folder / "Xvfb_screen0").read_bytes()
+        image = (self._screen / "Xvfb_screen0").read_bytes()
         header = struct.unpack_from(">25I", image)
         start, height, row = header[0] + 12 * header[19], header[5], header[12]
         offsets = (start + (height - 1 - y) * row + 4 * x for x, y in places)

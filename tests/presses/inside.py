@@ -159,9 +159,6 @@ class _Lines(addon_layout.Layout):
         super().label(text, icon, **options)
         self.labels.append((icon, text))
 
-    def template_list(self, *arguments, **_):
-        super().template_list(*arguments)
-
 
 addon_layout.Layout = _Lines
 

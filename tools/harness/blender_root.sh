@@ -12,6 +12,6 @@ debootstrap --variant=minbase "${root##*/}" "$root" "$mirror"
 cp /etc/hosts /etc/resolv.conf "$root/etc/"
 mount -t proc proc "$root/proc"
 DEBIAN_FRONTEND=noninteractive chroot "$root" apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io \
-    blender libgl1 libglx-mesa0 libgl1-mesa-dri libegl1 python3-numpy python3-requests
+    blender libgl1 libglx-mesa0 libgl1-mesa-dri libegl1 python3-numpy python3-requests python3-cattr
 chroot "$root" apt-get clean
 touch "$root/complete"
