@@ -1,0 +1,44 @@
+"""Generated actions of an artist in Blender 3.4 with the add-on. `make soak-presses` generates many more, in three Blenders."""
+
+import pytest
+
+from tests.presses.actions import sequence
+from tests.presses.sitting import Violation, running_desk
+from tests.support.soak import few, soak_repeats
+from tools.releases.install import has_history
+
+pytestmark = pytest.mark.needs("blender", "xvfb-run")
+
+FAULTY_RELEASE = "1c2a19e7"
+ITS_FAULTS = {
+    "animation color=bright save": "is not the scene at the press",
+    "animation output=//other/shot_## animation kill": "is missing",
+    "region=on exposure=-2 still": "the render window shows",
+    "busy animation open=garden animation": "was cancelled without a question",
+}
+
+
+@pytest.fixture(scope="module")
+def desk(tmp_path_factory):
+    with running_desk(tmp_path_factory.mktemp("presses")) as running:
+        yield running
+
+
+@pytest.mark.parametrize("seed", few([6, 22, 25]))
+def test_a_generated_sequence_follows_the_rules(desk, seed):
+    before = desk.counts.copy()
+
+    desk.perform(sequence(seed))
+
+    assert {"animations", "windows", "verdicts"} <= (desk.counts - before).keys()
+
+
+@soak_repeats("test_a_generated_sequence_follows_the_rules")
+def test_the_rules_find_the_faults_of_an_earlier_release_and_not_in_this_one(desk, tmp_path):
+    if not has_history(FAULTY_RELEASE):
+        pytest.skip(f"this checkout does not have commit {FAULTY_RELEASE}: run `git fetch --unshallow`")
+    with running_desk(tmp_path, release=FAULTY_RELEASE) as earlier:
+        for actions, violation in ITS_FAULTS.items():
+            with pytest.raises(Violation, match=violation):
+                earlier.perform(actions.split())
+            desk.perform(actions.split())
