@@ -190,8 +190,17 @@ def _masked(text: str) -> str:
     return re.sub(r"\d[\d:]*", "#", text)
 
 
-def all_views_give_the_same_verdict(_studio: Studio, seen: Observation) -> Iterator[str]:
-    return views_agree(seen.views)
+def all_views_give_the_same_verdict(studio: Studio, seen: Observation) -> Iterator[str]:
+    """Only a job's submitter can publish how its delivery is going, so the jobs that another machine writes are left out."""
+    others = {
+        studio.ids[job] for job in studio.model.live if job.output and job.output.machine != job.machine
+    }
+    return views_agree(
+        {
+            name: {id_: job for id_, job in view.items() if id_ not in others}
+            for name, view in seen.views.items()
+        }
+    )
 
 
 RULES = (

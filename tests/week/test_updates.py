@@ -2,12 +2,17 @@
 
 from __future__ import annotations
 
+import shutil
 import sys
 from contextlib import closing
+from itertools import islice
 
 import pytest
 
-from tests.support.real_nodes import PATIENCE
+from mesh.config.paths import Paths
+from mesh.jobs.results.freshness import differences
+from mesh.jobs.results.recipes import Input, JobRecipe, Records
+from tests.support.real_nodes import PATIENCE, wait_for
 from tests.week.farm import virtual_farm
 from tests.week.film import Film, Shot
 from tests.week.film_rules import settle, shot_reports
@@ -162,3 +167,70 @@ def test_a_change_that_is_undone_and_redone_at_once_leaves_a_current_movie(film)
         submit(film, ["yard"], "--update", *flags)
     settle(film)
     assert "yard: up to date" in submit(film, ["yard"], "--update")[1]
+
+
+def test_a_waiting_shot_does_not_follow_a_failed_job_to_a_test_of_some_frames(film):
+    film.farm.set_conditions(0, [2])
+    submit(film, ["hall", "comp"], "--update", "--deliver")
+    settle(film)
+    edit(film, "hall")
+    assert submit(film, ["hall"], "--overwrite", "--frames", "1")[0] == 0
+    assert film.client(DESK).job("comp").status.state == "waiting"
+    assert not any(
+        path.startswith("out/comp/") for _ in islice(film.farm.moments(), 5) for path in film.files()
+    )
+
+
+def test_an_update_of_some_frames_under_another_name_leaves_the_shot_its_files(film):
+    submit(film, ["hall"], "--update")
+    assert submit(film, ["hall"], "--update", "--name", "test", "--frames", "1")[0] == 0
+    edit(film, "hall")
+    assert submit(film, ["hall"], "--update")[0] == 0
+
+
+def test_a_file_that_no_plan_names_is_missed_in_a_copied_project(film):
+    submit(film, ["van"], "--update")
+    copy = film.folder.with_name(f"{film.folder.name}-copy")
+    shutil.copytree(film.folder, copy, symlinks=True)
+    (copy / "out/van/mask.0002.png").unlink()
+    code, output = run(film, DESK, "submit", copy / ".some.toml", "--update")
+    assert (code, "van: frame 2 is missing" in output) == (0, True), output
+    assert (copy / "out/van/mask.0002.png").exists()
+
+
+def test_a_shot_is_stale_if_it_reads_an_earlier_frame_of_its_own_sequence(film):
+    film.save("next.txt", "1 out/hall/hall.0001.png")
+    keys = {"file": "next.txt", "name": "next", "frames": "3", "with": "out/hall/hall.0001.png"}
+    table = "".join(f'{key} = "{value}"\n' for key, value in (film.keys(film.shots["hall"]) | keys).items())
+    for _ in range(2):
+        edit(film, "hall")
+        submit(film, ["hall"], "--update")
+        _, output = run(film, DESK, "submit", film.save("next.toml", f"[[job]]\n{table}"), "--update")
+    assert "next: out/hall/hall.0001.png changed" in output
+
+
+def test_a_movie_takes_no_frames_that_another_shot_is_going_to_write(film):
+    submit(film, ["yard"], "--update")
+    delete_jobs(film, "yard")
+    for path in ("yard.mp4", "out/yard/yard.0002.png"):
+        film.delete(path)
+    film.farm.set_rendering(False)
+    submit(film, ["van"], "--overwrite", "--deliver", "-o", film.folder / "out/yard/yard.####.png")
+    assert "the job van is going to write" in submit(film, ["yard"], "--update", "--deliver")[1]
+    film.farm.set_rendering(True)
+    client = film.client(DESK)
+    wait_for(
+        client, lambda _: all(client.job(one).status.verdict == "current" for one in ("van", "yard.mp4"))
+    )
+    assert film.is_clean(film.shots["van"], 2, film.files()["out/yard/yard.0002.png"], {})
+
+
+def test_two_inputs_of_one_name_are_told_apart():
+    def recipe(folder, second):
+        inputs = (Input("film.srt", f"/{folder}/de", "", "1"), Input("film.srt", f"/{folder}/fr", "", second))
+        return JobRecipe("film", {}, inputs)
+
+    records = Records(Paths.locate())
+    for folder in ("here", "moved"):
+        assert list(differences(records, recipe("here", "2"), recipe(folder, "2"))) == []
+        assert list(differences(records, recipe("here", "2"), recipe(folder, "3"))) == ["film.srt changed"]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from enum import Enum, auto
 from itertools import islice
@@ -13,7 +13,7 @@ from typing import NamedTuple
 from mesh.engines.payloads.complete import is_complete
 from mesh.jobs.results.freshness import differences, frame_files, trace
 from mesh.jobs.results.outputs import OutputPattern, name_key
-from mesh.jobs.results.receipts import FileReceipt
+from mesh.jobs.results.receipts import FileReceipt, is_below, real_file
 from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.model.status import JobStatus
 from mesh.model.words import listed
@@ -137,14 +137,18 @@ class Comparison:
         start = name_key(os.path.join(folder, ""))
         names = {path.removeprefix(start) for path in known}
         for name, receipt in self._records.written_by(folder, self.today.name, names).items():
-            path = os.path.normpath(os.path.join(folder, name))
-            if name_key(path) not in known and not name.startswith(("..", "/")):
+            if is_below(name) and name_key(path := real_file(os.path.join(folder, name))) not in known:
                 yield path, receipt
 
-    def refresh(self, states: Iterable[FileState]) -> None:
+    def refresh(self, states: Sequence[FileState]) -> None:
         """A scan has found these files current. Record it, so that the next update needs none, and knows a new name."""
+        frames = {one.frame for one in states}
         for job in {one.receipt.job for one in states if one.receipt and one.state is State.CURRENT}:
             if old := self._records.recipe(job):
+                is_renamed = old.name != self.today.name
+                files = self._records.written_by(old.folder, old.name).values() if is_renamed else ()
+                if any(one.job == job and one.frame not in frames for one in files):
+                    continue  # a request for some of a shot's frames does not take over the others
                 late = (one for one in old.inputs if not one.name)
                 inputs = (*self._records.with_digests(self.today.inputs), *late)
                 self._records.save(

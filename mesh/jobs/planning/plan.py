@@ -206,10 +206,17 @@ class PlannedJob:
         return bool(self.frames or self.movies or self.package) or is_continued
 
     def writes(self, path: str) -> bool:
-        """Whether a real path is one of its outputs, of any frame."""
+        """Whether a real path is one of its outputs."""
         folder, name = os.path.split(path)
         patterns, parts = _real_outputs(self)
-        is_frame = any(folder == real and pattern.frame_of(name) is not None for real, pattern in patterns)
+        found = ((pattern, pattern.frame_of(name)) for real, pattern in patterns if folder == real)
+        own = self.scene.frames
+        is_frame = any(
+            frame in own
+            or pattern.file_name(frame) == pattern.file_name(own[0])  # a still may have no number
+            for pattern, frame in found
+            if own and frame is not None
+        )
         return is_frame or path in parts or folder in parts
 
 

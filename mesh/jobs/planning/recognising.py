@@ -22,9 +22,9 @@ from mesh.errors import MeshError
 from mesh.jobs.planning.file_states import FileState
 from mesh.jobs.planning.shot_recipes import result_options
 from mesh.jobs.results.collection import Collector
-from mesh.jobs.results.outputs import OutputPattern
+from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.ownership import Owners
-from mesh.jobs.results.receipts import with_digest
+from mesh.jobs.results.receipts import newest_in, real_file, with_digest
 from mesh.jobs.results.recipes import Input, JobRecipe, Records
 from mesh.model.status import JobStatus
 from mesh.system.staging import staging_folder
@@ -37,14 +37,24 @@ def recognise_copies(records: Records, folder: str, files: Sequence[FileState]) 
     logs = (records.receipts.elsewhere(names[path], records.digest(path), folder) for path in samples)
     if (log := next(filter(None, logs), None)) is None:
         return
-    found = []
+    found, copies = [], {}
     for path, name in names.items():
         receipt = with_digest(log, name, records.digest(path))
         if receipt is not None and (recipe := records.recipe(receipt.job)) is not None:
-            copy = hashlib.sha256(os.fsencode(receipt.job + folder)).hexdigest()
+            copy = copies[receipt.job] = hashlib.sha256(os.fsencode(receipt.job + folder)).hexdigest()
             if records.recipe(copy) is None:
                 records.save(copy, replace(recipe, folder=folder, scan={}))
             found.append((path, receipt._replace(job=copy)))
+    adopted = {name_key(path) for path, _ in found}
+    for name, receipt in newest_in(
+        log
+    ):  # only a result names some files, and they may have been lost on the way
+        path = real_file(os.path.join(folder, name))
+        if receipt.job in copies and name_key(path) not in adopted and records.receipts.newest(path) is None:
+            digest = receipt.digest if records.digest(path) == receipt.digest else ""
+            found.append(
+                (os.path.join(folder, name), receipt._replace(job=copies[receipt.job], digest=digest))
+            )
     records.receipts.add(folder, found)
 
 

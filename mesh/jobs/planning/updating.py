@@ -67,7 +67,7 @@ class Updater:
         source = next((one for one in identical if self._offers(one).issuperset(job.scene.frames)), None)
         parts = [output for output in job.parts if self._needs_part(work, shot, output)]
         has_all = source is not None or work.needed == set(job.scene.frames)
-        if parts and not has_all and (reason := _why_not_from_files(job, parts, states)):
+        if parts and not has_all and (reason := _why_not_from_files(job, parts, work.states)):
             work.reasons.append(reason)
             work.needed, work.continued = (
                 set(job.scene.frames),
@@ -111,7 +111,9 @@ class Updater:
         )
         written = work.needed - work.blocked
         destination = job.destination and replace(
-            job.destination, frames="" if written == work.needed else format_frames(written)
+            job.destination,
+            frames="" if written == work.needed else format_frames(written),
+            deliver=job.destination.deliver and bool(written or not work.needed),
         )
         return replace(
             job,
@@ -285,7 +287,7 @@ class _Work:
     """What is to be done for one shot, as far as that is decided."""
 
     def __init__(self, job: PlannedJob, states: list[FileState]) -> None:
-        self.job, self._states = job, states
+        self.job, self.states = job, states
         self.parts: list[FileState] = []
         self.continued: list[Continued] = []
         self.superseded: list[str] = []
@@ -309,14 +311,14 @@ class _Work:
 
     def protect(self, frames: set[int], reason: str) -> None:
         self.needed, self.blocked = self.needed - frames, self.blocked | frames
-        self._states = [
+        self.states = [
             one._replace(state=State.PROTECTED, reason=reason) if one.frame in frames else one
-            for one in self._states
+            for one in self.states
         ]
 
     def kept(self) -> list[FileState]:
         """The files that stay as they are, although they are not current."""
-        frames = (one for one in self._states if one.frame not in self._due)
+        frames = (one for one in self.states if one.frame not in self._due)
         return [one for one in (*frames, *self.parts) if one.state in (State.RETOUCHED, State.PROTECTED)]
 
 

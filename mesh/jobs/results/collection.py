@@ -288,7 +288,8 @@ class Collector:
                     for false in set(map(Path, self._own.pop(frame, ()))) - {
                         self.pattern.folder / name for name in keep
                     }:
-                        system_files.remove(false)
+                        if self.may_replace is None or self.may_replace(real_file(false)):
+                            system_files.remove(false)
                     if self.may_replace is not None and existing is Existing.OVERWRITE:
                         written = self._write_sparing(replace(request, keep=keep), self.may_replace)
                     else:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import field
 
@@ -70,13 +71,14 @@ def _sources(
 def differences(records: Records, old: JobRecipe, new: JobRecipe) -> Iterator[str]:
     """Yield the reasons why two recipes may give other results. Each names a file or an option."""
     # A moved project has other paths. Names change if a file outside the scene's folder is added.
-    by_name, by_path = (
-        {one.name: one for one in old.inputs if one.name},
-        {one.path: one for one in old.inputs},
-    )
-    unmatched = dict.fromkeys(old.inputs)
+    by_name: dict[str, dict[str, Input]] = defaultdict(dict)
+    for one in old.inputs:
+        by_name[one.name][one.path] = one
+    by_path, unmatched = {one.path: one for one in old.inputs}, dict.fromkeys(old.inputs)
     for now in new.inputs:
-        then = by_name.get(now.name) or by_path.get(now.path)
+        named = by_name[now.name] if now.name else {}  # files that are not uploaded may share a name
+        moved = (one for one in named.values() if one in unmatched)
+        then = named.get(now.path) or next(moved, None) or by_path.get(now.path)
         if then is not None:
             unmatched.pop(then, None)
         if not now.name:

@@ -12,6 +12,7 @@ import os
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
+from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
@@ -31,7 +32,7 @@ class FileReceipt(NamedTuple):
     job: str
     frame: int
     digest: str
-    """The file's SHA-256. It is empty if the job has such a file, but has kept another one that was in its place."""
+    """The file's SHA-256. If it is empty, the receipt only says that the job has a file of this name."""
     mark: str = ""
     """The file's mark when it had that digest, or empty if that is not known."""
     result: str = ""
@@ -78,6 +79,9 @@ class Receipts:
             # A subfolder may be a link to another disk.
             record = real if Path(path).is_relative_to(real) else os.path.dirname(path)
             lines.append((record, name_key(Path(path).relative_to(record).as_posix()), receipt))
+            if record != real and Path(file).is_relative_to(folder):  # so that `names` has it too
+                name = name_key(Path(file).relative_to(folder).as_posix())
+                lines.append((real, name, receipt._replace(digest="", mark="")))
         for record in {record for record, _, _ in lines}:
             own = [line[1:] for line in lines if line[0] == record]
             with suppress(OSError):
@@ -154,6 +158,17 @@ class Receipts:
 
 def with_digest(log: LineLog, name: str, digest: str) -> FileReceipt | None:
     return next((receipt for receipt in _receipts(log, name_key(name)) if receipt.digest == digest), None)
+
+
+def newest_in(log: LineLog) -> Iterator[tuple[str, FileReceipt]]:
+    """Yield each name in a log with its newest receipt."""
+    for name in filter(is_below, log.names()):
+        yield from ((name, receipt) for receipt in islice(_receipts(log, name, with_kept=True), 1))
+
+
+def is_below(name: str) -> bool:
+    """Any user of a share can put a name into its log."""
+    return not (Path(name).anchor or ".." in Path(name).parts or "\0" in name)
 
 
 def _read(record: Path) -> LineLog | None:

@@ -281,7 +281,7 @@ class PendingStarter:
 
     def _newest(self, job: JobStatus) -> JobStatus:
         """An update leaves a failed version of its shot behind, and cancels the unfinished ones, including those that wait."""
-        has_stopped = job.state in (JobState.CANCELLED, JobState.FAILED)
+        has_stopped = job.state is JobState.CANCELLED or (job.state is JobState.FAILED and job.superseded)
         later = job.successor or (job.newer_version if has_stopped else "")
         if not (later or job.submitter_node) and job.state in ENDED:
             with suppress(MeshError):
