@@ -75,7 +75,9 @@ def test_what_blender_cannot_find_or_evaluate_is_reported_once(program, tmp_path
     colors, paths = plan.notes
     assert 'lacks the display "Monitor", the view "Show"' in colors
     assert "properties: shake.speed of 'Cube', shake.amount of 'Cube'. " in paths
+    is_other_version = plan.options.looked_by != (4, 5)  # the node always calls its Blender 4.5
     assert warnings == [
+        *[paths] * is_other_version,
         colors,
         'Blender reported: Object: "Cube", Modifier: "Cache", Missing header',
         "Blender reported: Division by Zero in Driver: '1 / (frame - 2)'",
