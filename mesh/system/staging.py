@@ -66,8 +66,10 @@ def temporary_scope() -> Iterator[None]:
 
 def remove_later(remove: Callable[[Path], object], path: Path) -> None:
     """Call `remove` at the end of this thread's `temporary_scope`, or else when the process exits."""
-    scope = _scope.get()
-    (atexit.register if scope is None else scope.callback)(remove, path)
+    removal = atexit.register(partial(remove, path))  # a thread that is abandoned never leaves its scope
+    if (scope := _scope.get()) is not None:
+        scope.callback(atexit.unregister, removal)
+        scope.callback(removal)
 
 
 def publish_file(source: Path, target: Path) -> None:

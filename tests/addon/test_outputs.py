@@ -38,6 +38,13 @@ def test_only_another_scene_s_unfinished_job_with_the_same_files_is_a_rival(tmp_
     assert output.rival(new, [JOB | job], lambda _request: False) == rival
 
 
+def test_files_that_share_a_folder_keep_their_own_frames(tmp_path):
+    output, namesake = Output(str(tmp_path), "/p/out/####"), KITCHEN._replace(blend="/q/kitchen.blend")
+    output.record(KITCHEN)
+    output.record(namesake._replace(frames="11-20"))
+    assert [output.rival(new, [JOB], lambda _: False) for new in (KITCHEN, namesake)] == ["", "kitchen"]
+
+
 def test_a_request_that_the_node_has_not_listed_yet_is_a_rival(tmp_path):
     output = Output(str(tmp_path), "/p/out/####")
     output.record(KITCHEN)

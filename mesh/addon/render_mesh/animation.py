@@ -71,8 +71,8 @@ class Animation(Sending):
                 self.stage = "it is submitted when the farm runs on this machine again"
                 if self._unwanted and self._take_back():
                     break
-            except Refused:
-                if self._take_back():  # nodes up to 0.3.0 have no inbox
+            except Refused as refusal:
+                if self._take_back() and refusal.kind != "HomeUnwritable":  # nodes up to 0.3.0 have no inbox
                     return self._submit_by_command()
                 raise
             self._farm.wait(1.0)
@@ -178,12 +178,15 @@ class Animation(Sending):
         return any(one.get("part_of") == job and one["delivery"] in UNDER_WAY for one in others)
 
     def _cancel_displaced(self, jobs):
-        """The node has stopped these jobs from writing our frames. One that has nothing else to deliver is cancelled."""
+        """The node has stopped these jobs from writing our frames. One that has nothing else to deliver is cancelled,
+        unless the node has done that."""
         for job in jobs:
             end = "now leaves them to this job"
             with suppress(Refused):  # it has ended or was deleted
-                is_replaced = self._farm.node.get(f"/v1/jobs/{job}")["status"]["delivery"] == "replaced"
-                if is_replaced and not self._has_pending_part(job):
+                status = self._farm.node.get(f"/v1/jobs/{job}")["status"]
+                if status.get("state") == "cancelled":
+                    end = "has been cancelled"
+                elif status["delivery"] == "replaced" and not self._has_pending_part(job):
                     self._farm.node.post(f"/v1/jobs/{job}/cancel")
                     end = "has been cancelled"
             self.notes.append(f"an earlier job was still writing to the same files and {end}")

@@ -296,20 +296,27 @@ class Finding(Errand):
             take = takes.get(job)
             if take and take.camera_at(self.frame) != self._camera:
                 continue
-            try:  # a provisional ID leads to its job
-                status = self._farm.node.get(f"/v1/jobs/{job}")["status"]
-            except Refused:  # it was deleted, or has expired
-                continue
-            try:
-                if status["frames_done"]:
-                    return self._fetch(status, take)
-            except Refused as refusal:
-                if refusal.kind not in ("UnknownFrame", "FrameNotRendered", "FramesArePixels"):
-                    reason = reason or str(refusal)
+            for status in self._with_successor(job):
+                try:
+                    if status["frames_done"]:
+                        return self._fetch(status, take)
+                except Refused as refusal:
+                    if refusal.kind not in ("UnknownFrame", "FrameNotRendered", "FramesArePixels"):
+                        reason = reason or str(refusal)
         camera = f" with the camera “{self._camera}”" if self._camera else ""
         return (
             reason or f"No job sent from this machine has rendered frame {self.frame} of {self.name}{camera}."
         )
+
+    def _with_successor(self, job):
+        """Yield the status of a job, and of one that renders its remaining frames. A provisional ID leads to its job."""
+        while job:
+            try:
+                status = self._farm.node.get(f"/v1/jobs/{job}")["status"]
+            except Refused:  # it was deleted, or has expired
+                return
+            yield status
+            job = status.get("successor")
 
     def _fetch(self, status, take):
         path = f"/v1/jobs/{status['job']}"

@@ -26,6 +26,7 @@ from .stills import Continuing, ProgressiveSending
 from .words import for_blender, shown_words, unforeseen
 
 INTERVAL = 0.25
+RECENT_JOBS = 20
 AT_ONCE = 3.0
 """Seconds that F12 waits for a frame from other nodes."""
 
@@ -40,7 +41,7 @@ class Session:
         self.word = ""
         """What came of the last request, where that is worth a word."""
         self._earlier = []
-        """The newest job or request of each scene when the file was opened, with the scene's name."""
+        """The newest jobs and requests of each scene when the file was opened, with the scene's name."""
         self.selected = ""
         """The job or the request whose details the panel shows. The default is the first in the list."""
         self.has_news = False
@@ -173,13 +174,13 @@ class Session:
         self._earlier = []
         for scene in bpy.data.scenes if bpy.data.filepath else ():
             with suppress(OSError):
-                self._earlier += [(scene.name, job) for job in _history(scene).jobs()[:1]]
+                self._earlier += [(scene.name, job) for job in _history(scene).jobs()[:RECENT_JOBS]]
 
     @property
     def refusal(self):
         for scene, request in self._earlier:
             job = self.farm.job(request)
-            if job and job["failures"] and not job["submitter_node"]:
+            if job and job["failures"] and not (job["submitter_node"] or job.get("folded")):
                 return f"An animation of “{scene}” could not be sent last time: {for_blender(job['failures'][0])}"
         return ""
 

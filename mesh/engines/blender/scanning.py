@@ -94,9 +94,8 @@ def scanner_for(
     color_files = (
         (Path(colors.local).parent, *(table.local for table in colors.tables)) if colors.local else ()
     )
-    snapshots = (
-        [wish.snapshot.resolve()] if wish.snapshot and access.confined_to is None else []
-    )  # it may be in the inbox
+    # A snapshot may be in the inbox, which counts as the node's own.
+    snapshots = [wish.snapshot.resolve()] if wish.snapshot and access.confined_to is None else []
     return replace(scanner, reads=tuple(map(str, (*readable, *snapshots, *build.reads, *color_files))))
 
 

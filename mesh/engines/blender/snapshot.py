@@ -7,9 +7,11 @@ links gets a copy in the original's folder instead.
 
 from __future__ import annotations
 
+import filecmp
 import os
 import secrets
 import shutil
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -42,6 +44,9 @@ def _copy_beside(scene: Path, snapshot: Path) -> Path:
     try:
         shutil.copyfile(snapshot, copy)
     except OSError as error:
+        with suppress(OSError):
+            if filecmp.cmp(scene, snapshot, shallow=False):  # a saved file on a read-only share
+                return scene
         raise SnapshotNotCopied(file=scene, reason=error.strerror) from error
     finally:
         remove_later(files.remove, copy)

@@ -61,6 +61,8 @@ class PlanSubmission:
     """Whether the node has been sent a job, even if it has not answered."""
     keep_folders: Callable[[], None] = lambda: None
     """Called if any job may exist afterwards, so that no other request gets its version folder."""
+    before_sending: Callable[[], None] = lambda: None
+    """Called after each upload. If it raises a MeshError, nothing stays submitted."""
 
     @property
     def shown(self) -> list[JobId]:
@@ -186,6 +188,7 @@ class PlanSubmission:
         return receipt.job
 
     def _note_sending(self) -> None:
+        self.before_sending()
         self.may_exist = True
 
     def _withdraw(self) -> None:

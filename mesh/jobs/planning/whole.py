@@ -31,8 +31,9 @@ def plan_and_submit(
     caller: Caller,
     submitted_by: str = "",
     check: Callable[[Sequence[PlannedJob]], None] = lambda _jobs: None,
+    before_sending: Callable[[], None] = lambda: None,
 ) -> PlanSummary:
-    """`check` may refuse the planned jobs.
+    """`check` may refuse the planned jobs, and `before_sending` the uploaded ones.
 
     Raises every validation error together, the errors of `PlanSubmission.submit`, and StatusUnknown.
     """
@@ -46,7 +47,12 @@ def plan_and_submit(
         notes += (note for job in jobs for note in job.notes)
         if caller.is_dry_run:
             return PlanSummary(steps_of(jobs), tuple(notes), shots=shots_of(jobs))
-        submission = PlanSubmission(client, submitted_by or submitter(), keep_folders=planner.keep_folders)
+        submission = PlanSubmission(
+            client,
+            submitted_by or submitter(),
+            keep_folders=planner.keep_folders,
+            before_sending=before_sending,
+        )
         submitted = submission.submit(jobs)
     notes += (note for one in submitted for note in one.notes)
     ids, shots = submission.shown, tuple(submission.shots.values())

@@ -114,9 +114,9 @@ def engine_options(renderer: Engine[Any], spec: JobSpec, scene: str = "") -> Any
     return options_from(renderer, given)
 
 
-def with_absolute_paths(spec: JobSpec) -> JobSpec:
-    """Return a spec that means the same in a process with another current folder."""
-    here = os.getcwd()
+def with_absolute_paths(spec: JobSpec, here: str = "") -> JobSpec:
+    """Return a spec that means the same in a process whose current folder is not `here`. The default is this process's."""
+    here = here or os.getcwd()
     paths = {
         name: os.path.join(here, value)
         for name, one in FIELDS.items()

@@ -12,6 +12,7 @@ import re
 import time
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import trio
@@ -67,13 +68,13 @@ class AddonInbox:
             }
         return {}
 
+    def _requests(self) -> dict[JobId, Path]:
+        named = {job: folder / _REQUEST for job, folder in self._folders().items()}
+        return {job: file for job, file in named.items() if os.path.exists(file)}
+
     async def _take_new(self) -> None:
         async with self._taking:
-            new = {
-                job: folder / _REQUEST
-                for job, folder in self._folders().items()
-                if (folder / _REQUEST).exists()
-            }
+            new = self._requests()
             if not new:
                 return
             await load_module("mesh.services.jobs.inbox_submitting")
@@ -83,10 +84,9 @@ class AddonInbox:
                 if job not in self._store.records and job not in self._store.deleted:
                     with suppress(FileNotFoundError):  # the add-on has taken it back
                         await self._store.keep(await trio.to_thread.run_sync(read_request, job, file))
+                # The file has all of Blender's variables, and the record only those that are needed.
                 with suppress(OSError):
-                    files.remove(
-                        file
-                    )  # it has all of Blender's variables, and the record only those that are needed
+                    files.remove(file)
             self._arrived.set()
             self._host.touch()
 
@@ -131,13 +131,17 @@ class AddonInbox:
     async def _submit(self, record: PendingRecord) -> None:
         """Raises the errors that may pass, such as those of a node that is still starting."""
         await load_module("mesh.services.jobs.inbox_submitting")
-        from mesh.services.jobs.inbox_submitting import submit_request
-        from mesh.services.jobs.pending_update import cancel_jobs
+        from mesh.services.jobs.inbox_submitting import submit_request, withdraw
 
         host, name = self._host, record.request.name
         try:
             shot, notes = await trio.to_thread.run_sync(
-                submit_request, record, host.config, host.paths, abandon_on_cancel=True
+                submit_request,
+                record,
+                host.config,
+                host.paths,
+                partial(self._store.waits, record.job),
+                abandon_on_cancel=True,
             )
         except MeshError:
             raise
@@ -148,11 +152,17 @@ class AddonInbox:
             if is_wanted := self._store.waits(record.job):
                 started = JobId(bytes.fromhex(shot.jobs[0])) if shot.jobs else None
                 await self._store.keep_now(
-                    replace(record, started=started, ended_ms=unix_ms(), outcome=shot, notes=notes)
+                    replace(
+                        record,
+                        started=started,
+                        ended_ms=unix_ms(),
+                        outcome=replace(shot, deferred=""),
+                        notes=notes,
+                    )
                 )
         self._store.reasons.pop(record.job, None)
         if not is_wanted:
-            await trio.to_thread.run_sync(cancel_jobs, host.paths, shot.jobs, abandon_on_cancel=True)
+            await trio.to_thread.run_sync(withdraw, record, host.paths, shot.deferred, abandon_on_cancel=True)
         elif shot.action is UpdateAction.FAILED:
             host.say("scene-warning", f"{name} was refused: {shot.reason}", record.job)
         host.touch()

@@ -5,17 +5,16 @@ from __future__ import annotations
 import json
 import os
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import nullcontext, suppress
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 
-from mesh.api.bodies.core import PendingRequest
+from mesh.api.bodies.core import JobAction, PendingRequest
 from mesh.api.bodies.plans import ShotPlan, UpdateAction
 from mesh.api.client import ApiClient
 from mesh.api.convert import from_json, to_json
-from mesh.api.errors import NodeGone, NoNode
+from mesh.api.errors import NodeGone, NoNode, RefusedByNode
 from mesh.blocks.errors import FileChanged
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
@@ -23,16 +22,20 @@ from mesh.engines.file_map import is_temporary
 from mesh.engines.options import pack
 from mesh.errors import MeshError
 from mesh.jobs.planning.plan import PlannedJob
-from mesh.jobs.planning.whole import plan_and_submit
+from mesh.jobs.planning.submitting import render_ticket
+from mesh.jobs.planning.whole import StatusUnknown, plan_and_submit
 from mesh.jobs.spec.arguments import spec_from_arguments
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.options import chosen_scenes, engine_options, guess_engine, with_absolute_paths
 from mesh.jobs.submission import submitter
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.builds import BLENDER
+from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import parse_frames
 from mesh.model.ids import JobId
+from mesh.model.status import JobState
 from mesh.model.words import listed
+from mesh.node.errors import JobHasEnded
 from mesh.node.journal.writer import unix_ms
 from mesh.services.jobs.pending_plan import node_caller
 from mesh.services.jobs.pending_shelf import PendingRecord
@@ -67,14 +70,12 @@ def read_request(job: JobId, file: Path) -> PendingRecord:
     request = PendingRequest("animation", submitter(), "", "", (1,), None, BLENDER, b"")
     try:
         given = from_json(InboxRequest, json.loads(file.read_bytes()))
-        request = replace(request, name=given.name)
-        spec = with_absolute_paths(
-            replace(spec_from_arguments(given.arguments), folder=given.folder, deliver=True)
-        )
+        request = replace(request, name=given.name, scene=os.path.join(given.folder, *given.arguments[:1]))
+        spec = replace(spec_from_arguments(given.arguments), deliver=True, ticket=f"add-on/{job.hex()[:32]}")
+        spec = with_absolute_paths(spec, given.folder)
         renderer = guess_engine(spec.engine, spec.files)
         request = replace(
             request,
-            scene=str(spec.scenes[0]),
             folder=spec.folder,
             frames=parse_frames(spec.frames or "1"),
             engine=renderer.name,
@@ -99,28 +100,56 @@ def read_request(job: JobId, file: Path) -> PendingRecord:
 
 
 def submit_request(
-    record: PendingRecord, config: NodeConfig, paths: Paths
+    record: PendingRecord, config: NodeConfig, paths: Paths, is_wanted: Callable[[], bool]
 ) -> tuple[ShotPlan, tuple[str, ...]]:
-    """Return what was done, with the rendering job first, and the notes. Raises NoNode and NodeGone."""
+    """Return what was done, with the rendering job first, and the notes. Raises NoNode, NodeGone and StatusUnknown."""
     request = record.request
     spec, config = from_json(JobSpec, request.spec), _with_blender(config, record.blender)
+
+    def check_wanted() -> None:
+        if not is_wanted():  # it must not take the files of an earlier job
+            raise JobHasEnded(name=request.name, state=JobState.CANCELLED, action="submit")
+
+    def check(jobs: Sequence[PlannedJob]) -> None:
+        check_wanted()
+        _check_unchanged(record.as_of_ns, jobs)
+
+    withdraw(record, paths)
     with ApiClient.connect(paths) as client, temporary_scope():
         caller = node_caller(config, paths, lambda _spec: nullcontext(client))
         caller = replace(caller, config=config, environment=request.environment, resumes=record.job.hex())
         try:
-            summary = plan_and_submit(
-                client, spec, caller, request.submitter, partial(_check_unchanged, record.as_of_ns)
-            )
-        except (NoNode, NodeGone):
+            summary = plan_and_submit(client, spec, caller, request.submitter, check, check_wanted)
+        except (NoNode, NodeGone, StatusUnknown):
             raise
         except MeshError as error:
             reason = " ".join(str(_explained(part, request.name)) for part in error.each)
             return ShotPlan(request.name, UpdateAction.FAILED, reason), ()
-    action = UpdateAction.SUBMIT if summary.jobs else UpdateAction.NONE
-    shot = summary.shots[0] if summary.shots else ShotPlan(request.name, action, "")
-    # An update that has to wait has become a record of its own.
-    jobs = tuple(job.job for job in summary.jobs if job.job != shot.deferred)
-    return replace(shot, jobs=jobs, deferred=""), tuple(note.text for note in summary.notes)
+        action = UpdateAction.SUBMIT if summary.jobs else UpdateAction.NONE
+        shot = summary.shots[0] if summary.shots else ShotPlan(request.name, action, "")
+        # An update that has to wait has become a record of its own.
+        jobs = tuple(job.job for job in summary.jobs if job.job != shot.deferred)
+        for job in jobs[:1]:
+            _cancel_displaced(client, job)
+    return replace(shot, jobs=jobs), tuple(note.text for note in summary.notes)
+
+
+def withdraw(record: PendingRecord, paths: Paths, deferred: str = "") -> None:
+    """Delete the jobs that a request has created. An attempt that was interrupted may have left some, without their movies."""
+    ticket = (record.request.spec or {}).get("ticket")
+    with ApiClient.connect(paths) as client:
+        made = [job.job for job in client.jobs() if render_ticket(job.ticket) == ticket]
+        if jobs := [*made, *filter(None, [deferred])]:
+            client.delete_jobs(*jobs)
+
+
+def _cancel_displaced(client: ApiClient, job: str) -> None:
+    """Cancel the jobs that have lost all their files to this one, and have no movie or package left to write."""
+    for other in client.delivery(job).displaced:
+        with suppress(RefusedByNode):  # it has ended or was deleted
+            has_parts = any(part.part_of == other and part.delivery in UNDER_WAY for part in client.jobs())
+            if client.job(other).status.delivery is DeliveryState.REPLACED and not has_parts:
+                client.act(other, JobAction.CANCEL)
 
 
 def _explained(error: MeshError, name: str) -> MeshError:
@@ -138,7 +167,7 @@ def _with_blender(config: NodeConfig, program: str) -> NodeConfig:
 
 
 def _check_unchanged(since_ns: int, jobs: Sequence[PlannedJob]) -> None:
-    """The upload notices later changes by itself. Raises ChangedSinceRequest."""
+    """The upload detects later changes. Raises ChangedSinceRequest."""
     for job in jobs:
         if job.scene.prepared is None or (job.update and job.update.is_deferred):
             continue

@@ -20,7 +20,7 @@ from mesh.api.legacy.settings import read_options
 from mesh.errors import MeshError
 from mesh.jobs.results.versions import shot_key
 from mesh.model.delivery import DeliveryState
-from mesh.model.frames import format_frames
+from mesh.model.frames import covers, format_frames
 from mesh.model.ids import DIGEST_SIZE, JobId, short
 from mesh.model.start_time import read_start
 from mesh.model.status import FrameStatus, JobState, JobStatus
@@ -150,8 +150,21 @@ class PendingJobs:
             frame_timeout=math.ceil(request.terms.frame_timeout),
             max_nodes=request.terms.max_nodes,
             start_ms=_start_ms(request.terms.start_at),
-            superseded=bool((record.is_update or record.is_from_inbox) and record.ended_ms)
-            and self._host.newest_ms(request.name) > record.submitted_ms,
+            superseded=self._is_superseded(record),
+        )
+
+    def _is_superseded(self, record: PendingRecord) -> bool:
+        """A refused request of the add-on stays in sight until the same frames of the same file are requested again."""
+        request = record.request
+        if not record.ended_ms:
+            return False
+        if not record.is_from_inbox:
+            return record.is_update and self._host.newest_ms(request.name) > record.submitted_ms
+        return any(
+            later.as_of_ns > record.as_of_ns
+            and (later.request.name, later.request.scene) == (request.name, request.scene)
+            and (record.request.spec is None or covers(later.request.frames, request.frames))
+            for later in self._store.records.values()
         )
 
     def detail(self, job: JobId) -> JobDetail:
