@@ -173,6 +173,10 @@ def test_a_frame_that_lacks_memory_is_rendered_again_with_the_files_persistent_d
     (warning,) = warnings
     assert "--no-persistent-data" in warning
 
+    session.turn_to(session._scene)
+    render(session, 2, control)
+    assert warnings == [warning] * 2, "the next job tries it again"
+
 
 def test_another_failure_is_not_blamed_on_persistent_data(opened):
     with pytest.raises(FrameFailed, match="SIGABRT"):

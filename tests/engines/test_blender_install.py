@@ -86,7 +86,9 @@ def test_a_release_that_pypi_lacks_comes_from_blender_org(mirror):
     fails("4.4.9", r"PyPI does not have it.*4\.4\.9\.sha256 does not exist")
 
 
-def test_what_blender_org_refuses_comes_from_its_mirrors(mirror, tmp_path, monkeypatch):
+def test_a_refused_archive_comes_from_the_mirrors_but_a_checksum_only_if_the_owner_agrees(
+    mirror, tmp_path, monkeypatch
+):
     with running_mirror(tmp_path / "second") as second:
         monkeypatch.setattr(releases, "OFFICIAL_MIRRORS", second.url)
         mirror.add("4.5.3")
@@ -97,10 +99,14 @@ def test_what_blender_org_refuses_comes_from_its_mirrors(mirror, tmp_path, monke
         fails("4.5.3", "does not match its SHA-256")
         mirror.forbidden = ("",)
         fails("4.4.3", r"cannot be read \(Forbidden\)\. ", mirror=mirror.url)
-        fails("4.2.1", r"\(Forbidden\), and .* does not exist")
-        get("4.4")
+        fails("4.2", r"\(Forbidden\), and .* does not exist")
+        fails("4.4", f'set `mirror = "{second.url}"`')
+        get("4.4", mirror=second.url)
+        mirror.forbidden = (".xz",)
+        second.publish("4.5.3", mirror.add("4.5.3").read_bytes())
+        get("4.5.3")
 
-    assert installed() == ["4.4.3"]
+    assert installed() == ["4.4.3", "4.5.3"]
 
 
 def test_the_error_for_a_missing_release_names_one_that_exists(mirror):

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from mesh.engines.blender.builds import BuildLocation
+from mesh.engines.blender.cards import KINDS
 from mesh.engines.blender.program import Program
 from mesh.engines.blender.session import BlenderSession
 from mesh.engines.blender.settings import Options
@@ -64,6 +65,13 @@ assert use_devices(scene, "cuda", ["cuda:0"]) == ["cuda"] and used() == {"CUDA_1
 print("as expected", flush=True)
 os._exit(0)
 """
+
+
+def test_the_node_and_blender_prefer_the_same_kinds_of_card():
+    assert (
+        f"KINDS = {tuple(map(str.upper, KINDS))}".replace("'", '"')
+        in Path(ENGINE, "inside/machine.py").read_text()
+    )
 
 
 def test_cycles_gets_the_cards_asked_for_or_there_is_an_error(blender: Path) -> None:

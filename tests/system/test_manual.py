@@ -72,7 +72,7 @@ def share_blender(source: Computer, target: Computer) -> None:
     homes = [Path(machine.environment["HOME"]) for machine in (source, target)]
     engines = ".local/share/mesh/engines/blender"
     shutil.copytree(homes[0] / engines, homes[1] / engines, symlinks=True, copy_function=os.link)
-    (probes,) = homes[0].glob(".local/**/pipx/venvs/*/var/mesh-kernels/blenders.json")
+    (probes,) = homes[0].glob(".local/**/pipx/venvs/*/var/mesh-kernels/blenders-2.json")
     copy = homes[1] / probes.relative_to(homes[0])
     copy.parent.mkdir(parents=True, exist_ok=True)
     copy.write_text(probes.read_text().replace(*map(str, homes)))

@@ -128,7 +128,7 @@ def test_blender_gets_the_metal_device_without_which_it_does_not_start(monkeypat
 
 
 @pytest.mark.parametrize("gpu", [False, True])
-def test_only_a_gpu_job_may_register_as_an_application_and_it_cannot_launch_another(monkeypatch, gpu):
+def test_only_a_gpu_job_may_register_as_an_application(monkeypatch, gpu):
     applied = []
     monkeypatch.setattr(sandbox, "_apply", applied.append)
 

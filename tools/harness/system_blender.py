@@ -53,7 +53,7 @@ def share_probes(target: Path) -> None:
     """Copy what this installation knows about its Blenders to another's `Paths.probes`. Probing one takes five starts."""
     target.mkdir(parents=True, exist_ok=True)
     with suppress(FileNotFoundError):
-        shutil.copy(Paths.locate({}).probes / "blenders.json", target)
+        shutil.copy(Paths.locate({}).probes / "blenders-2.json", target)
 
 
 @contextmanager

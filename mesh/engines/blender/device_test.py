@@ -26,7 +26,8 @@ def render_test_frames(
 ) -> Iterator[DeviceResult]:
     """Detect each Blender's devices again, because drivers may have changed, and test them. Raises BadConfig."""
     tell("Looking for the devices of each Blender. This starts each one several times, and can take minutes.")
-    for found in look(settings, refresh=lambda known: known.version.startswith(build)):
+    looked = look(settings, refresh=lambda known: known.version.startswith(build))
+    for found in looked:
         if not found.version.startswith(build):
             continue
         if found.problem:
@@ -35,7 +36,7 @@ def render_test_frames(
         for device, name in _devices(found, settings):
             tell(f"Rendering with Blender {found.version} on {device}.")
             yield _render(found.program, found.version, settings, device, name)
-        for kind, name, message in blocked_devices(found, settings):
+        for kind, name, message in blocked_devices(found, looked, settings):
             yield DeviceResult(
                 "blender", found.version, kind, name, ok=False, error=message.partition(". ")[0] + "."
             )
@@ -48,7 +49,7 @@ def render_on_cpu(settings: Mapping[str, object], seconds: float) -> DeviceResul
     result = _render(
         BuildLocation.read(builds[0].place).program, builds[0].name, settings, "cpu", "", seconds
     )
-    return result if result.ok or result.seconds < seconds else None
+    return result if result.ok or result.seconds < round(seconds, 1) else None
 
 
 def _devices(found: Found, settings: Mapping[str, object]) -> Iterator[tuple[str, str]]:

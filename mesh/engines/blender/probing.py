@@ -19,7 +19,7 @@ from mesh.engines.sandbox.gpu_environment import driver_paths
 from mesh.engines.sandbox.launch import launch, node_environment, wrapping
 from mesh.engines.sandbox.setting import KEY, how_to_turn_off
 from mesh.lazy.dataclasses import dataclass
-from mesh.system import commands, sandbox
+from mesh.system import commands, locations, sandbox
 from mesh.system.child import Child
 from mesh.system.staging import staging_folder
 
@@ -126,6 +126,11 @@ class BlenderProber:
         # The run outside comes first. NVIDIA's driver creates its device files on first use, through a setuid
         # program that cannot work in the sandbox.
         listed, crashed = self.outside()._list_cards(KINDS)
+        if len(crashed) == len(KINDS):  # no machine has every driver, so the cause is another
+            logger.warning(
+                "%s cannot use graphics cards on this machine: %s", self.program, crashed[KINDS[0]]
+            )
+            crashed = {}
         blocked = [(kind, "", _CRASHES.format(kind=kind, error=error)) for kind, error in crashed.items()]
         for kind, name, reason in listed.value.get("unusable", ()):
             blocked.append((kind, name, _UNUSABLE[reason].format(kind=kind, name=name, series=series)))
@@ -171,7 +176,8 @@ class BlenderProber:
     def _cpu_jobs_draw(self, drawing: Answer) -> bool:
         """A software driver needs none of the access that only GPU jobs get."""
         if _quality(drawing) == 2 and self.sandboxed:
-            return bool(self.ask({"has_driver": {}})["has_driver"].value)
+            # On macOS the attempt is known to abort, which would show the user a crash report.
+            return locations.SYSTEM != "macos" and bool(self.ask({"has_driver": {}})["has_driver"].value)
         return _quality(drawing) > 0
 
     def _better_driver_outside(self, inside: Answer) -> str:

@@ -54,7 +54,7 @@ _BAKED_AGAIN = (
 )
 _COMPOSITED_ON_CPU = (
     "the compositor is set to GPU, but ran on the CPU on a machine where this job has no graphics driver. "
-    "Pixels can differ slightly. Set its device to CPU in the file, or on Linux install libegl1 there"
+    "Pixels can differ slightly. Set its device to CPU in the file, or install libegl1 on that machine, if it has Linux, and run `mesh engines test` there"
 )
 _DATA_FREED = (
     "Blender ran out of memory with Persistent Data, which the farm turns on, so that machine continues without it. "
@@ -122,6 +122,9 @@ class BlenderSession(Session):
         self._probes = ProbeBackoff()
         self._monitor.begin_job()
         self._warnings.begin_job()
+        if self._may_force_data != type(self)._may_force_data:  # only the last job ran out of memory
+            del self._may_force_data
+            self.close()
         if self._monitor.has_unknown or not _one_blender_does(before, scene):
             self.close()
         if self._blender is not None:

@@ -6,9 +6,16 @@ import ctypes
 import sys
 
 if sys.platform == "win32":
+    _AVX2 = 40  # PF_AVX2_INSTRUCTIONS_AVAILABLE
 
     def has_avx2() -> bool:
-        return bool(ctypes.WinDLL("kernel32").IsProcessorFeaturePresent(40))  # PF_AVX2_INSTRUCTIONS_AVAILABLE
+        """Older releases of Windows do not know this feature, and report it as absent."""
+        import _cycles
+
+        return (
+            bool(ctypes.WinDLL("kernel32").IsProcessorFeaturePresent(_AVX2))
+            or "AVX2" in _cycles.system_info()
+        )
 
 elif sys.platform == "darwin":
 

@@ -67,7 +67,7 @@ def fetch_release(task: InstallTask, work: Workspace) -> None:
 
 
 def _fetch(task: InstallTask, place: str, read: Callable[[str], _Result]) -> _Result:
-    """Each file is requested from blender.org first, so that the checksum comes from there if possible."""
+    """Read from blender.org, or from its mirrors if it refuses."""
     try:
         return read(place)
     except DownloadRefused as refusal:
@@ -98,7 +98,16 @@ def _alternative(task: InstallTask, folder: str, release: str) -> str:
 
 def _checksum(task: InstallTask, place: str, name: str) -> str:
     line = rf"^[ \t]*([0-9a-fA-F]{{64}})[ \t]+\*?(?:\./)?{re.escape(name)}[ \t\r]*$"
-    found = re.search(line, _fetch(task, place, read_text), re.MULTILINE)
+    try:
+        found = re.search(line, read_text(place), re.MULTILINE)
+    except DownloadRefused as refusal:
+        if task.config.mirror:
+            raise
+        # Third parties run the mirrors, so only the owner may decide to trust their checksums.
+        advice = (
+            f'if you trust its mirrors, set `mirror = "{OFFICIAL_MIRRORS}"` under [installs] in mesh.toml'
+        )
+        raise SourceFailed(f"{refusal} ({advice})") from refusal
     if found is None:
         raise SourceFailed(f"{place} has no checksum for {name}")
     return found[1].lower()
