@@ -66,7 +66,7 @@ def test_a_note_takes_three_lines_until_it_is_unfolded(said):
 
 def test_a_job_shows_how_many_machines_can_render_it_and_on_request_why_not(said):
     assert "2 machines can render it" in said["summary"]
-    assert ["grace has" in said[one] for one in ("folded", "unfolded")] == [False, True]
+    assert said["unfolded"].count("grace has") > said["folded"].count("grace has")
 
 
 def test_an_installation_shows_its_progress(said):

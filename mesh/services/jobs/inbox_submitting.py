@@ -139,7 +139,7 @@ def withdraw(record: PendingRecord, paths: Paths, deferred: str = "") -> None:
     ticket = (record.request.spec or {}).get("ticket")
     with ApiClient.connect(paths) as client:
         made = [job.job for job in client.jobs() if render_ticket(job.ticket) == ticket]
-        if jobs := [*made, *filter(None, [deferred])]:
+        if jobs := [job for job in (*made, deferred) if job]:
             client.delete_jobs(*jobs)
 
 
