@@ -41,7 +41,7 @@ def test_a_frame_that_cannot_be_written_leaves_the_folder_as_it_was(
     ("name", "delivered"),
     [
         ("cameras/left_7.json", "cameras/left_7.json"),
-        ("0007/camera.json", "0007/camera.json"),
+        ("sh0010/package.json", None),
         ("test_0007.py", "test_0007.py.data"),
         ("v1/package.json", None),
         ("REQUIR~1.TXT", None),

@@ -44,6 +44,11 @@ def _(scene):
 def _(scene):
     os.makedirs(output(scene) + "/cameras", exist_ok=True)
     write(output(scene) + "/cameras/camera_%d.json" % scene.frame_current, scene.frame_current)
+@on("render_post")
+def _(scene):
+    os.makedirs(bpy.path.abspath("//sh0010"), exist_ok=True)
+    write(bpy.path.abspath("//sh0010/hero_%d.json" % scene.frame_current), 0)
+    write(output(scene) + "/cam_v0002.%04d.json" % scene.frame_current, 0)
 """,
     "moves": """
 @on("render_init")
@@ -93,6 +98,9 @@ def _(scene):
     scene.render.filepath = "HOME/out/shot."
     write("HOME/out/meta_%04d.json" % scene.frame_current, 0)
 """,
+    "saves_hard_coded": """
+on("render_write")(lambda scene: bpy.data.images["Render Result"].save_render("HOME/out/meta_0001.png"))
+""",
     "escapes": """
 on("render_pre")(lambda scene: setattr(*slot(scene), "../../up_"))
 """,
@@ -100,7 +108,11 @@ on("render_pre")(lambda scene: setattr(*slot(scene), "../../up_"))
 on("render_pre")(lambda scene: setattr(scene.render.image_settings, "file_format", "JPEG"))
 """,
 }
-OUTPUTS = {"tokens": "//out/$camera/take.", "absolute": "HOME/out/shot."}
+OUTPUTS = {
+    "tokens": "//out/$camera/take.",
+    "absolute": "HOME/out/shot.",
+    "saves_hard_coded": "HOME/out/shot.",
+}
 COMPARED = ("observes", "moves", "moves_late")
 
 
@@ -132,6 +144,10 @@ for name, script in SCRIPTS.items():
     scene.view_settings.view_transform, scene.render.use_motion_blur = "Standard", name == "observes"
     scene.render.filepath = OUTPUTS.get(name, "//out/shot.").replace("HOME", home)
     add_file_output(scene)
+    if name == "observes":  # a cache in the same folder as the output
+        scene.objects["Cube"].modifiers.new("Nodes", "NODES")
+        if hasattr(modifier := scene.objects["Cube"].modifiers["Nodes"], "bake_directory"):
+            modifier.bake_directory = "//"
     text = bpy.data.texts.new("handlers.py")
     text.write(HELPERS + script.replace("HOME", home))
     text.use_module = True

@@ -155,10 +155,11 @@ def test_a_job_delivers_a_scripts_files_with_receipts(scenes_of, node, tmp_path)
     assert all(receipts.own(str(file)) for file in delivered.values())
 
 
+@pytest.mark.parametrize("name", ["hard_coded", "saves_hard_coded"])
 def test_a_job_fails_once_if_a_script_writes_to_the_output_by_a_fixed_absolute_path(
-    scenes_of, node, tmp_path
+    scenes_of, node, tmp_path, name
 ):
-    case = scenes_of(USUAL) / "hard_coded"
+    case = scenes_of(USUAL) / name
 
     done = mesh_command(
         node, "submit", str(case / "shot" / "shot.blend"), "--allow-scripts", "-o", str(tmp_path)

@@ -38,8 +38,8 @@ _PICTURE = re.compile(
 )
 """Endings of what renderers write beside a frame."""
 _NOTES = (".txt", ".log", ".json", ".csv")
-_NUMBERED = re.compile(r"\d{4}|(?<![~\d])\d[^/]*\.[^/]*$")
-"""A name with a frame's number. Programs read files such as `package.json` because of their names, but none of these."""
+_NUMBERED = re.compile(r"(?<![~\d])\d[^/]*\.[^/]*$")
+"""A file's own name with a number in it. Programs read files such as `package.json` because of their names, but none of these."""
 
 
 class BadFiles(MeshError):

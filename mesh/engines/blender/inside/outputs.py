@@ -36,9 +36,10 @@ _FORESEEN = re.compile(r"([^{}]*/)?[^#{}/]*(#+[^#{}./]*)?")
 """Names of which it is sure what Blender makes: without templates, and without what it could take for an ending."""
 _FORMATTED = re.compile(r"\{\w+:[#.]+\}")
 """A template with a number format, such as `{resolution_x:####}`. Its colon does not reach the file's name."""
+_RENDER_HANDLER = "render_|composite_"
 _TOUCHES_OUTPUT = re.compile(
-    r"""render\.filepath|frame_path|base_path|file_slots|file_output_items|File Output|OUTPUT_FILE"""
-    r"""|save_render|write_text|write_bytes|open\(.*["'][wax][bt+]*["']"""
+    rf"""handlers\.({_RENDER_HANDLER})|(?<!bpy\.data\.)filepath|frame_path|base_path|file_slots|file_output_items"""
+    r"""|\.(directory|file_name)\b|\.(save|write_)\w*\(|open\(.*["'][wax][bt+]*["']|shutil|os\.re(name|place)|subprocess"""
 )
 """Code that may move the output, or write files beside it."""
 
@@ -257,9 +258,16 @@ def has_formatted_names(scene: Any) -> bool:
 
 def has_scripted_output() -> bool:
     """Whether the file's scripts, or the add-ons that have handlers, may change or extend the output. No script is run for this."""
-    handlers = (one for group in bpy.app.handlers if isinstance(group, list) for one in group)
-    files = {handler.__code__.co_filename for handler in handlers if hasattr(handler, "__code__")}
-    sources = ["".join(linecache.getlines(file)) for file in files if is_in_profile(file)]
+    of_addons = [
+        (name, handler.__code__.co_filename)
+        for name in dir(bpy.app.handlers)
+        if isinstance(handlers := getattr(bpy.app.handlers, name), list)
+        for handler in handlers
+        if hasattr(handler, "__code__") and is_in_profile(handler.__code__.co_filename)
+    ]
+    if any(re.match(_RENDER_HANDLER, name) for name, _ in of_addons):
+        return True
+    sources = ["".join(linecache.getlines(file)) for _, file in of_addons]
     if any(text.use_module for text in bpy.data.texts):  # such a text may import the others
         sources += (text.as_string() for text in bpy.data.texts)
     return any(map(_TOUCHES_OUTPUT.search, sources))

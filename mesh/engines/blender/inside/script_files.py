@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 
 from .links import is_link, link_file, link_folder
+from .volumes import WINDOWS
 
 _CACHES = re.compile(r"__pycache__|BL_proxy|blender_tx|blendcache_.*")
 _FOLDER, _LINK = "folder", "link"
@@ -58,7 +59,9 @@ class WritableView:
     def open_file(self, path: str) -> None:
         """Prepare a write. The file's folder is created, because empty folders are not uploaded."""
         self.open_folder(os.path.dirname(path), create=True)
-        if path in self._known and os.path.isfile(path) and (is_link(path) or os.stat(path).st_nlink > 1):
+        # Examining a path that does not exist would report it as missing. Only Windows has hard links in the view.
+        is_linked = is_link(path) or (WINDOWS and os.path.isfile(path) and os.stat(path).st_nlink > 1)
+        if path in self._known and is_linked and os.path.isfile(path):
             # `copyfile` would look for the copy first, which counts as a missing file.
             with open(path, "rb") as uploaded, open(f"{path}@", "wb") as copy:
                 shutil.copyfileobj(uploaded, copy)

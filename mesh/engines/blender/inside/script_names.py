@@ -16,8 +16,8 @@ from .script_files import is_within
 
 _NUMBER = re.compile(r"\d+")
 _PADDING = 4
-_PICTURE = re.compile(r"\.(png|exr|jpe?g|tiff?|tga|bmp|webp|hdr)$", re.IGNORECASE)
-_NUMBERED = re.compile(r"\d{4}|(?<![~\d])\d[^/]*\.[^/]*$")
+_PICTURE = re.compile(r"\.(png|exr|jpe?g|tiff?|tga|bmp|webp|avif|hdr|dpx|cin|jp2|j2c|rgb)$", re.IGNORECASE)
+_NUMBERED = re.compile(r"(?<![~\d])\d[^/]*\.[^/]*$")
 """The names that `payloads/finished.py` accepts for other files than pictures."""
 _NOT_PORTABLE = re.compile(r'[<>:"|?\\\x00-\x1f]|(?<=.)\*|(?<![^/])\.|[. ](?=/|$)')
 """What would hide a file, and what some systems do not allow."""
@@ -52,6 +52,10 @@ class FrameLayout:
         """An output folder above the .blend, such as /tmp, does not make the whole project output."""
         top = self.blend_folder if is_within(path, self.blend_folder) else ""
         return any(is_within(path, folder) and is_within(folder, top) for folder in self.folders)
+
+    def has_written(self, path: str) -> bool:
+        """Whether a file comes from a node or from Python code."""
+        return path in self.written_at or any(writes(one, self.frame, path) for one in self.node_files)
 
     def name_of(self, path: str) -> tuple[str, bool]:
         """Return a file's name and whether it is shared. The name is empty if the file is not part of the output."""
@@ -114,7 +118,10 @@ def writes(pattern: re.Pattern[str], frame: int, path: str) -> bool:
 
 
 def number_in(name: str) -> int | None:
-    """Return the number that looks most like a padded frame number. One name can thus belong to only one frame."""
-    numbers = reversed(_NUMBER.findall(re.sub(r"\.\d*[^\d./][^./]*$", "", name)))  # without the extension
-    best = max(numbers, key=lambda one: (min(len(one), _PADDING), one.startswith("0")), default=None)
+    """Return the number that looks most like a frame's. It depends on the name alone, so one name belongs to only one frame."""
+    folder, _, file = re.sub(r"\.\d*[^\d./][^./]*$", "", name).rpartition("/")  # without the extension
+    if padded := re.search(r"(\d{4,})$", file) or re.search(r"(?<![^/])(\d{4,})$", folder):
+        return int(padded[1])
+    numbers = reversed(_NUMBER.findall(file) or _NUMBER.findall(folder))
+    best = max(numbers, key=lambda one: min(len(one), _PADDING), default=None)
     return None if best is None else int(best)

@@ -15,6 +15,7 @@ from typing import Any
 
 import bpy
 
+from .disk import CACHE_EXTENSIONS
 from .frame_shape import main_files
 from .names import names
 from .outputs import write_all
@@ -169,6 +170,7 @@ class ScriptedOutput:
         stem, extension = os.path.splitext(os.path.normpath(file))
         for name in self._pictures:
             path = stem + name[1:].removesuffix(render.file_extension) + extension
+            tell("output", [path])
             with suppress(FileNotFoundError):  # the session reports that
                 self._kept[path] = name, self._gather(path, os.link)
 
@@ -218,7 +220,6 @@ class ScriptedOutput:
         if len(found) > _MAX_FILES:
             tell("refused", _TOO_MANY)
         self._remove(done.intersection(written))
-        tell("output", list(self._kept))
         self.files = sorted(found.items(), key=lambda file: (file[0] not in self._pictures, file))
 
     def _sweep(self) -> None:
@@ -243,8 +244,10 @@ class ScriptedOutput:
                 setattr(holder, field, changes[key][1])
 
     def _is_result(self, path: str) -> bool:
-        is_cache = path == bpy.data.filepath or any(is_within(path, folder) for folder in self._caches)
-        return not is_cache and os.path.isfile(path)
+        """A cache's folder may also hold the output."""
+        may_be_cache = path.endswith(CACHE_EXTENSIONS) and any(is_within(path, one) for one in self._caches)
+        is_cache = may_be_cache and not (path in self._kept or self._paths.layout.has_written(path))
+        return not is_cache and path != bpy.data.filepath and os.path.isfile(path)
 
     def _gather(self, path: str, copy: Callable[[str, str], object]) -> str:
         os.makedirs(self._folder, exist_ok=True)

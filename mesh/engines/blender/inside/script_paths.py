@@ -158,12 +158,21 @@ class OutputPaths:
         elif event in ("os.rename", "os.link", "os.symlink"):
             target = arguments[1]
         else:
-            if event == "sys.excepthook" and isinstance(arguments[2], _Unreachable):
-                tell("refused", _FIXED_PATH.format(path=arguments[2].filename))
+            if event == "sys.excepthook":
+                self._on_error(arguments[2])
             return
         if not (self._is_busy or isinstance(target, int) or "__pycache__" in str(target)):
             with self._unobserved():
                 self._before_write(os.path.abspath(os.fsdecode(target)), is_folder=event == "os.mkdir")
+
+    def _on_error(self, error: BaseException) -> None:
+        """Blender's own functions, such as `save_render`, cause no event when they write. Their errors name the file."""
+        paths = [error.filename] if isinstance(error, _Unreachable) else []
+        if isinstance(error, RuntimeError) and re.search("save|write|export", str(error), re.IGNORECASE):
+            paths = re.findall(r"""(?<![^\s'"])/[^'"\n]+""", str(error))
+        for path in paths:
+            if not is_within(path, self._view.root) and self._is_output(self._view.place(path)):
+                tell("refused", _FIXED_PATH.format(path=path))
 
     @contextmanager
     def _unobserved(self) -> Iterator[None]:
