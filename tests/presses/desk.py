@@ -1,5 +1,6 @@
 """The processes of a run: Blenders with a window, which `inside.py` operates, and the node that the add-on starts."""
 
+import io
 import json
 import os
 import re
@@ -51,7 +52,7 @@ class Blender:
         self._environment = {**os.environ, "HOME": str(folder), "TMPDIR": str(folder), "MESH_HOME": str(home)}
         self._environment["MESA_SHADER_CACHE_DIR"] = str(_SHADERS)
         _SHADERS.mkdir(parents=True, exist_ok=True)
-        self._version = version
+        self._version, self._lines = version, io.StringIO()
 
     @property
     def is_running(self):
@@ -66,7 +67,7 @@ class Blender:
     def start(self):
         # The previous X server may still be ending, and then deletes its image.
         self._screen = Path(tempfile.mkdtemp(prefix="screen-", dir=self._folder))
-        address = self._folder / "socket"
+        address, self._pid = self._folder / "socket", None
         address.unlink(missing_ok=True)
         options = (
             "--enable-event-simulate",
@@ -115,7 +116,9 @@ class Blender:
 
     def kill(self):
         if self.is_running:
-            if self._process.poll() is None:
+            if (
+                self._pid and self._process.poll() is None
+            ):  # one that is still starting finds no socket, and exits
                 with suppress(ProcessLookupError):
                     os.kill(self._pid, signal.SIGKILL)
             self._reap()
