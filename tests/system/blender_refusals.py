@@ -107,6 +107,14 @@ def linked(name):
     return wanted.materials[0]
 
 
+def smoke():
+    """Add a volume sequence of which no file exists. New materials are volumes while it is active."""
+    bpy.ops.object.volume_add()
+    thing = bpy.context.object
+    thing.data.filepath, thing.data.is_sequence = "//gone/smoke_0001.vdb", True
+    return thing
+
+
 def script(source):
     text = bpy.data.texts.new("rig_ui.py")
     text.write(source)
@@ -137,6 +145,7 @@ def unread(scene):
     cube(material(gappy), hidden=True).active_material.node_tree.nodes[
         "Image Texture"
     ].image_user.frame_duration = 3
+    smoke().hide_render = True
 
     class LogicTree(bpy.types.NodeTree):
         bl_label, bl_icon = "Logic", "NONE"
@@ -190,6 +199,7 @@ def read(scene):
     )
     cube(linked("library"), hidden=True)
     plate(scene, picture("plate"))
+    smoke()
 
 
 @case
@@ -215,6 +225,11 @@ def driven(_):
     script("import bpy")
     drive(cube(), "[1][0]")
     empty(picture("reference"))
+
+
+@case
+def handled(_):
+    script("import bpy\nbpy.app.handlers.frame_change_pre.append(print)")
 
 
 @case

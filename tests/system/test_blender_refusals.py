@@ -69,7 +69,7 @@ def test_what_no_render_reads_gets_one_note(scene, version):
 def test_a_file_that_any_frame_can_read_is_required(scene, version):
     assert missing(planned(blender_or_skip(version), scene("read", version), frames=(1,))) == {
         *("also_a_reference", "keyed", "driven", "instanced", "cutter", "cutters", "set"),
-        *("later_layer", "override", "aov", "library", "plate"),
+        *("later_layer", "override", "aov", "library", "plate", "smoke_0001"),
     }
 
 
@@ -134,6 +134,12 @@ def test_scripts_are_proposed_first_if_a_driver_needs_them_and_can_then_read_any
     assert without.problems == ()
     assert "may look different without [1][0] (Cube)" in without.notes[-1]
     assert without.options == refused.options, "nodes of every release can render it"
+
+
+def test_scripts_are_proposed_first_if_one_has_a_handler(scene, blender):
+    (problem,) = planned(blender, scene("handled")).problems
+
+    assert problem.remedies[0] == ("--allow-scripts",)
 
 
 @pytest.mark.parametrize("case", ["only_composites", "number_format"])

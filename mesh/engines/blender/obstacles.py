@@ -14,7 +14,7 @@ from mesh.scenes.pack import listed
 _ALLOW, _WITHOUT = "--allow-scripts", "--no-scripts"
 _SCRIPT_ADVICE = {
     _ALLOW: f"Allow it for this job with {_ALLOW}. Or render without it, with {_WITHOUT}.",
-    _WITHOUT: f"No driver needs it, so try {_WITHOUT}, which is Blender's default. Or allow it for this job with {_ALLOW}.",
+    _WITHOUT: f"No driver or handler needs it, so try {_WITHOUT}, which is Blender's default. Or allow it for this job with {_ALLOW}.",
 }
 """By the option that is proposed first."""
 

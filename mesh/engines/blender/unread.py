@@ -33,7 +33,9 @@ def leave_out_unread(blender: Program, facts: Any, wish: Wish[Options], project:
     if not wish.allow_missing:
         scan["sequences"] = read["sequences"]
         scan["numbered"] = [
-            one for one in scan["numbered"] if not one["is_volume"] or one["files"][0][1] not in idle
+            one
+            for one in scan["numbered"]
+            if not one["is_volume"] or idle.isdisjoint(file for _, file in one["files"])
         ]
 
 

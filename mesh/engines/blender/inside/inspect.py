@@ -68,6 +68,7 @@ _IGNORED_LIVE = {
 }
 """A live view needs no camera, and has no compositor or output files."""
 _OPTIX_DENOISER = 2
+_ADDS_HANDLER = re.compile(r"\bhandlers\b")
 _REACHES_DATA = re.compile(r"\b(bpy|self|depsgraph|id_data|eval|exec|getattr|globals|locals|vars)\b|__")
 """The means by which a driver's expression gets at more than its variables."""
 
@@ -195,12 +196,14 @@ def read_files() -> dict[str, Any]:
 def _about_rendered_data(scene: Any, usage: RenderUsage) -> dict[str, object]:
     modules = [f"the Freestyle module {name}" for one in scenes_of(scene) for name in style_modules(one)]
     texts = [f"the text {text.name}" for text in bpy.data.texts if text.use_module]
+    # A handler changes frames as a driver does, and a registered text may import it from another.
+    has_handler = any(_ADDS_HANDLER.search(text.as_string()) for text in bpy.data.texts if texts)
     reaches_data = any(_REACHES_DATA.search(text) for _, (text, _) in _python_drivers())
     drivers = [f"{text} ({name})" for text, name in usage.rendered(_python_drivers)]
     has_osl = any(one.cycles.shading_system for one in of_cycles(scene))
     return {
         "scripts": sorted({*modules, *texts, *drivers}),
-        "needs_python": sorted({*modules, *drivers}),
+        "needs_python": sorted({*modules, *drivers, *(texts if has_handler else ())}),
         "reaches_data": bool(modules or texts or reaches_data),
         "unresolved": list(dict.fromkeys(usage.rendered(unresolved))),
         "undefined": sorted(set(usage.rendered(_undefined))),
