@@ -5,10 +5,11 @@ from __future__ import annotations
 import json
 import os
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext, suppress
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 from mesh.api.bodies.core import JobAction, PendingRequest
 from mesh.api.bodies.plans import ShotPlan, UpdateAction
@@ -161,7 +162,7 @@ def _explained(error: MeshError, name: str) -> MeshError:
 def _with_blender(config: NodeConfig, program: str) -> NodeConfig:
     if not os.path.isfile(program):
         return config
-    settings = config.engines.get(BLENDER, {})
+    settings: Mapping[str, Any] = config.engines.get(BLENDER, {})
     programs = [*settings.get("programs", ()), program]
     return replace(config, engines={**config.engines, BLENDER: {**settings, "programs": programs}})
 
