@@ -95,7 +95,7 @@ class Feature(IntEnum):
     """The node renders Blender scenes without an active camera, and File Output names that format a number."""
     PERSISTENT_DATA = 1 << 38
     """The node obeys `--no-persistent-data`."""
-    SCRIPTED_OUTPUT = 1 << 41
+    SCRIPTED_OUTPUT = 1 << 39
     """The node delivers the files that a Blender script moves or writes, and reads their names in a result."""
 
 

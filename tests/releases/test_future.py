@@ -45,7 +45,7 @@ def test_a_farm_of_this_release_and_a_later_one(tmp_path):
         assert (f" {__version__} " in ours, " 9.0.0 " in theirs) == (True, True)
         assert "rerender" not in ours + theirs  # the list would be too wide with them
         features = " ".join(does(today, "nodes", "first").split())
-        assert f" {', '.join(feature_names(SUPPORTED))}, feature-40 " in features
+        assert f" {', '.join(feature_names(SUPPORTED))}, feature-60 " in features
 
         # A new field that needs no feature keeps no node from rendering.
         noted = submit(first, b"scene", PARTS, frames=2, category="noted")
@@ -53,12 +53,12 @@ def test_a_farm_of_this_release_and_a_later_one(tmp_path):
 
         # A job that needs the new feature waits for a node that has it, and this release does not guess at its results.
         later = submit(first, b"scene", PARTS, frames=2, category="later")
-        job_once(today, later, lambda job: "a release without the feature feature-40" in job.waiting)
+        job_once(today, later, lambda job: "a release without the feature feature-60" in job.waiting)
         job_once(first, later, lambda job: "needs the feature later, which no render node has" in job.waiting)
         for command in (("collect", later, "-o", str(tmp_path / "frames")), ("resubmit", later)):
             refused = types(today, *command)
             assert refused.returncode != 0
-            assert "needs feature-40" in refused.stderr
+            assert "needs feature-60" in refused.stderr
 
         act(first, later, JobAction.PAUSE)
         does(first, "rotate-key")

@@ -23,7 +23,7 @@ from tests.support.sched_bench import ME, Bench, on_disk, request, sent
 from tools.sim.farm import ENGINE, manifest
 
 OLD, SAME, NEW = (NodeId(bytes([letter]) * 32) for letter in b"osn")
-LATER = SUPPORTED | 1 << 40
+LATER = SUPPORTED | 1 << 60
 FEATURES = {OLD: 0, SAME: SUPPORTED, NEW: LATER}
 NEW_REGISTER = Edit(EditName.unknown("encode"), b"", 5, NEW, words=("5-7",))
 NEW_FIELD = Edit(EditName.PRIORITY, b"", 6, NEW, number=4, unknown=dumps(["why"]))
@@ -78,12 +78,12 @@ def test_a_node_passes_on_a_job_of_a_later_release_and_takes_no_part_in_it():
 
 def test_a_job_says_which_feature_no_node_has_and_no_such_node_keeps_its_ledger():
     bench = among(OLD, SAME)
-    job = bench.offered(needing(Feature.EXTENSIBLE_RECORDS | 1 << 40), by=NEW)
+    job = bench.offered(needing(Feature.EXTENSIBLE_RECORDS | 1 << 60), by=NEW)
     bench.peer(NodeId(bytes(32)))
     bench.wait(30)
     views = bench.machine.views
     why = WaitReasons(lambda _node: "desk", views.job).why(views.job(job))
-    assert "needs the feature feature-40, which no render node has" in why
+    assert "needs the feature feature-60, which no render node has" in why
     assert "desk" in why
     assert not views.keeps(job)
 

@@ -29,7 +29,7 @@ class _Loader(SourceFileLoader):
     def get_code(self, fullname):
         source = self.get_source(fullname)
         if fullname == "mesh.model.features":
-            return self._extend(source, lambda cls: "LATER = 1 << 40" if cls.name == "Feature" else "")
+            return self._extend(source, lambda cls: "LATER = 1 << 60" if cls.name == "Feature" else "")
         if any(f"({base}):" in source for base in _ADDITIONS):
             return self._extend(source, _addition, _IMPORTS)
         return super().get_code(fullname)

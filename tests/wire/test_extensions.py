@@ -25,7 +25,7 @@ from mesh.wire.ledger import AuditFact
 from mesh.wire.roster import Statement
 from tests.support.wire_strategies import instances
 
-BASIC, STEREO, DEEP = Feature.EXTENSIBLE_RECORDS, 1 << 40, 1 << 41
+BASIC, STEREO, DEEP = Feature.EXTENSIBLE_RECORDS, 1 << 60, 1 << 61
 SIGNED = (Manifest, Picture, Traits, Tolerance, JobPolicy, Edit, Statement, AuditFact)
 
 
@@ -147,7 +147,7 @@ def test_a_record_can_be_reduced_to_its_released_fields():
 
 
 def test_features_of_later_releases_are_named_by_their_bits():
-    assert feature_names(BASIC | STEREO) == ("extensible-records", "feature-40")
+    assert feature_names(BASIC | STEREO) == ("extensible-records", "feature-60")
     assert SUPPORTED.bit_count() == len(Feature)
 
 
