@@ -234,3 +234,16 @@ def test_two_inputs_of_one_name_are_told_apart():
     for folder in ("here", "moved"):
         assert list(differences(records, recipe("here", "2"), recipe(folder, "2"))) == []
         assert list(differences(records, recipe("here", "2"), recipe(folder, "3"))) == ["film.srt changed"]
+
+
+def test_a_repeated_update_keeps_the_request_that_waits_to_make_the_movie(film):
+    submit(film, ["yard"], "--update")
+    film.set_length("yard", 3)
+    film.farm.set_rendering(False)
+    first, second = (
+        shot_reports(submit(film, ["yard"], "--update", "--deliver", "--json")[1]) for _ in range(2)
+    )
+    assert first["yard"]["deferred"] == second["yard"]["deferred"] != ""
+    film.farm.set_rendering(True)
+    assert {job.verdict for job in settle(film) if not (job.folded or job.hidden)} == {"current"}
+    assert len(film.files()["yard.mp4"]) == 3

@@ -117,20 +117,20 @@ class PlanSubmission:
         ]
         waits, is_deferred, made = awaited_jobs(update, self.shots, ids), update.is_deferred, []
         if not is_deferred:
-            take_up(self.client, job, update)
+            lacks_parts = not has_all and bool(job.movies or job.package)
+            needs_files = lacks_parts and bool(shot.frames) and not update.source
+            is_deferred = needs_files and job.scene.can_wait  # its movie is made once they are written
+            take_up(self.client, job, update, defers=is_deferred and self.may_defer)
             if job.frames:
                 whole = job if has_all else replace(job, movies=(), package=None)
                 renders.append(self._submit(whole, after).hex())
                 made = self.jobs[-1].shown
-            lacks_parts = not has_all and bool(job.movies or job.package)
-            if lacks_parts and (update.source or not shot.frames):
-                made += self._attach(job, update.source)
-            elif (
-                lacks_parts and job.scene.can_wait
-            ):  # its movie is made from the files, once they are written
-                is_deferred, waits = True, renders
-            elif lacks_parts:
+            if is_deferred:
+                waits = renders
+            elif needs_files:
                 shot = replace(shot, left=(*shot.left, "submit it again to make its movie"), stays_stale=True)
+            elif lacks_parts:
+                made += self._attach(job, update.source)
         shot = self.shots[job] = replace(shot, jobs=(*shot.jobs, *(one.hex() for one in made)))
         if not (is_deferred and self.may_defer):
             self.held += [job] * is_deferred

@@ -28,11 +28,15 @@ from mesh.model.traits import Picture
 from mesh.scenes.pack import SceneFile
 
 
-def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate) -> None:
-    """Cancel the shot's older versions, and have its identical jobs render and write what is missing."""
+def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate, *, defers: bool) -> None:
+    """Cancel the shot's older versions, and have its identical jobs render and write what is missing.
+
+    If this update `defers` a part, it takes the place of the one that is waiting, which other shots may wait for.
+    """
     for older in update.superseded:
         with suppress(RefusedByNode):  # it has just ended
-            client.act(older, JobAction.CANCEL)
+            if not defers or client.job(older).status.submitter_node:
+                client.act(older, JobAction.CANCEL)
     for status, frames, is_due in update.continued:
         if (status.movie or status).state is JobState.FAILED or status.frames_failed:
             with suppress(RefusedByNode):  # it was cancelled

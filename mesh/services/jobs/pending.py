@@ -187,10 +187,9 @@ class PendingJobs:
         self._store.forget_old()
         async with self._store.changing if record.is_update else nullcontext():
             for job in self.updates(request.name) if record.is_update else ():
-                if _shot(self._store.records[job].request) == _shot(
-                    request
-                ):  # others may be waiting for its ID
-                    await self._store.keep(replace(self._store.records[job], request=request))
+                waiting = self._store.records[job]
+                if _shot(waiting.request) == _shot(request):  # others may be waiting for its ID
+                    await self._store.keep(replace(waiting, request=request))
                     return job
             await self._store.keep(record)
         await self._tasks.start(self._starter.wait, record.job)
