@@ -165,6 +165,20 @@ def test_the_newer_of_two_jobs_gets_the_files_if_it_may_overwrite(desk: Desk) ->
     assert desk.deliveries.detail(new, 0).displaced == (old.hex(),)
 
 
+def test_a_job_is_displaced_even_if_it_reads_the_new_claim_first(desk: Desk, monkeypatch) -> None:
+    old = desk.submit(1, desk.destination(), "old")
+    install = desk.deliveries._install
+
+    async def after_the_rivals_turn(deliverer) -> None:
+        await desk.deliveries._deliverers[old].check_owners()
+        await install(deliverer)
+
+    monkeypatch.setattr(desk.deliveries, "_install", after_the_rivals_turn)
+    new = desk.submit(1, desk.destination(overwrite=True), "new")
+
+    assert desk.deliveries.detail(new, 0).displaced == (old.hex(),)
+
+
 def test_frames_beyond_a_limit_are_delivered_once_it_is_lifted(desk: Desk) -> None:
     job = desk.submit(2, desk.destination())
     desk.bench.tell(ActOnJob(job, EditName.LIMIT, words=("1",)))

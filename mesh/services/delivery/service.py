@@ -27,7 +27,7 @@ from mesh.model.delivery import UNDER_WAY, DeliveryState, Destination
 from mesh.model.frames import format_frames
 from mesh.model.ids import JobId, short
 from mesh.model.manifest import Manifest
-from mesh.model.status import JobStatus
+from mesh.model.status import ENDED, JobStatus
 from mesh.packages.errors import BadPackageRequest
 from mesh.services.delivery.deliverer import Deliverer, Depot
 from mesh.services.delivery.dispatcher import Dispatcher
@@ -347,12 +347,14 @@ class Deliveries:
         deliverer = self._deliverers.setdefault(new.record.job, new)
         if deliverer is not new:
             deliverer.change(new.record)
-        rivals = [one for one in deliverer.rivals(self._deliverers.values()) if one.due]
+        every = deliverer.rivals(self._deliverers.values())
+        rivals = [one for one in every if one.due or self._has_just_ceded(one, new.record.job)]
         with trio.move_on_after(DISK_SECONDS):
             for other in rivals:
                 due, was_under_way = other.due, other.state() in UNDER_WAY
                 await other.try_to_check_owners()
-                if was_under_way and not deliverer.due.isdisjoint(due - other.due):
+                has_lost = was_under_way and not deliverer.due.isdisjoint(due - other.due)
+                if has_lost or (deliverer is new and self._has_just_ceded(other, new.record.job)):
                     displaced = tuple(dict.fromkeys((*deliverer.record.displaced, other.record.job)))
                     deliverer.change(replace(deliverer.record, displaced=displaced))
         for one in (deliverer, *rivals):
@@ -361,6 +363,11 @@ class Deliveries:
         self._host.revision.bump()
         for one in (deliverer, *rivals):
             await one.try_to_save()
+
+    def _has_just_ceded(self, rival: Deliverer, job: JobId) -> bool:
+        """A rival's own turn may read the claims between the new job's claim and its installation."""
+        view = self._host.views.job(rival.record.job, shares=False) if job in rival.record.ceded_to else None
+        return view is not None and view.state not in ENDED and rival.record.destination.deliver
 
     # --- running --------------------------------------------------------------------------------------
 
