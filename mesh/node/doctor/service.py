@@ -132,17 +132,19 @@ class Doctor:
             errors = self._journal.errors
             sent = [replace(one, error=one.error or errors.get(one.destination, "")) for one in self._urls]
             builds, port = node.presence.meta().engines, self._me.address[1]
-            destinations, seconds = self.destinations(), deadline - trio.current_time()
+            destinations = self.destinations()
 
             def check() -> tuple[list[CheckResult], list[str]]:
                 ports = (("tcp", port), ("udp", port), ("udp", config.discovery.port))
                 found = check_machine(node.paths, config, node.identity, builds, utc_now(), destinations)
-                found += check_rendering(node.paths, config, seconds) if seconds > 0 else ()
                 return [*found, *check_notify(node.paths, config, sent)], [
                     commands.open_port(*one) for one in ports
                 ]
 
             results, opening = await trio.to_thread.run_sync(check, abandon_on_cancel=True)
+            with trio.move_on_at(deadline):  # on a busy machine, just starting its processes can take longer
+                rendering = check_rendering(node.paths, config, deadline - trio.current_time())
+                results += await trio.to_thread.run_sync(list, rendering, abandon_on_cancel=True)
         lines = tuple(
             CheckupLine(one.check, one.severity.value, clipped(one.message, 1024), clipped(one.fix, 1024))
             for one in (*self._check_network(), *node.health.results(), *results)
