@@ -46,9 +46,11 @@ def farm(request, tmp_path_factory):
 def test_every_node_sees_the_others_with_their_ids_and_rights(farm, name):
     ids = {node["name"]: node["node"] for node in farm.facts["nodes"]}
 
-    seen = {node.name: (node.node, node.role) for node in farm.seen_by(name).values()}
+    def seen():
+        return {node.name: (node.node, node.role) for node in farm.seen_by(name).values()}
 
-    assert seen == {one: (ids[one], "admin" if one == "founder" else "artist") for one in NODES}
+    # A probe of the founder's old address may have failed before it started, and it refutes that suspicion later.
+    farm.wait_until(name, seen, {one: (ids[one], "admin" if one == "founder" else "artist") for one in NODES})
 
 
 def test_jobs_keep_their_state_and_their_edits(farm):
