@@ -123,10 +123,10 @@ class Comparison:
         needed = {one.frame for one in states if one.state in (State.MISSING, State.STALE)}
         for path, receipt in self._written(os.path.realpath(pattern.folder), known):
             frame, why = receipt.frame, self.why_stale(receipt.job)
-            if (frame in wanted and not why) or (
-                frame in needed and self.state(frame, path).state is State.PROTECTED
-            ):
-                states.append(self.state(frame, path))
+            is_todays = frame in wanted and not why
+            found = self.state(frame, path) if is_todays or frame in needed else None
+            if found is not None and (is_todays or found.state is State.PROTECTED):
+                states.append(found)
             elif os.path.exists(path) and (
                 not receipt.digest or self._records.receipts.newest(path) == receipt
             ):

@@ -99,7 +99,7 @@ def log_at(path: Path) -> LineLog:
 
 
 def _decode(data: bytes) -> Any:
-    """It takes a third of the time of `json.loads`, and a film has a line for each frame."""
+    """Unlike `json.loads`, it does not detect the encoding or skip spaces. A film has a line for each frame."""
     return _DECODER.raw_decode(data.decode())[0]
 
 
