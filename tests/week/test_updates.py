@@ -189,10 +189,13 @@ def test_an_update_of_some_frames_under_another_name_leaves_the_shot_its_files(f
 
 
 def test_a_file_that_no_plan_names_is_missed_in_a_copied_project(film):
+    edit(film, "van", 7)  # no other test's folder has the same frames
     submit(film, ["van"], "--update")
     copy = film.folder.with_name(f"{film.folder.name}-copy")
     shutil.copytree(film.folder, copy, symlinks=True)
     (copy / "out/van/mask.0002.png").unlink()
+    edit(film, "van")  # the original moves on
+    submit(film, ["van"], "--update")
     code, output = run(film, DESK, "submit", copy / ".some.toml", "--update")
     assert (code, "van: frame 2 is missing" in output) == (0, True), output
     assert (copy / "out/van/mask.0002.png").exists()

@@ -46,15 +46,12 @@ def recognise_copies(records: Records, folder: str, files: Sequence[FileState]) 
                 records.save(copy, replace(recipe, folder=folder, scan={}))
             found.append((path, receipt._replace(job=copy)))
     adopted = {name_key(path) for path, _ in found}
-    for name, receipt in newest_in(
-        log
-    ):  # only a result names some files, and they may have been lost on the way
-        path = real_file(os.path.join(folder, name))
-        if receipt.job in copies and name_key(path) not in adopted and records.receipts.newest(path) is None:
+    # Only a result names some files, and they may have been lost on the way.
+    for name, receipt in newest_in(log, copies):
+        path = real_file(file := os.path.join(folder, name))
+        if name_key(path) not in adopted and records.receipts.newest(path) is None:
             digest = receipt.digest if records.digest(path) == receipt.digest else ""
-            found.append(
-                (os.path.join(folder, name), receipt._replace(job=copies[receipt.job], digest=digest))
-            )
+            found.append((file, receipt._replace(job=copies[receipt.job], digest=digest)))
     records.receipts.add(folder, found)
 
 

@@ -10,9 +10,8 @@ import hashlib
 import json
 import os
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from contextlib import suppress
-from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
@@ -160,10 +159,12 @@ def with_digest(log: LineLog, name: str, digest: str) -> FileReceipt | None:
     return next((receipt for receipt in _receipts(log, name_key(name)) if receipt.digest == digest), None)
 
 
-def newest_in(log: LineLog) -> Iterator[tuple[str, FileReceipt]]:
-    """Yield each name in a log with its newest receipt."""
+def newest_in(log: LineLog, jobs: Container[str]) -> Iterator[tuple[str, FileReceipt]]:
+    """Yield each name that one of these jobs has in a log, with the newest such receipt."""
     for name in filter(is_below, log.names()):
-        yield from ((name, receipt) for receipt in islice(_receipts(log, name, with_kept=True), 1))
+        history = _receipts(log, name, with_kept=True)
+        if receipt := next((one for one in history if one.job in jobs), None):
+            yield name, receipt
 
 
 def is_below(name: str) -> bool:
