@@ -11,6 +11,7 @@ import pytest
 
 from mesh.config.paths import Paths
 from mesh.jobs.results.freshness import differences
+from mesh.jobs.results.receipts import FileReceipt, Receipts
 from mesh.jobs.results.recipes import Input, JobRecipe, Records
 from tests.support.real_nodes import PATIENCE, wait_for
 from tests.week.farm import virtual_farm
@@ -199,6 +200,30 @@ def test_a_file_that_no_plan_names_is_missed_in_a_copied_project(film):
     code, output = run(film, DESK, "submit", copy / ".some.toml", "--update")
     assert (code, "van: frame 2 is missing" in output) == (0, True), output
     assert (copy / "out/van/mask.0002.png").exists()
+
+
+def test_shots_with_equal_files_are_told_apart_in_a_copied_project(film):
+    film.shots["yard"] = Shot("yard", "chair")
+    for name in ("hall", "yard"):
+        edit(film, name, 9)  # no other test's folder has the same frames
+    text = film.job_file([film.shots["hall"], film.shots["yard"]])
+    file = film.save("two.toml", text.replace("/hall.#", "/#").replace("/yard.#", "/#"))
+    run(film, DESK, "submit", file, "--update")
+    assert film.files()["out/hall/0001.png"] == film.files()["out/yard/0001.png"]
+    copy = film.folder.with_name(f"{film.folder.name}-copy")
+    shutil.copytree(film.folder, copy, symlinks=True)
+    _, output = run(film, DESK, "submit", copy / file.name, "--update")
+    assert output.splitlines()[:2] == ["hall: up to date", "yard: up to date"]
+
+
+def test_a_folder_lists_the_files_that_were_written_through_a_linked_subfolder(tmp_path):
+    for name in ("out", "elsewhere"):
+        (tmp_path / name).mkdir()
+    (tmp_path / "out/masks").symlink_to(tmp_path / "elsewhere")
+    receipts, receipt = Receipts(tmp_path / "owners"), FileReceipt("0" * 64, 1, "digest")
+    receipts.add(tmp_path / "out", [(tmp_path / "out/masks/1.png", receipt)])
+    assert receipts.names(str(tmp_path / "out")) == ["masks/1.png"]
+    assert receipts.own(str(tmp_path / "elsewhere/1.png")).digest == "digest"
 
 
 def test_a_shot_is_stale_if_it_reads_an_earlier_frame_of_its_own_sequence(film):

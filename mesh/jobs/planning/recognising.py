@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import os
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from mmap import ACCESS_READ, mmap
@@ -22,6 +22,7 @@ from mesh.errors import MeshError
 from mesh.jobs.planning.file_states import FileState
 from mesh.jobs.planning.shot_recipes import result_options
 from mesh.jobs.results.collection import Collector
+from mesh.jobs.results.line_log import LineLog
 from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.receipts import newest_in, real_file, with_digest
@@ -30,12 +31,13 @@ from mesh.model.status import JobStatus
 from mesh.system.staging import staging_folder
 
 
-def recognise_copies(records: Records, folder: str, files: Sequence[FileState]) -> None:
+def recognise_copies(records: Records, shot: str, folder: str, files: Sequence[FileState]) -> None:
     """Look for receipts of the same content in other output folders. The copies get jobs of their own, which no farm knows."""
     names = {one.path: Path(os.path.relpath(one.path, folder)).as_posix() for one in files}
-    samples = dict.fromkeys(one.path for one in (files[0], files[len(files) // 2], files[-1]))
-    logs = (records.receipts.elsewhere(names[path], records.digest(path), folder) for path in samples)
-    if (log := next(filter(None, logs), None)) is None:
+    samples = {
+        names[one.path]: records.digest(one.path) for one in (files[0], files[len(files) // 2], files[-1])
+    }
+    if (log := _origin(records, shot, folder, samples)) is None:
         return
     found, copies = [], {}
     for path, name in names.items():
@@ -53,6 +55,20 @@ def recognise_copies(records: Records, folder: str, files: Sequence[FileState]) 
             digest = receipt.digest if records.digest(path) == receipt.digest else ""
             found.append((file, receipt._replace(job=copies[receipt.job], digest=digest)))
     records.receipts.add(folder, found)
+
+
+def _origin(records: Records, shot: str, folder: str, samples: Mapping[str, str]) -> LineLog | None:
+    """Several shots can have equal files, such as a black first frame. Prefer the same shot, then more matches, then a later write."""
+    ranks: dict[LineLog, tuple[bool, int, int]] = {}
+    for log in records.receipts.elsewhere(samples.values(), folder):
+        if found := [one for name, digest in samples.items() if (one := with_digest(log, name, digest))]:
+            recipes = filter(None, (records.recipe(one.job) for one in found))
+            ranks[log] = (
+                any(one.name == shot for one in recipes),
+                len(found),
+                max(one.unix_ms for one in found),
+            )
+    return max(ranks, key=ranks.__getitem__, default=None)
 
 
 def recognise_results(client: ApiClient, owners: Owners, job: JobStatus, frames: Iterable[int]) -> None:

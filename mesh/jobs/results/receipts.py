@@ -10,7 +10,7 @@ import hashlib
 import json
 import os
 import time
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Collection, Container, Iterable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
@@ -115,15 +115,15 @@ class Receipts:
         """Yield the receipts of each file that was written for an output folder."""
         return filter(None, (self.history(folder, name) for name in self.names(folder)))
 
-    def elsewhere(self, name: str, digest: str, folder: str) -> LineLog | None:
-        """Find the log of a folder from which this file of `folder` may have been copied or moved. This reads all logs."""
-        if self._local is None or not digest:
-            return None
+    def elsewhere(self, digests: Collection[str], folder: str) -> Iterator[LineLog]:
+        """Yield the logs of the other folders that mention one of these digests. This reads all logs."""
+        if self._local is None:
+            return
         for path in set(self._local.glob(f"*/{RECEIPTS}")) - {local_record(self._local, folder) / RECEIPTS}:
             with suppress(OSError):
-                if digest.encode() in path.read_bytes() and with_digest(log_at(path).read(), name, digest):
-                    return log_at(path)
-        return None
+                text = path.read_bytes()
+                if any(digest and digest.encode() in text for digest in digests):
+                    yield log_at(path).read()
 
     def _newest(self, path: str, *, with_shared: bool) -> FileReceipt | None:
         folder, name = os.path.split(path)
