@@ -77,6 +77,10 @@ WEEKS = {
         submit_comp(job=0, waits_for_files=True)
         retry(job=0)
         edit_controls(job=0)""",
+    "scout_that_loses_its_files_before_it_starts": """
+        submit_with_controls(scout=1, is_early=True)
+        submit_on_other_machine(frames=(1, 2, 3), existing="overwrite")
+        reach_start_time(job=0)""",
     "replaced_masks": """
         submit_with_masks()
         submit_with_masks(paused=True)

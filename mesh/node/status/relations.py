@@ -24,7 +24,7 @@ def with_relations(status: JobStatus, view: JobView, views: Views, told: WaitRea
     outdated, versions = why_outdated(view, views, told), graph.newer_versions(view.job)
     lost_files = views.findings(view.job).lost_files
     is_related = newest != view.job or owner or outdated or versions or lost_files or kind is Kind.MOVIE
-    if kind is status.kind and not is_related:
+    if kind is status.kind and not (is_related or status.scouting):
         return status  # most jobs have no relations, and a status is slow to copy
     cause, own = graph.outdated(view.job) if outdated else None, view.manifest.frames
     # A failure stays in sight until a version has all of its frames.
