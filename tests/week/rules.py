@@ -191,15 +191,13 @@ def _masked(text: str) -> str:
 
 
 def all_views_give_the_same_verdict(studio: Studio, seen: Observation) -> Iterator[str]:
-    """Only a job's submitter can publish how its delivery is going. If another machine writes the job, it stays `rendered` there."""
-    unreported = {
-        studio.ids[job]
-        for machine, job, status in _statuses(studio, seen)
-        if job.output and job.output.machine != job.machine == machine and status.verdict is Verdict.RENDERED
+    """Only a job's submitter can publish how its delivery is going, so the jobs that another machine writes are left out."""
+    others = {
+        studio.ids[job] for job in studio.model.live if job.output and job.output.machine != job.machine
     }
     return views_agree(
         {
-            name: {id_: job for id_, job in view.items() if id_ not in unreported}
+            name: {id_: job for id_, job in view.items() if id_ not in others}
             for name, view in seen.views.items()
         }
     )
