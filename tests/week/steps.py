@@ -98,6 +98,8 @@ def copy_shot(studio: Studio, shot: str = "010", with_frames: bool = False) -> N
     )
     shutil.copytree(studio.folder / shot, studio.folder / new, ignore=shutil.ignore_patterns(*left_out))
     model.shots.append(new)
+    if with_frames and studio.disk != "local":
+        model.copy_claims(shot, new)
     model.versions[new] = model.versions[shot] * with_frames
     for path, content in list(model.files.items()) if with_frames else ():
         if path.startswith(shot):

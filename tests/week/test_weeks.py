@@ -81,6 +81,11 @@ WEEKS = {
         submit_with_controls(scout=1, is_early=True)
         submit_on_other_machine(frames=(1, 2, 3), existing="overwrite")
         reach_start_time(job=0)""",
+    "claim_in_a_copied_shot": """
+        submit_on_other_machine(paused=True)
+        submit(frames=(3,))
+        copy_shot(with_frames=True)
+        submit(shot="020")""",
     "replaced_masks": """
         submit_with_masks()
         submit_with_masks(paused=True)
