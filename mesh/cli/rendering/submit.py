@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from contextlib import suppress
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
@@ -93,9 +93,8 @@ def _submit(
             from mesh.jobs.planning.job_files import plan_job_files
 
             assert isinstance(context.command, SubmitCommand)
-            jobs = plan_job_files(
-                planner, scenes, partial(context.command.overrides, context, job_options), mistakes
-            )
+            overrides = cache(partial(context.command.overrides, context, job_options))
+            jobs = plan_job_files(planner, scenes, overrides, mistakes)
         mistakes.tell()
         needed = [job for job in jobs if job.update is None or job.has_work]
         for job in jobs if not caller.is_dry_run else ():

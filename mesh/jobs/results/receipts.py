@@ -131,7 +131,7 @@ class Receipts:
         for prefix, local, shared in self._logs_above(folder):
             key = name_key(prefix + name)
             # A volume's log has the writes of all machines in their order, whatever their clocks say.
-            receipt = next(_receipts(shared, key), None) if with_shared else None
+            receipt = next(_receipts(shared, key), None) if with_shared and shared else None
             found += filter(None, [receipt or next(_receipts(local, key), None)])
         return max(found, key=lambda receipt: receipt.unix_ms, default=None)
 

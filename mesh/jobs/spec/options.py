@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -38,7 +39,8 @@ _OLDER_THAN_ENGINES = (
 """These keep their flags. Every other option yields to an engine's option of the same name, which may be older."""
 
 
-def keys_for(renderer: Engine[Any]) -> list[Key]:
+@lru_cache(16)  # a job file asks for each of its jobs
+def keys_for(renderer: Engine[Any]) -> Sequence[Key]:
     """Return the options of a request for this engine, in the order of the help."""
     kept = {
         one.flag
