@@ -586,7 +586,10 @@ class Model:
         for command in self.commands:
             for frame in command.to_write.get(job, set()) & job.rendered.keys():
                 command.to_write[job].remove(frame)
-                command.succeeds &= bool(self.owned(job, (frame,))) and self._write(job, frame)
+                is_own = bool(self.owned(job, (frame,)))
+                command.succeeds &= is_own and self._write(job, frame)
+                if not is_own:  # the node writes it if the name is given back
+                    job.output.due.add(frame)
 
     def _follow(self, command: Command) -> None:
         """A command follows a resubmitted job to its successor. It leaves the frames that a job has not rendered to the node."""

@@ -81,6 +81,11 @@ WEEKS = {
         submit_with_controls(scout=1, is_early=True)
         submit_on_other_machine(frames=(1, 2, 3), existing="overwrite")
         reach_start_time(job=0)""",
+    "names_given_back_after_the_command": """
+        submit(route="command", mode="wait", paused=True)
+        submit(existing="overwrite", paused=True, edited=True)
+        resume(job=0)
+        cancel(job=1)""",
     "claim_in_a_copied_shot": """
         submit_on_other_machine(paused=True)
         submit(frames=(3,))
