@@ -99,6 +99,16 @@ def test_one_answer_has_every_obstacle_and_a_command_that_overcomes_them(scene, 
     assert_equals_blender(scene("rigged"), tmp_path)
 
 
+def test_a_job_file_of_one_job_gets_the_same_command(scene, node, tmp_path):
+    (tmp_path / "job.toml").write_text(f'file = "{scene("rigged")}"\nallow-outside = true\n')
+
+    refused = mesh_command(node, "submit", str(tmp_path / "job.toml"), "--dry-run")
+    _, *words = shlex.split(refused.stderr.partition("run: ")[2])
+
+    assert words[-4:] == ["--no-scripts", "--allow-missing", "--device", "cpu"]
+    assert "This was a dry run" in mesh_command(node, *words).stdout
+
+
 def test_programs_get_the_obstacles_as_json_even_without_a_node(scene, blender, tmp_path):
     (tmp_path / "mesh.toml").write_text(f'[engines.blender]\nprograms = ["{blender}"]\n')
 

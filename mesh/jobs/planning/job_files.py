@@ -50,7 +50,8 @@ def plan_entries(
     jobs: dict[JobEntry, list[PlannedJob]] = {}
     versioned: set[JobEntry] = set()
     for entry in _in_order(waits_for, mistakes):
-        with _at(entry.place, mistakes) as found:
+        # An option on the command line would change all other jobs too.
+        with _at(entry.place, mistakes, with_remedies=len(entries) == 1) as found:
             renderer = engine_of_entry(entry, renderer_of)
             spec = entry_spec(entry, renderer, overrides(renderer), lambda text: _note(planner, text), found)
             if spec is None:
@@ -81,7 +82,7 @@ def _note(planner: Planner, text: str) -> None:
 
 
 @contextmanager
-def _at(place: str, mistakes: Mistakes) -> Iterator[Mistakes]:
+def _at(place: str, mistakes: Mistakes, *, with_remedies: bool = False) -> Iterator[Mistakes]:
     """Collect errors, and add them to `mistakes` with `place` unless they have one of their own."""
     found = Mistakes()
     with found:
@@ -90,9 +91,10 @@ def _at(place: str, mistakes: Mistakes) -> Iterator[Mistakes]:
         found.tell()
     except MeshError as errors:
         for error in errors.each:
-            mistakes.add(
-                error if isinstance(error, BadJobFile) else BadJobFile(place, error, error.exit_code)
-            )
+            placed = error if isinstance(error, BadJobFile) else BadJobFile(place, error, error.exit_code)
+            if with_remedies and error.remedies:
+                placed.details["remedies"] = error.remedies
+            mistakes.add(placed)
 
 
 def _names(entry: JobEntry) -> list[str]:
