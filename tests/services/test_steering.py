@@ -42,27 +42,18 @@ def test_terms_become_a_policy_with_ids_for_names() -> None:
     assert STEERING.policy(JobTerms()) == JobPolicy()
 
 
-def test_each_thing_to_change_is_one_edit_and_restrictions_come_first() -> None:
+def test_each_thing_to_change_is_one_edit() -> None:
     change = JobChange(3, "film", (), ("ada",), "1-3,4", ("layout",), exclude=("local",), include=("ada",))
     assert STEERING.edits(JOB, change, OWN) == [
-        ActOnJob(JOB, EditName.LIMIT, words=("1-4",)),
-        ActOnJob(JOB, EditName.AFTER, words=(LAYOUT.hex(),)),
         ActOnJob(JOB, EditName.PRIORITY, number=3),
         ActOnJob(JOB, EditName.CATEGORY, words=("film",)),
+        ActOnJob(JOB, EditName.TAGS),
         ActOnJob(JOB, EditName.ON, nodes=(ADA,)),
+        ActOnJob(JOB, EditName.LIMIT, words=("1-4",)),
+        ActOnJob(JOB, EditName.AFTER, words=(LAYOUT.hex(),)),
         ActOnJob(JOB, EditName.EXCLUDED, ME, 1),
         ActOnJob(JOB, EditName.EXCLUDED, ADA, 2),
-        ActOnJob(JOB, EditName.TAGS),
     ]
-
-
-def test_a_start_time_holds_back_the_scout_frames_that_come_with_it() -> None:
-    later, now = (STEERING.edits(JOB, JobChange(scout=2, start_at=time), OWN) for time in ("23:00", ""))
-    assert (
-        [one.name for one in later]
-        == [one.name for one in reversed(now)]
-        == [EditName.START_AT, EditName.SCOUT]
-    )
 
 
 @pytest.mark.parametrize(

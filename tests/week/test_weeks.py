@@ -86,6 +86,10 @@ WEEKS = {
         submit(existing="overwrite", paused=True, edited=True)
         resume(job=0)
         cancel(job=1)""",
+    "more_scouts_at_a_later_time": """
+        submit_on_other_machine(frames=(1, 2, 3), scout=1)
+        edit_controls(job=0, scout=2, is_early=True)
+        submit(route="job file", folder="final")""",
     "claim_in_a_copied_shot": """
         submit_on_other_machine(paused=True)
         submit(frames=(3,))

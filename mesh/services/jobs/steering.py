@@ -104,7 +104,7 @@ class Steering:
         mistakes.tell()
         if not edits:
             raise BadTerms(reason="no change was requested")
-        return sorted(edits, key=_turn)
+        return edits
 
     def jobs(self, names: tuple[str, ...]) -> tuple[JobId, ...]:
         if len(names) > MOST_JOBS:
@@ -115,13 +115,6 @@ class Steering:
         if len(names) > MOST_NODES:
             raise BadTerms(reason=f"more than {MOST_NODES} nodes are named; use tags instead")
         return _each(lambda name: self._me if name == HERE else self._find_node(name), names)
-
-
-def _turn(edit: sched.ActOnJob) -> int:
-    """Each edit takes effect at once, so those that hold work back come before those that may release it."""
-    if not (edit.number or edit.words or edit.nodes):
-        return 3
-    return {EditName.START_AT: 0, EditName.AFTER: 0, EditName.LIMIT: 0, EditName.SCOUT: 2}.get(edit.name, 1)
 
 
 def _each(find: Callable[[str], T], names: tuple[str, ...]) -> tuple[T, ...]:
