@@ -81,7 +81,13 @@ class Wishes:
             self._components.dissemination.delete(job)
         else:
             self._components.dissemination.write(
-                job, event.name, event.subject, event.number, event.words, event.nodes
+                job,
+                event.name,
+                event.subject,
+                event.number,
+                event.words,
+                event.nodes,
+                sends=not event.has_more,
             )
             self._components.thief.look_again()
 

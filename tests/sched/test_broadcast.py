@@ -12,11 +12,11 @@ from hypothesis import strategies as st
 from mesh.model.ids import Boot, Digest, NodeId
 from mesh.model.policy import JobPolicy
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import PeerInfo, PeerUp
+from mesh.sched.events import ActOnJob, PeerInfo, PeerUp
 from mesh.sched.state.peers import key_of, node_of
 from mesh.sched.sync.broadcast_tree import subtrees_of
 from mesh.wire.copies import CopyPixels, PixelsCopied
-from mesh.wire.effects import BlobReady, Effect, RenderDone, Send, SendFailed
+from mesh.wire.effects import BlobReady, Effect, RenderDone, Send, SendFailed, Together
 from mesh.wire.jobs import Edit, EditName, JobEdits, JobOffer
 from mesh.wire.ledger import ClaimSet, Hint, JobSummary, LedgerDelta
 from mesh.wire.stealing import StealGrant, StealRefused, StealRequest, Want, WorkHint
@@ -185,6 +185,21 @@ def test_a_large_mesh_is_asked_at_random_whether_the_job_is_known() -> None:
     crowd(bench)
     bench.submit(manifest(frames=64, buckets=4))
     assert len(sent(bench.wait(0.6), JobEdits)) >= 4
+
+
+def test_the_parts_of_one_edit_travel_in_one_message() -> None:
+    bench = Bench()
+    bench.peer(A)
+    job = job_id(of := manifest(frames=4, buckets=1))
+    bench.submit(of)
+    parts = (
+        ActOnJob(job, EditName.SCOUT, number=2, has_more=True),
+        ActOnJob(job, EditName.MAX_NODES, number=1),
+    )
+
+    (message,) = sent(bench.tell(Together(parts)), JobEdits)
+
+    assert {EditName.SCOUT, EditName.MAX_NODES} <= {edit.name for edit in message.edits}
 
 
 # --- who has work -----------------------------------------------------------------------------------

@@ -185,12 +185,14 @@ class Dissemination:
         number: int = 0,
         words: tuple[str, ...] = (),
         nodes: tuple[NodeId, ...] = (),
+        *,
+        sends: bool = True,
     ) -> None:
         """Writes a register here and has everybody told. A pool's worker leaves that to the keepers."""
         if self._core.pooled:
             return
         edit = job.edits.draft(self._core.me, name, subject, number, words, nodes, self._core.unix_ms())
-        self._tell(job, None, self._recorder.edit(job, [self._rights.sign_edit(job.id, edit)]))
+        self._tell(job, None, self._recorder.edit(job, [self._rights.sign_edit(job.id, edit)]), sends=sends)
 
     def delete(self, job: Job) -> None:
         """Have every node drop the job. The cancel stops the nodes that do not know deletions."""
@@ -220,7 +222,7 @@ class Dissemination:
             self._core.notify(EditRefused(job, edit, sender))
         return False
 
-    def _tell(self, job: Job, sender: NodeId | None, news: list[Edit]) -> None:
+    def _tell(self, job: Job, sender: NodeId | None, news: list[Edit], *, sends: bool = True) -> None:
         """People here, and all other nodes."""
         if not news:
             return
@@ -235,7 +237,7 @@ class Dissemination:
                 core.notify(JobChanged(job.id))
         message = JobEdits(job.id, job.edits.all())
         urgent = any(edit.name in _URGENT for edit in news)
-        for node in self._audience(job, sender, urgent):
+        for node in self._audience(job, sender, urgent) if sends else ():
             core.send(node, message)
 
     # --- keepers ------------------------------------------------------------------------------------
