@@ -90,6 +90,11 @@ WEEKS = {
         submit_on_other_machine(frames=(1, 2, 3), scout=1)
         edit_controls(job=0, scout=2, is_early=True)
         submit(route="job file", folder="final")""",
+    "movie_after_a_deleted_resubmission": """
+        submit()
+        resubmit(job=0)
+        delete(job=1)
+        encode(job=0)""",
     "claim_in_a_copied_shot": """
         submit_on_other_machine(paused=True)
         submit(frames=(3,))
