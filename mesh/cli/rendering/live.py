@@ -109,8 +109,8 @@ def live(scene: Path, session: str, detach: bool, print_only: bool, as_json: boo
     with farm_node() as (client, _):
         status = _open(client, prepared, "")
         try:
-            _show_page(client, status, print_only=print_only)
             with suppress(KeyboardInterrupt):
+                _show_page(client, status, print_only=print_only)
                 _follow(client, status.session)
         finally:
             client.close()  # Ctrl-C may have interrupted a request
