@@ -167,8 +167,6 @@ class ActOnJob:
     number: int = 0
     words: tuple[str, ...] = ()
     nodes: tuple[NodeId, ...] = ()
-    has_more: bool = False
-    """Another write to the job follows in the same step, and other nodes are told of both then."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -81,13 +81,7 @@ class Wishes:
             self._components.dissemination.delete(job)
         else:
             self._components.dissemination.write(
-                job,
-                event.name,
-                event.subject,
-                event.number,
-                event.words,
-                event.nodes,
-                sends=not event.has_more,
+                job, event.name, event.subject, event.number, event.words, event.nodes
             )
             self._components.thief.look_again()
 

@@ -193,7 +193,7 @@ def test_the_parts_of_one_edit_travel_in_one_message() -> None:
     job = job_id(of := manifest(frames=4, buckets=1))
     bench.submit(of)
     parts = (
-        ActOnJob(job, EditName.SCOUT, number=2, has_more=True),
+        ActOnJob(job, EditName.SCOUT, number=2),
         ActOnJob(job, EditName.MAX_NODES, number=1),
     )
 

@@ -8,6 +8,7 @@ what they know with them: half a second after a job was heard of, and every few 
 from __future__ import annotations
 
 from functools import partial
+from typing import TypeGuard
 
 from mesh.model.ids import JobId, NodeId
 from mesh.sched.notifications import EditRefused, JobChanged, JobEdited, JobRefused, TooManyJobs
@@ -19,6 +20,7 @@ from mesh.sched.state.peers import node_of, rendezvous
 from mesh.sched.sync.broadcast_tree import Subtree, alone, subtrees_of
 from mesh.sched.sync.recorder import Recorder
 from mesh.sched.sync.tombstones import send_tombstone
+from mesh.wire.effects import Effect, Send
 from mesh.wire.jobs import REVIVING, UNSIGNED, Edit, EditName, JobEdits, JobForgotten, JobOffer, JobWanted
 from mesh.wire.records import JobRecord
 
@@ -185,14 +187,12 @@ class Dissemination:
         number: int = 0,
         words: tuple[str, ...] = (),
         nodes: tuple[NodeId, ...] = (),
-        *,
-        sends: bool = True,
     ) -> None:
         """Writes a register here and has everybody told. A pool's worker leaves that to the keepers."""
         if self._core.pooled:
             return
         edit = job.edits.draft(self._core.me, name, subject, number, words, nodes, self._core.unix_ms())
-        self._tell(job, None, self._recorder.edit(job, [self._rights.sign_edit(job.id, edit)]), sends=sends)
+        self._tell(job, None, self._recorder.edit(job, [self._rights.sign_edit(job.id, edit)]))
 
     def delete(self, job: Job) -> None:
         """Have every node drop the job. The cancel stops the nodes that do not know deletions."""
@@ -222,7 +222,7 @@ class Dissemination:
             self._core.notify(EditRefused(job, edit, sender))
         return False
 
-    def _tell(self, job: Job, sender: NodeId | None, news: list[Edit], *, sends: bool = True) -> None:
+    def _tell(self, job: Job, sender: NodeId | None, news: list[Edit]) -> None:
         """People here, and all other nodes."""
         if not news:
             return
@@ -237,7 +237,10 @@ class Dissemination:
                 core.notify(JobChanged(job.id))
         message = JobEdits(job.id, job.edits.all())
         urgent = any(edit.name in _URGENT for edit in news)
-        for node in self._audience(job, sender, urgent) if sends else ():
+        # The parts of one change must arrive together, so this message replaces those of the same step.
+        told = [one.to for one in core.out if _has_edits_of(job, one)]
+        core.out[:] = [one for one in core.out if not _has_edits_of(job, one)]
+        for node in dict.fromkeys((*told, *self._audience(job, sender, urgent))):
             core.send(node, message)
 
     # --- keepers ------------------------------------------------------------------------------------
@@ -293,3 +296,7 @@ class Dissemination:
                 chosen.remove(next(node for node in reversed(chosen) if node != core.me))
                 chosen += rendezvous(job.id, free, 1)
         return chosen
+
+
+def _has_edits_of(job: Job, effect: Effect) -> TypeGuard[Send]:
+    return isinstance(effect, Send) and isinstance(effect.message, JobEdits) and effect.message.job == job.id

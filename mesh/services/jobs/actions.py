@@ -21,7 +21,6 @@ from mesh.wire.effects import Together
 from mesh.wire.jobs import EditName
 
 _Event = sched.ActOnJob | sched.RetryJob
-_Planned = _Event | sched.GoOnWithout
 
 _CLOSED = (JobState.DONE, JobState.CANCELLED)
 _TOO_LATE = {
@@ -84,7 +83,7 @@ def edit(node: Node, view: JobView, edits: Sequence[sched.ActOnJob]) -> None:
 def _apply(
     node: Node, view: JobView, events: Sequence[_Event], too_late: Collection[JobState], action: str
 ) -> None:
-    planned: list[_Planned] = []
+    planned: list[object] = []
     for event in events:
         parts = [
             part
@@ -102,14 +101,7 @@ def _apply(
                 _check_control(node, job, event.name)
         planned += (replace(event, job=part.job) for part in parts)
         planned += [] if view.state in too_late else [event]
-    # Every node must get the edits at once, or one could start a frame that the next rules out.
-    last = {one.job: one for one in planned}
-    held = (one if one is last[one.job] else _with_more(one) for one in planned)
-    node.feed(Together(tuple(held)))
-
-
-def _with_more(event: _Planned) -> _Planned:
-    return replace(event, has_more=True) if isinstance(event, sched.ActOnJob) else event
+    node.feed(Together(tuple(planned)))  # or one edit could start a frame that the next rules out
 
 
 def _check_no_cycle(node: Node, jobs: set[JobId], after: Sequence[str]) -> None:
