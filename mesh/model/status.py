@@ -373,6 +373,10 @@ class JobStatus:
         """Whether lists for people leave the job out in favour of a newer version."""
         return self.superseded and (self.movie or self).state in ENDED and self.delivery not in UNDER_WAY
 
+    def command(self, action: str) -> str:
+        """The command that applies `action` to the job, and the node to run it on if this one may not."""
+        return f"mesh {action} {self.short}" + (f" (on {self.steered_on})" if self.steered_on else "")
+
     @property
     def sample_rows(self) -> list[tuple[str, ...]]:
         """For a table of a progressive still: each node's name, samples, share and render time."""

@@ -68,6 +68,19 @@ def test_the_older_of_two_machines_does_not_replace_the_newer_frames(tmp_path: P
     assert (ada.state(old), grace.state(new)) == (("replaced", 1), ("delivered", 1))
 
 
+def test_a_delivery_ends_when_its_remaining_frames_are_taken(desk: Desk) -> None:
+    old = desk.submit(2, desk.destination(), "old")
+    desk.render(b"a")
+    desk.bench.tell(ActOnJob(old, EditName.PAUSED, number=1))
+    new = desk.submit(2, None, "new")
+    desk.wait(30.0)
+
+    desk.call(desk.deliveries.deliver, new, desk.destination(overwrite=True))
+    desk.wait()
+
+    assert desk.state(old) == ("replaced", 1)
+
+
 def test_a_rerender_stays_out_of_a_sequence_that_was_collected_over_it_until_the_user_asks(
     desk: Desk,
 ) -> None:

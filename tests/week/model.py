@@ -222,7 +222,7 @@ class Model:
         self.versions: Counter[str] = Counter()
         """The number of version folders of each shot."""
         self._claims: dict[str, list[Job]] = {}
-        self._copied_claims: set[str] = set()
+        self._copied_claims: dict[str, Job] = {}
         self._ranks: dict[Job, int] = {}
         """The order of the requests. A resubmission is no new request, unless the names were given back."""
         self._mask_writers: dict[str, set[Job]] = {}
@@ -262,14 +262,16 @@ class Model:
                 if owner.output.pattern == pattern and frame in owner.output.due:
                     return False
                 verdict = None
-            elif owner is None and path in self._copied_claims:
+            elif owner is None and (copied := self._copied_claims.get(path)) and self.is_under_way(copied):
                 verdict = None
         return verdict
 
     def copy_claims(self, shot: str, new: str) -> None:
         """A folder on a volume takes its claims along, and only a job's own machine can tell that they are copies."""
-        paths = [path for path, jobs in self._claims.items() if jobs] + list(self._copied_claims)
-        self._copied_claims |= {new + path.removeprefix(shot) for path in paths if path.startswith(shot)}
+        owners = self._copied_claims | {path: jobs[-1] for path, jobs in self._claims.items() if jobs}
+        self._copied_claims |= {
+            new + path.removeprefix(shot): job for path, job in owners.items() if path.startswith(shot)
+        }
 
     def _claim(self, job: Job, pattern: str, frames: Iterable[int]) -> None:
         for frame in frames:

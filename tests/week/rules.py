@@ -100,7 +100,9 @@ def _is_unaware(model: Model, job: Job) -> bool:
     """A node polls no share, so it may learn of another machine's takeover only when it has that frame to write."""
     output = job.output
     owners = (model.owner(output.path(frame)) for frame in output.due - job.rendered.keys())
-    return any(owner and owner.output and owner.output.machine != output.machine for owner in owners)
+    return not job.ended and any(
+        one and one.output and one.output.machine != output.machine for one in owners
+    )
 
 
 def files_are_their_owners(studio: Studio, seen: Observation) -> Iterator[str]:

@@ -100,6 +100,16 @@ WEEKS = {
         submit(frames=(3,))
         copy_shot(with_frames=True)
         submit(shot="020")""",
+    "taker_deleted_before_it_wrote": """
+        submit(route="command", mode="wait", movie=True, paused=True)
+        submit(existing="overwrite", paused=True, edited=True)
+        resume(job=0)
+        delete(job=2)""",
+    "scout_of_an_admin_without_files": """
+        submit_with_controls(frames=(2, 3), scout=1, is_early=True)
+        submit(frames=(2, 3), existing="overwrite")
+        resubmit(job=0, by_admin=True)
+        reach_start_time(job=2)""",
     "replaced_masks": """
         submit_with_masks()
         submit_with_masks(paused=True)
@@ -128,6 +138,17 @@ def test_a_second_pass_keeps_the_rules(watched_farm, name):
 
 def test_a_movie_is_outdated_if_its_frames_are_replaced_while_its_submitter_is_off(watched_farm):
     replay(watched_farm, 'start(disk="direct")\nreplace_overnight()')
+
+
+def test_no_renderer_writes_to_a_destination_that_was_changed(farm):
+    replay(
+        farm,
+        """start(disk="direct")
+        submit(paused=True)
+        deliver(job=0)
+        set_failing_frames(frames=(2,))
+        resume(job=0)""",
+    )
 
 
 @pytest.mark.parametrize("seed", range(1, 7))

@@ -9,7 +9,6 @@ from collections.abc import Sequence
 
 import click
 
-from mesh.cli.shared.printed import steering_command
 from mesh.control.client import Client
 from mesh.errors import ExitCode
 from mesh.lazy.dataclasses import dataclass
@@ -72,4 +71,4 @@ def _progress(job: JobStatus, mesh: MeshStatus) -> str:
 def _failure(job: JobStatus) -> str:
     if job.state is JobState.CANCELLED:
         return f"{job.name} was cancelled."
-    return f"{job.name} failed. {' '.join(job.failures[:1])} Try again with: {steering_command('retry', job)}"
+    return f"{job.name} failed. {' '.join(job.failures[:1])} Try again with: {job.command('retry')}"

@@ -16,7 +16,6 @@ from mesh.cli.following.report import (
     writing_words,
 )
 from mesh.cli.following.summary import print_closing
-from mesh.cli.shared.printed import steering_command
 from mesh.jobs.results.collection import FrameWritten, Looked, Update, Writing
 from mesh.model.ids import JobId, short
 from mesh.model.status import ENDED, JobState, JobStatus
@@ -82,7 +81,7 @@ class LineReport(QuietReport):
         still = update.job.progressive
         if still and still.samples and not self._has_picture and update.job.state not in ENDED:
             self._has_picture = True
-            self._say(f"first picture: {still.summary}; stop with: {steering_command('finish', update.job)}")
+            self._say(f"first picture: {still.summary}; stop with: {update.job.command('finish')}")
         if self._now() - self._spoke >= _EVERY:
             self._say(_progress_line(update, self._frames))
 

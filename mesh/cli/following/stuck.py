@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 
 from mesh.api.errors import RefusedByNode
-from mesh.cli.shared.printed import steering_command
 from mesh.control.client import Client
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.status import ENDED, JobState, JobStatus
@@ -52,6 +51,6 @@ def why_stopped(client: Client, shot: JobStatus | None, *parts: JobStatus) -> st
     """Describe the first job that has failed or was cancelled, among a shot, what it waits for, and `parts`."""
     for job in (*([stopped_by(client, shot) or shot] if shot else ()), *parts):
         if job.state in (JobState.FAILED, JobState.CANCELLED):
-            retry = f" Try again with: {steering_command('retry', job)}" * (job.state is JobState.FAILED)
+            retry = f" Try again with: {job.command('retry')}" * (job.state is JobState.FAILED)
             return f"{job.name} {'has failed' if retry else 'is cancelled'}. {' '.join(job.failures[:1])}{retry}".strip()
     return ""

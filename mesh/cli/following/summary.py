@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 from mesh.cli.following.report import (
     Closing,
 )
-from mesh.cli.shared.printed import steering_command
 from mesh.model.status import JobState
 from mesh.model.verdict import Verdict
 from mesh.model.words import duration, plural
@@ -46,7 +45,7 @@ def print_closing(console: Console, closing: Closing) -> None:
     for failure in job.failures:
         console.print(f"  {failure}", style="red", highlight=False, markup=False, soft_wrap=True)
     if (still := job.progressive) and still.samples:
-        more = f" Add more with: {steering_command('continue', job)}" if still.can_continue else ""
+        more = f" Add more with: {job.command('continue')}" if still.can_continue else ""
         console.print(f"It has {still.summary}.{more}", highlight=False, markup=False, soft_wrap=True)
         console.print(samples_table(job))
     elif job.shares:
@@ -55,7 +54,7 @@ def print_closing(console: Console, closing: Closing) -> None:
             console.print(note, highlight=False)
     if job.frames_failed:
         console.print(
-            f"See the failed attempts with: mesh logs {job.short}. Retry the failed frames with: {steering_command('retry', job)}; "
+            f"See the failed attempts with: mesh logs {job.short}. Retry the failed frames with: {job.command('retry')}; "
             "if the scene is at fault, fix it and submit it again.",
             highlight=False,
             markup=False,

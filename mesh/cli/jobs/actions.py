@@ -17,7 +17,6 @@ from mesh.cli.jobs.edit import treatment
 from mesh.cli.shared.common import connect, json_option, print_facts, print_json, print_table
 from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand
-from mesh.cli.shared.printed import steering_command
 from mesh.config.paths import Paths
 from mesh.errors import Mistakes
 from mesh.jobs.results.on_disk import files_on_disk
@@ -150,7 +149,7 @@ def _print_job(
     if disk.scene_changes:
         facts["scene"] = harmless(f"changed since: {', '.join(disk.scene_changes)}")
     if still := job.progressive:
-        more = f"; add more with: {steering_command('continue', job)}" if still.can_continue else ""
+        more = f"; add more with: {job.command('continue')}" if still.can_continue else ""
         facts["samples"] = still.summary + more
     if job.source:
         facts["source"] = str(job.source)

@@ -13,7 +13,6 @@ from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand
 from mesh.cli.shared.numbers import Whole
 from mesh.cli.shared.pipes import ending_with_reader
-from mesh.cli.shared.printed import steering_command
 from mesh.control.client import Client
 from mesh.errors import MeshError
 from mesh.model.frames import MIN_FRAME, frames_in_words
@@ -92,7 +91,7 @@ def logs(job: str, frame: int | None, lines: int, follow: bool, as_json: bool) -
                 click.echo(f"    {line}")
         failed = sum(one.failure is not None for one in tried)
         if frame is None:
-            again = f". Retry the failed frames with: {steering_command('retry', status)}"
+            again = f". Retry the failed frames with: {status.command('retry')}"
             hint = again if status.frames_failed else ""
             click.echo(f"\n{plural(failed, 'failed attempt')}{hint or '; no frame has failed permanently.'}")
 

@@ -32,11 +32,6 @@ def collect_command(
     return commands.join(words)
 
 
-def steering_command(action: str, job: JobStatus) -> str:
-    """The command that applies `action` to a job, and the node to run it on if this one may not."""
-    return f"mesh {action} {job.short}" + (f" (on {job.steered_on})" if job.steered_on else "")
-
-
 def note_if_stale(job: JobStatus) -> None:
     """Warn before something is made of frames that are no longer the current ones."""
     if job.outdated:

@@ -135,13 +135,13 @@ class Updater:
                     rebuild_recipe(self._client, self.records, status, shot.today)
         states, leftovers = shot.frame_states(job.pattern, job.scene.frames)
         if self._recognise(
-            shot, job.pattern.folder, states, (one for one in here if shot.is_version(one.job))
+            shot.today.name, job.pattern.folder, states, (one for one in here if shot.is_version(one.job))
         ):
             states, leftovers = shot.frame_states(job.pattern, job.scene.frames)
         return self._with_rerenders(job.pattern, states), leftovers
 
     def _recognise(
-        self, wanted: Comparison, folder: Path, states: Iterable[FileState], versions: Iterable[JobStatus]
+        self, name: str, folder: Path, states: Iterable[FileState], versions: Iterable[JobStatus]
     ) -> bool:
         """Returns whether any file was in doubt."""
         doubtful = [one for one in states if one.state is State.PROTECTED]
@@ -155,7 +155,7 @@ class Updater:
                     return True
         if unknown := [one for one in doubtful if self.records.receipts.newest(one.path) is None]:
             with suppress(OSError):
-                recognise_copies(self.records, wanted.today.name, os.path.realpath(folder), unknown)
+                recognise_copies(self.records, name, os.path.realpath(folder), unknown)
             self.records.refresh()
         return bool(doubtful)
 
@@ -233,7 +233,9 @@ class Updater:
         for status in here:
             self._adopt_part(status, part.today)
         found = part.state(1, path)
-        if self._recognise(part, output.parent, [found], (one for one in here if one.kind is Kind.MOVIE)):
+        if self._recognise(
+            part.today.name, output.parent, [found], (one for one in here if one.kind is Kind.MOVIE)
+        ):
             found = part.state(1, path)
         if found.state is State.CURRENT and work.is_stale:
             found = found._replace(state=State.STALE)

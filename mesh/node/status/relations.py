@@ -42,8 +42,13 @@ def with_relations(status: JobStatus, view: JobView, views: Views, told: WaitRea
         superseded=any(frames[0] <= own[last] and own[first] <= frames[-1] for frames in later),
         movie=_movie(status, view, views, told) if kind is Kind.MOVIE else None,
     )
+    return without_review(status)
+
+
+def without_review(status: JobStatus) -> JobStatus:
+    """Nobody is asked to review the scout frames of a job that has lost its files."""
     if status.verdict is Verdict.REPLACED and status.scouting and status.scouting.finished:
-        waiting = f"another job has taken over its files; cancel it with: {told.command(view, 'cancel')}"
+        waiting = f"another job has taken over its files; cancel it with: {status.command('cancel')}"
         return replace(status, waiting=waiting, scouting=None)
     return status
 

@@ -24,10 +24,11 @@ from mesh.engines.output.writer_client import NameTaken
 from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
 from mesh.jobs.results.collection import Collector, FrameWritten, Writer
+from mesh.jobs.results.digests import mark_at
 from mesh.jobs.results.freshness import are_alike
 from mesh.jobs.results.outputs import disk_error
 from mesh.jobs.results.ownership import Owners, Ownership
-from mesh.jobs.results.receipts import real_file
+from mesh.jobs.results.receipts import Receipts, real_file
 from mesh.jobs.results.recipes import Records
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.delivery import UNDER_WAY, DeliveryState
@@ -108,6 +109,7 @@ class Deliverer:
         self._saved = record if saved else None
         self._collector: Collector | None = None
         self._shared = SharedWriting(depot.volumes, depot.views, depot.feed, depot.threads)
+        self._announcing = trio.Lock()
         self._changes = 0
         self._packaging = trio.CancelScope()
         self._owner_changes = self._owners_read = 0
@@ -158,12 +160,17 @@ class Deliverer:
                 self._wake(trio.current_time() + _LAST_RETRY)
         if self.is_foreign:
             self._watch()
-        elif self._depot.volumes:
-            await self._shared.announce(self.record, is_under_way=self.state() in UNDER_WAY)
+        await self.announce()
         if self._retry_at > trio.current_time():
             self._wake(self._retry_at)
         await self.try_to_save()
         self.report()
+
+    async def announce(self) -> None:
+        """Afterwards, rendering nodes can write directly to the current destination alone."""
+        if self._depot.volumes and not self.is_foreign:
+            async with self._announcing:
+                await self._shared.announce(self.record, is_under_way=self.state() in UNDER_WAY)
 
     async def save(self) -> None:
         """Raises HomeUnwritable."""
@@ -217,13 +224,28 @@ class Deliverer:
         takers = (self._depot.views.job(one, shares=False) for one in self.record.ceded_to)
         if any(view is not None and view.frames_done for view in takers):
             ownership.own.clear()
+        await self._keep_intact(ownership)
         if self.record.destination is record.destination:
             new = replace(self.record.with_owners(ownership), claimed=self.record.claimed or bool(to_claim))
             if new.ceded != self.record.ceded or (self._collector and self._collector.ceded):
                 self._collector = None
+            if new.ceded != self.record.ceded:  # what is left may be complete now
+                self.wake_at = 0.0
             self._set(new)
             self._note_replaced(ownership)
             self._owners_read = max(self._owners_read, changes)
+
+    async def _keep_intact(self, ownership: Ownership) -> None:
+        """Only the files tell whether a job that is deleted, or not known yet, has written what it claimed."""
+        record = self.record
+        for owner, lost in ownership.lost.items() if not record.package else ():
+            claimed = lost.intersection(ownership.others.get(owner, ())).difference(
+                frames_in(record.replaced)
+            )
+            if claimed and self._depot.views.job(JobId(bytes.fromhex(owner)), shares=False) is None:
+                lost.difference_update(
+                    await self._in_thread(_intact, self._depot.owners.receipts(), record, claimed)
+                )
 
     def _note_replaced(self, ownership: Ownership) -> None:
         for owner, theirs in ownership.lost.items():
@@ -551,6 +573,18 @@ class Deliverer:
             return await self._depot.threads.run(self.record.place.mount, partial(function, *arguments))
         finally:
             self._calling_since = math.inf
+
+
+def _intact(receipts: Receipts, record: DeliveryRecord, frames: Iterable[int]) -> list[int]:
+    """Those of `frames` whose files are missing, or exactly as the job wrote them."""
+
+    def is_intact(path: str) -> bool:
+        receipt, mark = receipts.newest(path), mark_at(path)
+        return not mark or (receipt is not None and (receipt.job, receipt.mark) == (record.job.hex(), mark))
+
+    return [
+        one for one in frames if all(is_intact(real_file(file)) for file in record.place.pattern.files(one))
+    ]
 
 
 def _may_replace(records: Records, job: JobId, path: str) -> bool:

@@ -28,6 +28,7 @@ from mesh.model.frames import format_frames
 from mesh.model.ids import JobId, short
 from mesh.model.manifest import Manifest
 from mesh.model.status import ENDED, JobStatus
+from mesh.node.status.relations import without_review
 from mesh.packages.errors import BadPackageRequest
 from mesh.services.delivery.deliverer import Deliverer, Depot
 from mesh.services.delivery.dispatcher import Dispatcher
@@ -110,7 +111,7 @@ class Deliveries:
             return status
         written = len(frames_in(deliverer.record.written))
         if status.submitter_node not in ("", self._host.me.hex()) and deliverer.is_foreign:
-            status = replace(status, delivery=deliverer.state())
+            status = without_review(replace(status, delivery=deliverer.state()))
         if status.delivery is not DeliveryState.DELIVERED:  # a rerender may not have been noticed yet
             written = min(written, status.frames_done)
         return replace(
@@ -347,6 +348,8 @@ class Deliveries:
         deliverer = self._deliverers.setdefault(new.record.job, new)
         if deliverer is not new:
             deliverer.change(new.record)
+            with trio.move_on_after(DISK_SECONDS):
+                await deliverer.announce()
         every = deliverer.rivals(self._deliverers.values())
         rivals = [one for one in every if one.due or self._has_just_ceded(one, new.record.job)]
         with trio.move_on_after(DISK_SECONDS):
