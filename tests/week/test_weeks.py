@@ -110,6 +110,11 @@ WEEKS = {
         submit(frames=(2, 3), existing="overwrite")
         resubmit(job=0, by_admin=True)
         reach_start_time(job=2)""",
+    "name_given_back_beside_a_second_taker": """
+        submit(frames=(1, 2, 3), paused=True)
+        submit(frames=(2, 3), existing="overwrite", paused=True, edited=True)
+        submit(existing="overwrite", edited=True)
+        cancel(job=1)""",
     "replaced_masks": """
         submit_with_masks()
         submit_with_masks(paused=True)

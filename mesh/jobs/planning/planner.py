@@ -342,6 +342,12 @@ class Planner:
             client.check(CheckRequest(terms))
             if job is not None and job.is_written and scene.spec.destination is None:
                 check_names(client, job.pattern, job.frames, scene.existing)
+            for movie in job.movies if job else ():
+                if movie.deliver and not (movie.overwrite or movie.update):
+                    file = OutputPattern(
+                        movie.output.parent, movie.output.stem, (movie.output.suffix.lower(),)
+                    )
+                    check_names(client, file, (1,), Existing.REFUSE)
             notes = [*newer_version_notes(scene, owners), *kept]
             for name in terms.after:
                 with suppress(RefusedByNode):  # the node decides whether there is such a job

@@ -221,9 +221,9 @@ class Deliverer:
         if is_replaced:
             ownership = Ownership(set(), {_UNKNOWN: set(self.frames)}, {_UNKNOWN: set(self.frames)})
         # Any user of a share can write a claim, so that alone does not lift a takeover by a job that has frames.
-        takers = (self._depot.views.job(one, shares=False) for one in self.record.ceded_to)
-        if any(view is not None and view.frames_done for view in takers):
-            ownership.own.clear()
+        for view in (self._depot.views.job(one, shares=False) for one in self.record.ceded_to):
+            if view is not None and view.frames_done:
+                ownership.own.difference_update(view.manifest.frames if "#" in place.stem else self.frames)
         await self._keep_intact(ownership)
         if self.record.destination is record.destination:
             new = replace(self.record.with_owners(ownership), claimed=self.record.claimed or bool(to_claim))
