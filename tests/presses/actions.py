@@ -18,6 +18,7 @@ EDITS = {
     "exposure": ("-2", "0", "1"),
     "save_first": ("on", "off"),
     "show_while": ("on", "on", "off"),
+    "frames": ("all", "2"),
 }
 """The settings of `scene.py`."""
 _PRESSES = {"animation": 5, "still": 3}
@@ -33,6 +34,7 @@ _AFTERWARDS = {
     "open=garden": 3,
     "open=kitchen": 2,
     "open=garden animation": 3,
+    "open=garden replace": 1,
     "wait reopen show wait": 2,
     "wait f12 wait": 1,
     "wait color=grey f12 wait": 1,

@@ -201,7 +201,8 @@ def serve(desk):
     desk.connect(sys.argv[-1])
     lines = desk.makefile("rw")
     while True:
-        while not select.select([desk], [], [], 0)[0]:
+        # Blender's main loop is costly, and has nothing to do between requests unless the add-on is there.
+        while not select.select([desk], [], [], 0.1 if hasattr(bpy.types.Scene, "render_mesh") else 5)[0]:
             yield
         if not (line := lines.readline()):
             os._exit(0)

@@ -9,7 +9,7 @@ from PIL import Image
 from tests.presses.actions import COLORS, FILES
 from tests.presses.rules import pixels
 
-_OF_ADDON = ("save_first", "show_while")
+_OF_ADDON = ("save_first", "show_while", "frames")
 
 
 def paint(folder, color):

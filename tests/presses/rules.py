@@ -28,6 +28,7 @@ class Press:
     blend: str
     files: dict
     """What Blender itself writes."""
+    frames: tuple
     is_disturbed: bool = False
     """The node stopped or a texture changed before it had ended, so it may end in a message."""
     is_cancelled: bool = False
@@ -51,6 +52,13 @@ def _is_same(found, wanted):
     )
 
 
+def _difference(found, wanted):
+    if not found:
+        return "missing"
+    means = ({name: round(float(one.mean()), 4) for name, one in file.items()} for file in (found, wanted))
+    return "not the scene at the press: its channels have the means {}, and Blender's {}".format(*means)
+
+
 def has_error(lines):
     return any(icon == "ERROR" for icon, _ in lines)
 
@@ -67,7 +75,7 @@ def check_files(project, presses, lines):
             if _is_same(found, press.files[path]):
                 break
             if not (press.is_cancelled or (press.is_disturbed and has_error(lines))):
-                yield f"{path} of {press.blend} is {'not the scene at the press' if found else 'missing'}"
+                yield f"{path} of {press.blend} is {_difference(found, press.files[path])}"
                 break
         else:
             if found:

@@ -73,6 +73,8 @@ def _plain_settings():
     if hasattr(scene, "render_mesh"):
         found["save_first"] = scene.render_mesh, "save_first", _SWITCH
         found["show_while"] = scene.render_mesh, "wait", _SWITCH
+        if hasattr(scene.render_mesh, "frames"):  # since 0.4.0
+            found["frames"] = scene.render_mesh, "frames", {"all": "", "2": "2"}
     return found
 
 
@@ -86,6 +88,9 @@ def settings():
         },
         "color": min(COLORS, key=lambda name: math.dist(COLORS[name], color[:3])),
         "format": scene.render.image_settings.file_format,
+        # Each format keeps as much of these as it can from the previous one.
+        "format_depth": scene.render.image_settings.color_depth,
+        "format_mode": scene.render.image_settings.color_mode,
         "output": scene.render.filepath,
         "view": scene.view_settings.view_transform,
         "look": scene.view_settings.look.replace(" ", "_"),
@@ -102,6 +107,10 @@ def change(name, value):
             if hasattr(form, "media_type"):  # since 5.0
                 form.media_type = "MULTI_LAYER_IMAGE" if value == "OPEN_EXR_MULTILAYER" else "IMAGE"
             form.file_format = value
+        case "format_depth":
+            scene.render.image_settings.color_depth = value
+        case "format_mode":
+            scene.render.image_settings.color_mode = value
         case "output":
             scene.render.filepath = value
         case "view":

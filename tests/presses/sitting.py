@@ -74,7 +74,7 @@ def _until(what, reached):
     while not reached():
         if time.monotonic() > deadline:
             raise Violation(f"waited in vain for {what}")
-        time.sleep(0.1)
+        time.sleep(0.2)
 
 
 def _messages(lines):
@@ -97,8 +97,10 @@ class Sitting:
         """The presses that may not have ended."""
         self._cancelled = {}
         """The presses of each job that the artist has cancelled."""
+        self._replaced = set()
+        """The files whose jobs the artist has allowed another to replace."""
         self._rendered = {}
-        """By file, the shot of its last press."""
+        """By file, the shot and the frames of its last press."""
         self._has_unchecked_press = False
         self._window = None
         """The shot that the render window must show, and the frames that it may show."""
@@ -236,11 +238,11 @@ class Sitting:
 
     # Buttons
 
-    def _render(self, operator):
+    def _render(self, operator, **choices):
         """Return the settings at the press, or None if the add-on has refused it with a message."""
         settings, had_node = self._ask("settings"), self._has_node()
         refusals = self._blender.errors()
-        outcomes = self._ask("press", operator, {})
+        outcomes = self._ask("press", operator, choices)
         if outcomes[-1] == "CANCELLED":
             if self._blender.errors() == refusals:
                 raise Violation(f"{operator} was refused without a message")
@@ -255,7 +257,7 @@ class Sitting:
 
     def _expect(self, settings, frames):
         shot = Shot.of(settings, self._texture)
-        self._rendered[self._blend], self._has_unchecked_press = shot, True
+        self._rendered[self._blend], self._has_unchecked_press = (shot, frames), True
         if settings["show_while"] == "on":
             self._window = shot, frames
         return shot
@@ -264,11 +266,17 @@ class Sitting:
         if settings := self._render("frame"):
             self._expect(settings, [settings["frame"]])
 
-    def _animation(self):
-        if settings := self._render("animation"):
-            press = rules.Press(self._blend, {})
-            self._animations.append((self._expect(settings, EDITS["frame"]), press))
+    def _animation(self, **choices):
+        if settings := self._render("animation", **choices):
+            frames = ("2",) if settings.get("frames") == "2" else EDITS["frame"]
+            press = rules.Press(self._blend, {}, frames)
+            self._animations.append((self._expect(settings, frames), press))
             self._unchecked.append(press)
+
+    def _replace(self):
+        """Render Animation, with the answer that another file's job may be replaced."""
+        self._replaced |= {press.blend for _, press in self._animations} - {self._blend}
+        self._animation(conflict="REPLACE")
 
     def _f12(self):
         settings, is_free = self._ask("settings"), not self._ask("panel")["is_following"]
@@ -279,12 +287,17 @@ class Sitting:
     def _show(self):
         """The picture is compared only if the scene is as it was at this file's last press, and that has ended."""
         settings, is_free = self._ask("settings"), not self._ask("panel")["is_following"]
-        shot = self._rendered.get(self._blend)
+        shot, frames = self._rendered.get(self._blend, (None, ()))
         is_done = (
             is_free and not self._has_unchecked_press and all(job.state == "done" for job in self._jobs())
         )
         was_pressed = self._ask("press", "show", {})
-        if was_pressed and is_done and shot == Shot.of(settings, self._texture):
+        if (
+            was_pressed
+            and is_done
+            and shot == Shot.of(settings, self._texture)
+            and settings["frame"] in frames
+        ):
             self._window = shot, [settings["frame"]]
 
     def _busy(self):
@@ -346,12 +359,13 @@ class Sitting:
                 violations, quiet_since = ["the work does not end"], None
             else:
                 violations = list(self._violations(panel["lines"], is_held))
+                violations = violations or list(self._check_command(panel["lines"]))  # which is slow
                 quiet_since = quiet_since or time.monotonic()
             if not violations:
                 break
             if time.monotonic() > (quiet_since + QUIET_SECONDS if quiet_since else deadline):
                 raise Violation("\n".join((*violations, *_messages(panel["lines"]))))
-            time.sleep(0.2)
+            time.sleep(0.4)
         self._desk.counts["verdicts"] += len(self._newest_jobs())
         if not is_held:
             self._desk.counts.update(animations=len(self._unchecked), windows=bool(self._window))
@@ -362,15 +376,22 @@ class Sitting:
 
     def _violations(self, lines, is_held):
         reference, jobs = self._desk.reference, self._newest_jobs()
-        yield from rules.check_survival(jobs, self._cancelled)
+        yield from rules.check_survival(
+            [job for job in jobs if job.name not in self._replaced], self._cancelled
+        )
         if not is_held:
             for shot, press in self._animations:
-                press.files = reference.files(shot)
+                files = list(reference.files(shot).items())
+                press.files = dict(files[int(frame) - 1] for frame in press.frames)
             yield from rules.check_files(self._project, [press for _, press in self._animations], lines)
             if self._window:
                 shot, frames = self._window
                 colors = [reference.window(shot, frame) for frame in frames]
                 yield from rules.check_window(self._blender.displayed(), colors)
         for job in jobs:
+            yield from rules.check_verdict(lines, job.name, job.verdict)
+
+    def _check_command(self, lines):
+        for job in self._newest_jobs():
             shown = json.loads(mesh_command(self._desk.paths.home, "show", job.job, "--json").stdout)
             yield from rules.check_verdict(lines, job.name, shown["status"]["verdict"])

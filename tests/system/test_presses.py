@@ -24,7 +24,7 @@ def desk(tmp_path_factory):
         yield running
 
 
-@pytest.mark.parametrize("seed", few([6, 22, 25]))
+@pytest.mark.parametrize("seed", few([2, 20, 25]))
 def test_a_generated_sequence_follows_the_rules(desk, seed):
     before = desk.counts.copy()
 
