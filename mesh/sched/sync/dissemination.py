@@ -8,7 +8,6 @@ what they know with them: half a second after a job was heard of, and every few 
 from __future__ import annotations
 
 from functools import partial
-from typing import TypeGuard
 
 from mesh.model.ids import JobId, NodeId
 from mesh.sched.notifications import EditRefused, JobChanged, JobEdited, JobRefused, TooManyJobs
@@ -45,6 +44,8 @@ class Dissemination:
         self._core = core
         self._recorder = recorder
         self._rights = rights
+        self._told: tuple[int, set[JobId]] = -1, set()
+        """The number of a step, and the jobs whose edits it has sent."""
         self._refused: dict[tuple[JobId, NodeId, NodeId], None] = {}
         """Forged edits that people were told of: they come again and again."""
 
@@ -237,11 +238,21 @@ class Dissemination:
                 core.notify(JobChanged(job.id))
         message = JobEdits(job.id, job.edits.all())
         urgent = any(edit.name in _URGENT for edit in news)
-        # The parts of one change must arrive together, so this message replaces those of the same step.
-        told = [one.to for one in core.out if _has_edits_of(job, one)]
-        core.out[:] = [one for one in core.out if not _has_edits_of(job, one)]
+        told = self._take_unsent(job)
         for node in dict.fromkeys((*told, *self._audience(job, sender, urgent))):
             core.send(node, message)
+
+    def _take_unsent(self, job: Job) -> list[NodeId]:
+        """Drop this step's messages with the job's edits, so that the parts of one change arrive together. Returns their receivers."""
+        core = self._core
+        if self._told[0] != core.events:
+            self._told = core.events, set()
+        if job.id not in self._told[1]:
+            self._told[1].add(job.id)
+            return []
+        receivers = [one.to for one in core.out if isinstance(one, Send) and _has_edits_of(job, one)]
+        core.out[:] = [one for one in core.out if not _has_edits_of(job, one)]
+        return receivers
 
     # --- keepers ------------------------------------------------------------------------------------
 
@@ -298,5 +309,5 @@ class Dissemination:
         return chosen
 
 
-def _has_edits_of(job: Job, effect: Effect) -> TypeGuard[Send]:
+def _has_edits_of(job: Job, effect: Effect) -> bool:
     return isinstance(effect, Send) and isinstance(effect.message, JobEdits) and effect.message.job == job.id
