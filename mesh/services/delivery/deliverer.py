@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import logging
 import math
+import os
 import time
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
@@ -109,7 +110,6 @@ class Deliverer:
         self._saved = record if saved else None
         self._collector: Collector | None = None
         self._shared = SharedWriting(depot.volumes, depot.views, depot.feed, depot.threads)
-        self._announcing = trio.Lock()
         self._changes = 0
         self._packaging = trio.CancelScope()
         self._owner_changes = self._owners_read = 0
@@ -160,17 +160,16 @@ class Deliverer:
                 self._wake(trio.current_time() + _LAST_RETRY)
         if self.is_foreign:
             self._watch()
-        await self.announce()
+        elif self._depot.volumes:
+            await self._shared.announce(self.record, is_under_way=self.state() in UNDER_WAY)
         if self._retry_at > trio.current_time():
             self._wake(self._retry_at)
         await self.try_to_save()
         self.report()
 
-    async def announce(self) -> None:
-        """Afterwards, rendering nodes can write directly to the current destination alone."""
+    async def leave_old_place(self) -> None:
         if self._depot.volumes and not self.is_foreign:
-            async with self._announcing:
-                await self._shared.announce(self.record, is_under_way=self.state() in UNDER_WAY)
+            await self._shared.leave_old_place(self.record)
 
     async def save(self) -> None:
         """Raises HomeUnwritable."""
@@ -576,11 +575,19 @@ class Deliverer:
 
 
 def _intact(receipts: Receipts, record: DeliveryRecord, frames: Iterable[int]) -> list[int]:
-    """Those of `frames` whose files are missing, or exactly as the job wrote them."""
+    """Those of `frames` whose files are missing, or exactly as the job wrote them. Raises OSError."""
 
     def is_intact(path: str) -> bool:
-        receipt, mark = receipts.newest(path), mark_at(path)
-        return not mark or (receipt is not None and (receipt.job, receipt.mark) == (record.job.hex(), mark))
+        try:
+            os.stat(path)
+        except FileNotFoundError:
+            return True
+        found = receipts.newest(path)
+        return (
+            found is not None
+            and bool(found.mark)
+            and (found.job, found.mark) == (record.job.hex(), mark_at(path))
+        )
 
     return [
         one for one in frames if all(is_intact(real_file(file)) for file in record.place.pattern.files(one))

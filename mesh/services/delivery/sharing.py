@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 import trio
@@ -15,7 +16,7 @@ from mesh.sched.views import Views
 from mesh.services.delivery.place import NotMounted, Place
 from mesh.services.delivery.record import DeliveryRecord
 from mesh.services.delivery.slots import FrameSlot, FrameSlots
-from mesh.services.delivery.threads import DiskThreads
+from mesh.services.delivery.threads import DISK_SECONDS, DiskThreads, in_own_thread
 from mesh.wire.jobs import EditName
 
 _WRITING_SECONDS = 10.0
@@ -45,15 +46,28 @@ class SharedWriting:
 
     async def announce(self, record: DeliveryRecord, *, is_under_way: bool) -> None:
         """Publish or withdraw the job's output folder. If the folder cannot be written, the delivery itself reports that."""
-        job, old = record.job, output_on_volume(self._views, record.job)
         new = self._place_of(record) if is_under_way else None
-        if new == old:
+        if new == output_on_volume(self._views, record.job):
             return
-        try:
-            await self._threads.run(record.place.mount, lambda: self._move(record, old, new))
-        except (OSError, NotMounted):
+        await self._withdraw(record.job)
+        if new is not None:
+            with suppress(OSError, NotMounted):
+                await self._threads.run(record.place.mount, lambda: _create_slots(record.place, record.job))
+                self._feed(ActOnJob(record.job, EditName.VOLUME_OUTPUT, words=new))
+
+    async def leave_old_place(self, record: DeliveryRecord) -> None:
+        """Afterwards no node can write to a destination that the record has replaced."""
+        if self._place_of(record) != output_on_volume(self._views, record.job):
+            await self._withdraw(record.job)
+
+    async def _withdraw(self, job: JobId) -> None:
+        """The old folder may be on a share that hangs."""
+        if (old := output_on_volume(self._views, job)) is None:
             return
-        self._feed(ActOnJob(job, EditName.VOLUME_OUTPUT, words=new or ()))
+        self._feed(ActOnJob(job, EditName.VOLUME_OUTPUT))
+        for volume in (one for one in self._volumes if one.name == old[0]):
+            with suppress(OSError), trio.move_on_after(DISK_SECONDS):
+                await in_own_thread(FrameSlots(Path(f"{volume.mount()}/", old[1]), job).remove)
 
     async def slot(self, record: DeliveryRecord, frame: int) -> FrameSlot | None:
         """Return the slot of the rendering node that has claimed a frame. Otherwise the frame is now this node's."""
@@ -80,14 +94,11 @@ class SharedWriting:
         fits = all(word.isprintable() and len(word.encode()) <= _MAX_WORD_BYTES for word in words)
         return words if fits and record.destination.deliver else None
 
-    def _move(self, record: DeliveryRecord, old: Sequence[str] | None, new: Sequence[str] | None) -> None:
-        for volume in self._volumes:
-            if old and volume.name == old[0]:
-                FrameSlots(Path(f"{volume.mount()}/", old[1]), record.job).remove()
-        if new:
-            record.place.open(record.job)
-            FrameSlots(Path(record.place.folder), record.job).create()
-            record.place.close(record.job, ())
+
+def _create_slots(place: Place, job: JobId) -> None:
+    place.open(job)
+    FrameSlots(Path(place.folder), job).create()
+    place.close(job, ())
 
 
 def _take(place: Place, job: JobId, frame: int) -> FrameSlot | None:
