@@ -65,7 +65,7 @@ def test_a_movie_that_the_shot_has_not_written_is_left(film):
 def test_a_movie_that_another_job_is_to_write_is_refused_before_anything_is_submitted(film):
     submit(film, ["yard"], "--deliver", "--paused")
     code, output = submit(film, ["yard"], "--dry-run", "-o", film.folder / "other")
-    assert code and "is still going to write" in output
+    assert code and "is still going to write" in output and "another file with --movie" in output
 
 
 def test_shots_that_read_each_other_are_refused(film):

@@ -47,7 +47,7 @@ from mesh.jobs.results.outputs import (
     parse_output,
     work_folder,
 )
-from mesh.jobs.results.ownership import DestinationBusy, FramesComing, Owners
+from mesh.jobs.results.ownership import DestinationBusy, FramesComing, MovieComing, Owners
 from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.results.versions import existing_versions, in_version, next_version, versions_folder
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
@@ -340,14 +340,7 @@ class Planner:
                 self._check_alone(scene)
                 return kept
             client.check(CheckRequest(terms))
-            if job is not None and job.is_written and scene.spec.destination is None:
-                check_names(client, job.pattern, job.frames, scene.existing)
-            for movie in job.movies if job else ():
-                if movie.deliver and not (movie.overwrite or movie.update):
-                    file = OutputPattern(
-                        movie.output.parent, movie.output.stem, (movie.output.suffix.lower(),)
-                    )
-                    check_names(client, file, (1,), Existing.REFUSE)
+            mistakes = _names_in_use(client, job)
             notes = [*newer_version_notes(scene, owners), *kept]
             for name in terms.after:
                 with suppress(RefusedByNode):  # the node decides whether there is such a job
@@ -355,7 +348,7 @@ class Planner:
                     if earlier.successor:
                         earlier = client.job(earlier.successor).status
                     notes += check_reads(scene, earlier, client.delivery(earlier.job), owners)
-            with self.caller.working("Waiting for nodes to detect their renderers."):
+            with mistakes, self.caller.working("Waiting for nodes to detect their renderers."):
                 if scene.plan is not None:
                     find_build(scene.engine, scene.plan.options, scene.plan.needs, client)
                 elif (
@@ -364,6 +357,7 @@ class Planner:
                     and (options := scene.engine.glance(scene.wish.wish)) is not None
                 ):
                     find_build(scene.engine, options, (), client)
+            mistakes.tell()
             replaced = () if update else inputs_being_replaced(scene, owners, client.jobs)
             return notes + [
                 PlanNote(NoteKind.SCENE, str(error).rstrip("."), scene.name) for error in replaced
@@ -407,6 +401,22 @@ class Planner:
 
     def _scratch_folder(self) -> Path:
         return self._resources.enter_context(staging_folder(prefix="mesh-plan-"))
+
+
+def _names_in_use(client: ApiClient, job: PlannedJob | None) -> Mistakes:
+    """Collect an error for each output of the job that a node is still going to write for another."""
+    mistakes = Mistakes()
+    if job is not None and job.is_written and job.spec.destination is None:
+        with mistakes:
+            check_names(client, job.pattern, job.frames, job.scene.existing)
+    for movie in job.movies if job else ():
+        file = OutputPattern(movie.output.parent, movie.output.stem, (movie.output.suffix.lower(),))
+        try:
+            if movie.deliver and not (movie.overwrite or movie.update):
+                check_names(client, file, (1,), Existing.REFUSE)
+        except DestinationBusy as error:
+            mistakes.add(MovieComing(**error.details))
+    return mistakes
 
 
 @contextmanager

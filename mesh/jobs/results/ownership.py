@@ -57,6 +57,13 @@ class FramesComing(DestinationBusy):
     kind = "DestinationBusy"
 
 
+class MovieComing(DestinationBusy):
+    """{name} ({job}) is still going to write {pattern}. Add --overwrite to write it with this job instead, or choose another
+    file with --movie."""
+
+    kind = "DestinationBusy"
+
+
 class OwnerNotRecorded(MeshError):
     """The owner of {pattern} cannot be recorded in {record}: {reason}. Make that folder writable, or free some space."""
 
