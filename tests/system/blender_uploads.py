@@ -44,6 +44,10 @@ for name, path in {
     with saved(name) as scene:
         sky(scene, "private/green.png").filepath_raw = path
 
+with saved("card") as scene:
+    sky(scene, "private/green.png").filepath_raw = "//gone.png"
+    scene.cycles.device = "GPU"
+
 with saved("private/library") as scene:
     sky(scene, "private/green.png")
 

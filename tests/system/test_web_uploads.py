@@ -134,6 +134,13 @@ def test_a_blend_without_its_texture_gets_its_own_path_and_the_advice_to_pack(ad
     assert "zip of the whole project" in error
 
 
+def test_an_upload_learns_of_its_missing_texture_and_its_gpu_setting_in_one_answer(ada, scenes):
+    with ada.connect() as client:
+        user = WebUser.of(client, "artist")
+    error = user.submit("card.blend", (scenes / "card.blend").read_bytes()).json["error"]
+    assert "gone.png" in error and "--device cpu" in error
+
+
 def test_a_zip_from_a_mac_gets_no_note_about_names_that_look_the_same(ada, scenes, tmp_path):
     with zipfile.ZipFile(tmp_path / "mac.zip", "w") as archive:
         archive.write(scenes / "beside.blend", "beside.blend")

@@ -114,9 +114,20 @@ class PlannedUpload:
 
 
 @dataclass(frozen=True, slots=True)
+class RefusedPlan:
+    """What a refused scene needs of the farm, so that the answer can name those obstacles too."""
+
+    frames: tuple[int, ...]
+    picture: Picture
+    options: bytes
+    needs: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class WorkerAnswer:
     planned: PlannedUpload | None = None
     refusals: tuple[Refusal, ...] = ()
+    refused: RefusedPlan | None = None
     channels: int = 0
     """Of the decoded sound."""
     sound_warnings: tuple[str, ...] = ()

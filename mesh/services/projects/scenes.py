@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import secrets
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import count
@@ -25,7 +25,7 @@ from mesh.jobs.kinds.movie.submitting import written_file
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.submission import JobWish, Prepared
 from mesh.services.projects.errors import BadProject
-from mesh.services.projects.messages import PlannedUpload, PlanTask, WorkerTask
+from mesh.services.projects.messages import PlannedUpload, PlanTask, RefusedPlan, WorkerTask
 from mesh.services.projects.tasks import checked_files, rebuilt, run_task
 from mesh.services.web.permissions import check_job
 from mesh.services.web.visitor import Visitor
@@ -60,7 +60,13 @@ class SandboxedScenes:
         if self._archived is not None:
             return await self._archived_job(job, self._archived)
         task = await self._task(job)
-        planned = await self._plan(WorkerTask(str(self._files), plan=task), task.scene)
+
+        def hear(plan: RefusedPlan) -> None:
+            if job.hear_plan:
+                options = unpack(job.engine.options, plan.options, job.engine.name)
+                job.hear_plan(Plan((), plan.frames, plan.picture, options, needs=plan.needs))
+
+        planned = await self._plan(WorkerTask(str(self._files), plan=task), task.scene, hear)
         return await self._checked(job, planned, _installed(task))
 
     async def prepare_bake(self, job: JobWish) -> tuple[PlanTask, Prepared, tuple[BakeJob, ...]]:
@@ -94,9 +100,11 @@ class SandboxedScenes:
             progressive=job.terms.progressive,
         )
 
-    async def _plan(self, task: WorkerTask, name: str) -> PlannedUpload:
+    async def _plan(
+        self, task: WorkerTask, name: str, hear_refused: Callable[[RefusedPlan], None] | None = None
+    ) -> PlannedUpload:
         async with self._workers:
-            answer = await run_task(task, name, next(self._folders), self._environment)
+            answer = await run_task(task, name, next(self._folders), self._environment, hear_refused)
         if answer.planned is None:
             raise BadProject(name=name, reason="the process that opens it returned no plan")
         return answer.planned

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import os
 import subprocess
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
@@ -18,7 +18,7 @@ from mesh.engines.support.exit_status import describe_exit
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.scenes.pack import SceneFile
 from mesh.services.projects.errors import BadProject
-from mesh.services.projects.messages import ANSWER_FILE, TASK_FILE, WorkerAnswer, WorkerTask
+from mesh.services.projects.messages import ANSWER_FILE, TASK_FILE, RefusedPlan, WorkerAnswer, WorkerTask
 from mesh.services.upload_paths import without_folder
 from mesh.system.child import Child
 
@@ -26,7 +26,13 @@ TASK_SECONDS = 1800.0
 _MAX_ANSWER = 256 << 20
 
 
-async def run_task(task: WorkerTask, name: str, work: Path, environment: Mapping[str, str]) -> WorkerAnswer:
+async def run_task(
+    task: WorkerTask,
+    name: str,
+    work: Path,
+    environment: Mapping[str, str],
+    hear_refused: Callable[[RefusedPlan], None] | None = None,
+) -> WorkerAnswer:
     """`name` is the upload's, for messages. Raises the worker's errors, BadProject or OSError."""
     how = launch("mesh.services.projects.worker", work, environment)
     await trio.Path(work / TASK_FILE).write_text(json.dumps(to_json(task)), "ascii")
@@ -48,6 +54,8 @@ async def run_task(task: WorkerTask, name: str, work: Path, environment: Mapping
     if answer is None:
         reason = f"the process that opens it {describe_exit(status)}. The node's output may have details"
         raise BadProject(name=name, reason=reason)
+    if answer.refused and hear_refused:
+        hear_refused(answer.refused)
     mistakes = Mistakes()
     for refusal in answer.refusals:
         mistakes.add(rebuilt(without_folder(refusal.error, task.folder), refusal.kind, refusal.exit_code))

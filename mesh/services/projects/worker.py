@@ -8,16 +8,17 @@ from __future__ import annotations
 
 import json
 import os
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 from zipfile import ZIP_DEFLATED, ZipFile
 
 from mesh.api.bodies.core import Refusal
 from mesh.api.convert import Json, from_json, to_json
 from mesh.api.terms import JobTerms
 from mesh.blocks.marks import mark_from
-from mesh.engines.contract import Wish
+from mesh.engines.contract import Plan, Wish
 from mesh.engines.options import pack, unpack
 from mesh.engines.registry import engine
 from mesh.engines.sandbox.launch import enter_sandbox, enter_sandbox_for_data
@@ -32,6 +33,7 @@ from mesh.services.projects.messages import (
     TASK_FILE,
     PlannedUpload,
     PlanTask,
+    RefusedPlan,
     SoundTask,
     UnpackTask,
     UploadBake,
@@ -64,7 +66,7 @@ def _confine_to_data(*paths: str) -> None:
     end_with_parent()
 
 
-def _prepare(task: PlanTask, folder: Path) -> Prepared:
+def _prepare(task: PlanTask, folder: Path, hear_plan: Callable[[Plan[Any]], None] | None = None) -> Prepared:
     installed = (place for build in task.builds for place in build.reads)
     enter_sandbox(task.engine, (str(folder), *task.libraries, *installed), gpu=False)
     end_with_parent()
@@ -96,6 +98,7 @@ def _prepare(task: PlanTask, folder: Path) -> Prepared:
             extra=task.extra,
             confined_to=folder,
             look=task.look,
+            hear_plan=hear_plan,
         )
     )
 
@@ -196,14 +199,14 @@ def _decode_sound(task: SoundTask) -> WorkerAnswer:
     )
 
 
-def _run(task: WorkerTask) -> WorkerAnswer:
+def _run(task: WorkerTask, plans: list[Plan[Any]]) -> WorkerAnswer:
     folder = Path(task.folder)
     if task.sound is not None:
         return _decode_sound(task.sound)
     if task.archived is not None:
         return WorkerAnswer(_planned(_prepare_archived(task.archived, folder, task.max_bytes)))
     if task.plan is not None and not task.caches:
-        return WorkerAnswer(_planned(_prepare(task.plan, folder)))
+        return WorkerAnswer(_planned(_prepare(task.plan, folder, plans.append)))
     if task.plan is not None:
         _attach_bake(task.plan, folder, Path(task.caches))
     if task.unpack is not None:
@@ -220,10 +223,12 @@ def _refusal(error: MeshError) -> Refusal:
 def main() -> None:
     resources.die_first()
     task = from_json(WorkerTask, json.loads(Path(TASK_FILE).read_bytes()))
+    plans: list[Plan[Any]] = []
     try:
-        answer = _run(task)
+        answer = _run(task, plans)
     except MeshError as error:
-        answer = WorkerAnswer(refusals=tuple(map(_refusal, error.each)))
+        refused = (RefusedPlan(one.frames, one.picture, pack(one.options), one.needs) for one in plans)
+        answer = WorkerAnswer(refusals=tuple(map(_refusal, error.each)), refused=next(refused, None))
     Path(ANSWER_FILE).write_text(json.dumps(to_json(answer)), "ascii")
     os._exit(0)  # a normal exit would delete the temporary files of the plan before the node has read them
 
