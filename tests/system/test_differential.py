@@ -42,7 +42,7 @@ SAMPLE = {
         "python_driver missing_references side_by_side ocio_search_list one_frame",
         "image_sequence linked every_second_frame reused two_nodes",
         "volume_sequence appears_in_renders every_second_frame other_size",
-        "mesh_cache missing_in_later_frames overridden one_frame",
+        "mesh_cache missing_in_later_frames overridden",
         "alembic missing_in_loose_node multilayer_exr one_frame",
         "grease_pencil second_layer multilayer_exr two_eyes one_frame",
         "composited_plate one_frame",

@@ -60,7 +60,7 @@ def missing_in_asset(shot: Shot) -> None:
 
 @choice(Slot.FILES, avoids="code composited_plate")
 def missing_in_later_frames(shot: Shot) -> None:
-    key(_backdrop(shot), "hide_render", {1: True, 2: False})
+    key(_backdrop(shot), "hide_render", {1: True, 3: False, 4: True})
 
 
 @choice(Slot.FILES, avoids="code composited_plate")
