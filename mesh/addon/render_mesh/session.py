@@ -61,6 +61,8 @@ class Session:
         """The sending whose images are shown as they come, and the one that is shown."""
         self.in_window = None
         """The sending that the render window was opened for, until something else is shown there."""
+        self._finding = None
+        """The search for an earlier frame, unless the artist has asked for another picture since."""
         self._seen = (0, 0, "")
         """Errands under way, the farm's news and the word, at the last look."""
 
@@ -100,7 +102,7 @@ class Session:
                 if not sending.is_over:
                     self.cancel(sending)
                 raise
-            self.in_window, self.shown = sending, ""
+            self.in_window, self.shown, self._finding = sending, "", None
         elif scene.render_mesh.wait:
             self._wait_for_images(sending)
 
@@ -187,6 +189,7 @@ class Session:
     def _wait_for_images(self, sending):
         window.open_ahead()
         self._followed, self.in_window, self.shown = (sending, ""), sending, ""
+        self._finding = None
 
     def escape(self):
         """Cancel the frame whose image the render window waits for. Returns whether there is one."""
@@ -227,7 +230,6 @@ class Session:
             if not sending.is_repeatable or self.farm.has_added_files(sending.job):
                 continue
             if self._states.get(sending) == now and (picture := sending.arrived.picture(scene.frame_current)):
-                self._followed = None  # else the next frame that comes would take its place
                 self.in_window, self.shown = None, ""
                 _show(picture, scene)
                 return True
@@ -241,7 +243,8 @@ class Session:
     def _find(self, name, scene, jobs, **more):
         frame, picture = scene.frame_current, self._new_file("picture")
         more |= {"blend": bpy.data.filepath, "camera": _take(scene, False).camera_at(frame)}
-        return Finding(self.farm, name, frame, picture, jobs, takes=_history(scene).takes, **more).begin()
+        self._finding = Finding(self.farm, name, frame, picture, jobs, takes=_history(scene).takes, **more)
+        return self._finding.begin()
 
     def find_earlier(self, name, scene):
         """The same for jobs that were sent before the file was opened, and are of the scene as it is; None where there are none."""
@@ -251,9 +254,11 @@ class Session:
 
     def show_found(self, finding, scene):
         """Or say why there is nothing to show."""
+        if finding is not self._finding:
+            return
         self.word = finding.trouble
         if not finding.trouble:
-            self.in_window = self._followed = None
+            self.in_window = None
             with self.telling():
                 take, is_current = finding.take, self._is_current(finding, scene)
                 camera = take.camera_at(finding.frame) if take else ""
@@ -332,6 +337,11 @@ class Session:
         if self._followed is None:
             return
         sending, shown = self._followed
+        if (
+            sending is not self.in_window
+        ):  # its next frame must not replace what the artist has asked for since
+            self._followed = None
+            return
         is_over, picture = sending.is_over, sending.picture  # in this order, or the last one may be missed
         if picture != shown:
             self._followed = sending, picture
