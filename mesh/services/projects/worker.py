@@ -220,15 +220,18 @@ def _refusal(error: MeshError) -> Refusal:
     return Refusal(with_upload_advice(str(error)), error.kind, error.exit_code)
 
 
-def main() -> None:
-    resources.die_first()
-    task = from_json(WorkerTask, json.loads(Path(TASK_FILE).read_bytes()))
+def _answer() -> WorkerAnswer:
     plans: list[Plan[Any]] = []
     try:
-        answer = _run(task, plans)
+        return _run(from_json(WorkerTask, json.loads(Path(TASK_FILE).read_bytes())), plans)
     except MeshError as error:
         refused = (RefusedPlan(one.frames, one.picture, pack(one.options), one.needs) for one in plans)
-        answer = WorkerAnswer(refusals=tuple(map(_refusal, error.each)), refused=next(refused, None))
+        return WorkerAnswer(refusals=tuple(map(_refusal, error.each)), refused=next(refused, None))
+
+
+def main() -> None:
+    resources.die_first()
+    answer = _answer()
     Path(ANSWER_FILE).write_text(json.dumps(to_json(answer)), "ascii")
     os._exit(0)  # a normal exit would delete the temporary files of the plan before the node has read them
 

@@ -17,7 +17,7 @@ from unittest.mock import patch
 
 import trio
 
-from mesh.api.convert import from_json, to_json
+from mesh.api.convert import to_json
 from mesh.engines import registry
 from mesh.engines.contract import Engine
 from mesh.engines.hosting.renderer import Renderer
@@ -27,9 +27,8 @@ from mesh.engines.sandbox.launch import CACHE
 from mesh.engines.support.exit_status import describe_exit
 from mesh.engines.support.programs import ProgramFailed
 from mesh.engines.worker.child import Attempt, RendererChild
-from mesh.errors import MeshError
 from mesh.services.projects import worker
-from mesh.services.projects.messages import ANSWER_FILE, TASK_FILE, WorkerAnswer, WorkerTask
+from mesh.services.projects.messages import ANSWER_FILE
 from mesh.system import files, sandbox
 from tests.support.one_process import fibers
 from tests.support.one_process.commands import run_in_folder
@@ -112,11 +111,7 @@ def _upload_worker(_command, *, cwd: Path, **_options) -> Iterator[SimpleNamespa
     """See `worker.main`."""
 
     def work() -> int:
-        try:
-            answer = worker._run(from_json(WorkerTask, json.loads(Path(TASK_FILE).read_bytes())))
-        except MeshError as error:
-            answer = WorkerAnswer(refusals=tuple(map(worker._refusal, error.each)))
-        Path(ANSWER_FILE).write_text(json.dumps(to_json(answer)))
+        Path(ANSWER_FILE).write_text(json.dumps(to_json(worker._answer())))
         return 0
 
     yield SimpleNamespace(exited=partial(run_in_folder, cwd, work))
