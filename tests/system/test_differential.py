@@ -43,6 +43,7 @@ SAMPLE = {
         "image_sequence linked every_second_frame reused two_nodes",
         "volume_sequence appears_in_renders every_second_frame other_size",
         "mesh_cache missing_in_later_frames overridden",
+        "driver missing_in_later_frames past_the_end",
         "alembic missing_in_loose_node multilayer_exr one_frame",
         "grease_pencil second_layer multilayer_exr two_eyes one_frame",
         "composited_plate one_frame",

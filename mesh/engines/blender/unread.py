@@ -25,7 +25,8 @@ def leave_out_unread(blender: Program, facts: Any, wish: Wish[Options], project:
     may_have_gaps = scan["sequences"] and not wish.allow_missing
     if not (obstacles or may_have_gaps):
         return
-    read = blender.ask("read_files")
+    first, last, step = facts["frames"]
+    read = blender.ask("read_files", frames=list(wish.frames or range(first, last + 1, step)))
     idle = set(read.get("unread", ()))
     facts["unread"] = unread = dict.fromkeys(file for file in obstacles if file in idle)
     facts["files"] = [file for file in facts["files"] if file not in unread]

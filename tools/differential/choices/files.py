@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 from tools.differential.recipes import Slot, choice
-from tools.differential.shot import GONE, Shot, add, bpy, key, move
+from tools.differential.shot import GONE, Shot, asset, bpy, key, move
 
 
 def _image(shot: Shot, name: str) -> Any:
@@ -20,8 +20,8 @@ def _image(shot: Shot, name: str) -> Any:
     return bpy.data.images.load(f"//{GONE}/{name}.png")
 
 
-def _backdrop(shot: Shot, *, is_linked: bool = True) -> Any:
-    """Add a wall to the asset that fills the picture, and has a texture."""
+def _backdrop(shot: Shot, *, is_linked: bool = True, collection: Any = None) -> Any:
+    """Add a wall that fills the picture and has a texture, by default to the asset."""
     material = bpy.data.materials.new("Backdrop")
     if not material.node_tree:
         material.use_nodes = True
@@ -30,7 +30,10 @@ def _backdrop(shot: Shot, *, is_linked: bool = True) -> Any:
     texture.image = _image(shot, "backdrop")
     if is_linked:
         tree.links.new(texture.outputs["Color"], tree.nodes["Material Output"].inputs["Surface"])
-    wall = add("plane", "Backdrop", size=60, location=(0, 6, 0), rotation=(1.57, 0, 0))
+    bpy.ops.mesh.primitive_plane_add(size=60, location=(0, 6, 0), rotation=(1.57, 0, 0))
+    wall = bpy.context.view_layer.objects.active
+    wall.name = "Backdrop"
+    move(wall, collection or asset())
     wall.data.materials.append(material)
     return wall
 
@@ -71,9 +74,7 @@ def missing_in_loose_node(shot: Shot) -> None:
 @choice(Slot.FILES, avoids="code")
 def missing_in_hidden_object(shot: Shot) -> None:
     def add_hidden() -> None:
-        wall = _backdrop(shot)
-        move(wall, bpy.data.scenes["Shot"].collection)
-        wall.hide_render = True
+        _backdrop(shot, collection=bpy.data.scenes["Shot"].collection).hide_render = True
 
     shot.after_route.append(add_hidden)
 

@@ -183,12 +183,12 @@ def look(
     return facts | _about_rendered_data(scene, usage)
 
 
-def read_files() -> dict[str, Any]:
-    """Return the `sequences` that a render of the inspected scene can read, and the files that it is sure not to."""
+def read_files(frames: list[int]) -> dict[str, Any]:
+    """Return the `sequences` that these frames of the inspected scene can read, and the files that it is sure not to."""
     assert _inspected is not None
     usage, scan, second_scan = _inspected
     libraries = usage.libraries()
-    read = usage.rendered(lambda: ((name.owner, name) for name in names() if name.owner))
+    read = usage.in_frames(frames).rendered(lambda: ((name.owner, name) for name in names() if name.owner))
     found = second_scan.files_of([*(name for name in names() if name.holder in libraries), *read])
     return {"sequences": found["sequences"], "unread": sorted(scan.named.difference(found["files"]))}
 

@@ -7,7 +7,8 @@ data-block may be referred to twice. So ask only after everything else has been 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+import math
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property
 from typing import Any, TypeVar
@@ -16,7 +17,9 @@ import bpy
 
 from .datablocks import node_trees, reachable, references, rendered_layers
 from .outputs import compositing_nodes
-from .overrides import is_animated
+from .overrides import curves, is_animated
+from .pieces import scenes_of
+from .sequencer import is_sequence
 from .sim_graph import evaluated_in
 from .sim_viewport import layer_objects
 
@@ -40,6 +43,28 @@ class RenderUsage:
         possible = self._possible
         found = [(block, thing) for block, thing in find() if block in possible]
         return [thing for block, thing in found if block in self._certain or block in self._evaluated]
+
+    def in_frames(self, frames: Sequence[int]) -> RenderUsage:
+        """Return the usage of only these frames. The graph has every object whose visibility is keyed, even if it is never shown."""
+        scene, render = self._scene, self._scene.render
+        if self._is_live or len(scenes_of(scene)) > 1 or render.frame_map_old != render.frame_map_new:
+            return self
+        if (
+            is_sequence(scene)
+            or is_animated(render, "use_sequencer")
+            or is_animated(render, "use_motion_blur")
+        ):
+            return self
+        blurs = render.use_motion_blur or getattr(scene.eevee, "use_motion_blur", False)
+        reach = math.ceil(max(render.motion_blur_shutter, getattr(scene.eevee, "motion_blur_shutter", 0)))
+        times = [step / 2 for step in range(-2 * reach, 2 * reach + 1)] if blurs else [0]
+        for thing in bpy.data.objects:
+            if (curve := _visibility_keys(thing)) and all(
+                curve.evaluate(frame + time) >= 1 for frame in frames for time in times
+            ):
+                with suppress(AttributeError, RuntimeError):  # what stays counts as read
+                    thing.hide_render, curve.data_path = True, ""
+        return RenderUsage(scene, is_live=False, bakes=self._bakes, with_sound=self._with_sound)
 
     def libraries(self) -> set[Any]:
         """Hidden objects count here, because a library can hold the animation that shows one."""
@@ -102,6 +127,18 @@ class RenderUsage:
             for user, blocks in self._references.items()
         }
         return reachable([self._scene, *objects], edges)
+
+
+def _visibility_keys(thing: Any) -> Any:
+    """Return the F-curve that alone decides whether an object is rendered, if there is one."""
+    data = thing.animation_data
+    if not (data and data.action) or data.nla_tracks or data.action.users - data.action.use_fake_user > 1:
+        return None
+    found = [curve for curve in curves(thing) if curve.data_path == "hide_render"]
+    is_plain = data.action_influence == 1 and data.action_blend_type == "REPLACE"
+    if len(found) != 1 or not is_plain or found[0].driver or not found[0].keyframe_points:
+        return None
+    return None if found[0].mute or (found[0].group and found[0].group.mute) else found[0]
 
 
 def _remove_viewport_images() -> None:
