@@ -210,6 +210,26 @@ def workbench(scene):
 
 
 @case
+def solid(scene):
+    scene.render.engine, scene.display.shading.color_type = "BLENDER_WORKBENCH", "MATERIAL"
+    cube(material(picture("wood")))
+
+
+@case
+def edit(scene):
+    """Frame 4 is in a transition from a strip that has ended."""
+    editor = scene.sequence_editor_create()
+    strips = editor.strips if hasattr(editor, "strips") else editor.sequences
+    for name, frame in (("earlier", 1), ("fading", 3), ("shown", 5), ("later", 6)):
+        strips.new_image(name, picture(name).filepath, 1, frame)
+    inputs = ("input1", "input2") if bpy.app.version >= (4, 5) else ("seq1", "seq2")
+    end = {"length": 1} if bpy.app.version >= (5, 0) else {"frame_end": 5}
+    strips.new_effect(
+        "Fade", "CROSS", 2, 4, **end, **{inputs[0]: strips["fading"], inputs[1]: strips["shown"]}
+    )
+
+
+@case
 def rigged(scene):
     """Everything is wrong at once, and an option overcomes each."""
     scene.cycles.device = "GPU"

@@ -67,7 +67,7 @@ def test_what_no_render_reads_gets_one_note(scene, version):
 
 @pytest.mark.parametrize("version", VERSIONS)
 def test_a_file_that_any_frame_can_read_is_required(scene, version):
-    assert missing(planned(blender_or_skip(version), scene("read", version), frames=(1,))) == {
+    assert missing(planned(blender_or_skip(version), scene("read", version), frames=(1, 2))) == {
         *("also_a_reference", "keyed", "driven", "instanced", "cutter", "cutters", "set"),
         *("later_layer", "override", "aov", "library", "plate", "smoke_0001"),
     }
@@ -75,6 +75,17 @@ def test_a_file_that_any_frame_can_read_is_required(scene, version):
 
 def test_workbench_requires_an_image_node_without_links(scene, blender):
     assert missing(planned(blender, scene("workbench"))) == {"active"}
+
+
+def test_workbench_needs_no_image_unless_it_shows_textures(scene, blender):
+    assert planned(blender, scene("solid")).problems == ()
+
+
+@pytest.mark.parametrize("version", VERSIONS)
+def test_only_the_strips_of_the_job_s_frames_are_required(scene, version):
+    plan = planned(blender_or_skip(version), scene("edit", version), frames=(4, 5))
+
+    assert missing(plan) == {"fading", "shown"}
 
 
 def test_the_frames_are_those_that_blender_renders_with_all_files(scene, node, tmp_path):

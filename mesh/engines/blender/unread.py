@@ -41,16 +41,15 @@ def leave_out_unread(blender: Program, facts: Any, wish: Wish[Options], project:
 
 
 def _obstacles(facts: Any, wish: Wish[Options], project: Path) -> Iterator[str]:
-    """Yield the files that need an option which the request lacks. A live view may show any file that exists."""
+    """Yield the files that are missing, or that the request may not upload. A live view may show any file that exists."""
     access, granted = wish.access, {*facts["scan"]["bundled"], *map(str, wish.extra)}
     folders = [access.confined_to or project, *(Path(one).expanduser() for one in access.libraries if one)]
     folders += () if access.confined_to else map(Path, locations.SHARED_FOLDERS)
     may_be_anywhere = wish.live or (access.allow_outside and not access.confined_to)
     for file in facts["files"]:
-        if not os.path.isfile(file):
-            if not wish.allow_missing:
-                yield file
-        elif not (may_be_anywhere or file in granted or any(is_inside(one, file) for one in folders)):
+        if not os.path.isfile(file) or not (
+            may_be_anywhere or file in granted or any(is_inside(one, file) for one in folders)
+        ):
             yield file
 
 

@@ -7,19 +7,17 @@ data-block may be referred to twice. So ask only after everything else has been 
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any, TypeVar
 
 import bpy
 
 from .datablocks import node_trees, reachable, references, rendered_layers
+from .idle import turn_off_idle
 from .outputs import compositing_nodes
-from .overrides import curves, is_animated
-from .pieces import scenes_of
-from .sequencer import is_sequence
+from .overrides import is_animated
 from .sim_graph import evaluated_in
 from .sim_viewport import layer_objects
 
@@ -45,26 +43,11 @@ class RenderUsage:
         return [thing for block, thing in found if block in self._certain or block in self._evaluated]
 
     def in_frames(self, frames: Sequence[int]) -> RenderUsage:
-        """Return the usage of only these frames. The graph has every object whose visibility is keyed, even if it is never shown."""
-        scene, render = self._scene, self._scene.render
-        if self._is_live or len(scenes_of(scene)) > 1 or render.frame_map_old != render.frame_map_new:
+        """Return the usage of only these frames."""
+        if self._is_live or not frames:
             return self
-        if (
-            is_sequence(scene)
-            or is_animated(render, "use_sequencer")
-            or is_animated(render, "use_motion_blur")
-        ):
-            return self
-        blurs = render.use_motion_blur or getattr(scene.eevee, "use_motion_blur", False)
-        reach = math.ceil(max(render.motion_blur_shutter, getattr(scene.eevee, "motion_blur_shutter", 0)))
-        times = [step / 2 for step in range(-2 * reach, 2 * reach + 1)] if blurs else [0]
-        for thing in bpy.data.objects:
-            if (curve := _visibility_keys(thing)) and all(
-                curve.evaluate(frame + time) >= 1 for frame in frames for time in times
-            ):
-                with suppress(AttributeError, RuntimeError):  # what stays counts as read
-                    thing.hide_render, curve.data_path = True, ""
-        return RenderUsage(scene, is_live=False, bakes=self._bakes, with_sound=self._with_sound)
+        turn_off_idle(self._scene, frames)
+        return RenderUsage(self._scene, is_live=False, bakes=self._bakes, with_sound=self._with_sound)
 
     def libraries(self) -> set[Any]:
         """Hidden objects count here, because a library can hold the animation that shows one."""
@@ -78,9 +61,12 @@ class RenderUsage:
         scenes = [one for one in reachable([self._scene], references()) if isinstance(one, bpy.types.Scene)]
         if all(scene.render.engine in _BUILT_IN for scene in scenes):
             _remove_loose_nodes()
-        return references(self._may_read)
+        return references(partial(self._may_read, not all(map(_is_untextured, scenes))))
 
-    def _may_read(self, user: Any, block: Any) -> bool:
+    def _may_read(self, with_shaders: bool, user: Any, block: Any) -> bool:
+        is_shader = isinstance(user, (bpy.types.Material, bpy.types.World))
+        if is_shader and isinstance(block, (bpy.types.Image, bpy.types.NodeTree)):
+            return with_shaders or getattr(user, "is_grease_pencil", False)
         if isinstance(block, bpy.types.Sound) and isinstance(user, (bpy.types.Scene, bpy.types.Speaker)):
             return self._with_sound
         return not isinstance(block, bpy.types.Brush)
@@ -129,16 +115,10 @@ class RenderUsage:
         return reachable([self._scene, *objects], edges)
 
 
-def _visibility_keys(thing: Any) -> Any:
-    """Return the F-curve that alone decides whether an object is rendered, if there is one."""
-    data = thing.animation_data
-    if not (data and data.action) or data.nla_tracks or data.action.users - data.action.use_fake_user > 1:
-        return None
-    found = [curve for curve in curves(thing) if curve.data_path == "hide_render"]
-    is_plain = data.action_influence == 1 and data.action_blend_type == "REPLACE"
-    if len(found) != 1 or not is_plain or found[0].driver or not found[0].keyframe_points:
-        return None
-    return None if found[0].mute or (found[0].group and found[0].group.mute) else found[0]
+def _is_untextured(scene: Any) -> bool:
+    shading = scene.display.shading
+    is_solid = shading.color_type != "TEXTURE" and not is_animated(shading, "color_type")
+    return bool(scene.render.engine == "BLENDER_WORKBENCH" and is_solid)
 
 
 def _remove_viewport_images() -> None:

@@ -1,0 +1,61 @@
+"""Turns off what none of a job's frames shows, although Blender's dependency graph has it. It changes the open file."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Any
+
+import bpy
+
+from .datablocks import all_strips
+from .overrides import curves, is_animated
+from .pieces import scenes_of
+
+
+def turn_off_idle(scene: Any, frames: Sequence[int]) -> None:
+    """Nothing is turned off if the scene may be evaluated at other times than its frames."""
+    render, strips = scene.render, all_strips(scene)
+    is_remapped = render.frame_map_old != render.frame_map_new or is_animated(render, "use_motion_blur")
+    if is_remapped or len(scenes_of(scene)) > 1 or any(one.type in ("SPEED", "SCENE") for one in strips):
+        return
+    _hide_objects(scene, frames)
+    _mute_strips(strips, min(frames), max(frames))
+
+
+def _hide_objects(scene: Any, frames: Sequence[int]) -> None:
+    """The graph has every object whose visibility is keyed."""
+    settings = (scene.render, scene.eevee)
+    shutters = (one.motion_blur_shutter for one in settings if getattr(one, "use_motion_blur", False))
+    reach = 2 * math.ceil(max(shutters, default=0))
+    times = [half / 2 for half in range(-reach, reach + 1)]
+    for thing in bpy.data.objects:
+        curve = _visibility_keys(thing)
+        if curve and all(curve.evaluate(frame + time) >= 1 for frame in frames for time in times):
+            with suppress(AttributeError, RuntimeError):  # what stays counts as read
+                thing.hide_render, curve.data_path = True, ""
+
+
+def _visibility_keys(thing: Any) -> Any:
+    """Return the F-curve that alone decides whether an object is rendered, if there is one."""
+    data = thing.animation_data
+    if not (data and data.action) or data.nla_tracks or data.action.users - data.action.use_fake_user > 1:
+        return None
+    found = [curve for curve in curves(thing) if curve.data_path == "hide_render"]
+    is_plain = data.action_influence == 1 and data.action_blend_type == "REPLACE"
+    if len(found) != 1 or not is_plain or found[0].driver or not found[0].keyframe_points:
+        return None
+    return None if found[0].mute or (found[0].group and found[0].group.mute) else found[0]
+
+
+def _mute_strips(strips: Sequence[Any], first: int, last: int) -> None:
+    """A transition, a mask and a meta strip can read a strip outside its own frames."""
+    read = {getattr(one, name, None) for one in strips for name in ("input_1", "input_2")}
+    read |= {getattr(modifier, "input_mask_strip", None) for one in strips for modifier in one.modifiers}
+    for strip in strips:
+        if strip.type in ("MOVIE", "IMAGE") and strip not in read and not strip.parent_meta():
+            is_renamed = hasattr(strip, "left_handle")  # since Blender 5.1
+            start = strip.left_handle if is_renamed else strip.frame_final_start
+            end = strip.right_handle if is_renamed else strip.frame_final_end
+            strip.mute |= end <= first or last < start
