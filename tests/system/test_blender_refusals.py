@@ -24,7 +24,7 @@ from tools.harness.system_blender import NEWEST, USUAL
 
 SCRIPT = Path(__file__).with_name("blender_refusals.py")
 VERSIONS = few((USUAL, NEWEST, "debian"))
-IN_EVERY_VERSION = ("unread", "read", "only_composites", "no_camera", "optix")
+IN_EVERY_VERSION = ("unread", "read", "edit", "only_composites", "no_camera", "optix")
 
 
 @pytest.fixture(scope="module")
