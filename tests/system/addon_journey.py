@@ -69,7 +69,11 @@ def editor(kind):
 
 
 def arrange_window():
-    """Show the render result beside a wider properties editor."""
+    """Show the render result beside a wider properties editor, in which the add-on's panel is the first."""
+    for kind in bpy.types.Panel.__subclasses__():
+        is_other = getattr(kind, "bl_context", "") == "render" and "_mesh" not in kind.__name__
+        if is_other and kind.is_registered and kind.__name__ != "RENDER_PT_context":
+            bpy.utils.unregister_class(kind)
     view = bpy.context.preferences.view
     view.show_tooltips, view.render_display_type = False, "AREA"
     bpy.context.window_manager.windows[0].workspace = bpy.data.workspaces["Rendering"]
@@ -93,12 +97,8 @@ def photograph(name):
     shutil.copyfile(HOME / "Xvfb_screen0", PROJECT / f"{name}.xwd")
 
 
-def photograph_panel(name, back=0):
-    """Scroll to the end, and `back` by that many steps of the wheel."""
+def photograph_panel(name):
     if HAS_WINDOW:
-        yield from send("MOUSEMOVE", "NOTHING", 1262, 500)
-        for event in ["PAGE_DOWN"] * 6 + ["WHEELUPMOUSE"] * back:
-            yield from send(event, "PRESS", 1262, 500)
         yield from photograph(name)
 
 
@@ -169,6 +169,7 @@ def film():
         yield from press("Render Frame")
         yield from rendered()
         yield from key("HOME")
+        yield from photograph("addon")
         scene.render.resolution_percentage, scene.cycles.samples, scene.render_mesh.wait = 10, 2, False
     yield from press("Render Animation")
     yield from rendered()
@@ -178,7 +179,6 @@ def film():
     yield from shows("Producer, until")
     facts["link"] = bpy.context.window_manager.clipboard if HAS_WINDOW else session().link["url"]
     facts["job"] = session().sent[0].job
-    yield from photograph_panel("addon", back=4)
 
 
 def close():

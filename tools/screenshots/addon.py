@@ -10,13 +10,10 @@ from pathlib import Path
 from PIL import Image
 
 _TEST = "tests/system/test_extension.py::test_the_same_journey_in_a_window"
-_CROPS = {
-    "addon": None,
-    "addon-join": (10, 711, 503, 910),
-    "addon-encoder": (10, 711, 503, 865),
-    "addon-share": (10, 711, 503, 896),
-    "addon-question": (858, 178, 1272, 382),
-}
+_CROPS = {"addon": None, "addon-question": (858, 182, 1272, 412)}
+_DIALOGS = ("addon-join", "addon-encoder", "addon-share")
+_IMAGE_EDITOR = (0, 690, 810, 915)
+_DIALOG_GREY = 24
 
 
 def save_addon(folder: Path, images: Path) -> None:
@@ -24,6 +21,14 @@ def save_addon(folder: Path, images: Path) -> None:
     subprocess.run(
         ("sh", "tools/apart.sh", sys.executable, "-m", "pytest", _TEST), env=environment, check=True
     )
-    for name, box in _CROPS.items():
+    for name, box in (_CROPS | {name: _dialog(folder, name) for name in _DIALOGS}).items():
         with Image.open(folder / f"{name}.png") as screen:
             screen.crop(box).save(images / f"{name}.jpg", quality=88, subsampling=0, optimize=True)
+
+
+def _dialog(folder: Path, name: str) -> tuple[int, int, int, int] | None:
+    """Nothing else in the lower part of the image editor has the colour of a dialog."""
+    with Image.open(folder / f"{name}.png") as screen:
+        mask = Image.new("L", screen.size)
+        mask.paste(screen.convert("L").crop(_IMAGE_EDITOR), _IMAGE_EDITOR)
+    return mask.point(lambda grey: grey == _DIALOG_GREY).getbbox()
