@@ -68,6 +68,15 @@ def test_a_movie_that_another_job_is_to_write_is_refused_before_anything_is_subm
     assert code and "is still going to write" in output and "another file with --movie" in output
 
 
+def test_a_test_frame_does_not_hide_its_cancelled_shot(film):
+    submit(film, ["hall"], "--deliver", "--paused")
+    run(film, DESK, "cancel", "hall")
+    for frames, is_folded in (("1", False), ("1-2", True)):
+        submit(film, ["hall"], "--frames", frames, "--overwrite")
+        jobs = wait_for(film.client(DESK), lambda mesh: mesh.jobs[-1].newer_version == mesh.jobs[0].job).jobs
+        assert (jobs[-1].verdict, jobs[-1].superseded) == ("cancelled", is_folded)
+
+
 def test_shots_that_read_each_other_are_refused(film):
     film.shots["hall"] = Shot("hall", plate="comp")
     code, output = submit(film, ["hall", "comp"], "--update")

@@ -29,7 +29,9 @@ def with_relations(status: JobStatus, view: JobView, views: Views, told: WaitRea
     cause, own = graph.outdated(view.job) if outdated else None, view.manifest.frames
     # A failure stays in sight until a version has all of its frames.
     first, last = (-1, 0) if status.state is JobState.FAILED else (0, -1)
-    later = (one.frames for one in filter(None, map(views.manifest, versions)))
+    # Nor does a test frame hide a cancelled shot.
+    lacking = len(own) - status.frames_done if status.state is JobState.CANCELLED else 0
+    later = (one.frames for one in filter(None, map(views.manifest, versions)) if len(one.frames) >= lacking)
     status = replace(
         status,
         kind=kind,
