@@ -460,7 +460,7 @@ def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Pa
     stale = ended(Animation(farm, "note", [*words, "--frames", "1-4", *output[2:], "--update"]).begin())
     assert (tmp_path / "frames" / "a.01.txt").read_text() == "new is 0001"
     assert stale.trouble.startswith("Some files are not up to date")
-    assert "note.txt changed" in stale.notes
+    assert "sent because note.txt changed" in stale.notes
     assert any(
         re.match("“Only Missing.* leaves .*a.04.txt.*Output > Overwrite", text) for text in stale.notes
     )
@@ -500,9 +500,7 @@ def test_the_program_that_the_user_names_comes_first(tmp_path: Path, monkeypatch
 
 
 def test_a_cancelled_animation_says_which_frames_are_its_own() -> None:
-    assert cut_short_words("1-2,7-8,11").startswith(
-        "cancelled after writing frames 1-2, 7-8, 11. To continue"
-    )
+    assert cut_short_words("1-2,7-8,11").startswith("cancelled after writing frames 1-2, 7-8, 11. Continue")
     assert cut_short_words("3").startswith("cancelled after writing frame 3. ")
     assert [frames_left("-2-9", "-2,1-2,7"), frames_left("1-7x2", "")] == ["-1-0,3-6,8-9", "1,3,5,7"]
 

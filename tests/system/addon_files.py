@@ -199,7 +199,7 @@ def snapshots() -> dict[str, Any]:
     """The file is changed and saved right after the press. Its frame is then looked up with other cameras and scenes."""
     scene, mesh = small_scene(), session.session
     scene.frame_end, scene.render.filepath, scene.render.film_transparent = 9, "//out/", True
-    scene.render_mesh.job_name, scene.render_mesh.frames, scene.render_mesh.new_version = "take", "1, 3", True
+    scene.render_mesh.job_name, scene.render_mesh.frames, scene.render_mesh.new_version = "take", "1 3", True
     bpy.ops.render_mesh.animation()
     sent = BLEND.read_bytes()
     scene.render.film_transparent = False

@@ -36,8 +36,8 @@ class Layout:
         self.buttons.append((options.get("text") or title, operator, vars(properties)))
         return properties
 
-    def prop_enum(self, _holder, _name, value):
-        self.label(value)
+    def prop_enum(self, _holder, _name, value, text=""):
+        self.label(text or value)
 
     def template_list(self, kind, _name, data, rows, active_data, active, /, **_):
         kind = getattr(bpy.types, kind)

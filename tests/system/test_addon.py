@@ -199,7 +199,9 @@ def test_another_file_s_output_is_not_taken_without_asking(
 ) -> None:
     said = with_files("same_output", tmp_path, blender, ada)
 
-    assert "Küche 1, a job of another file or scene, is still to write to //render/" in said["refusal"]
+    assert (
+        "Küche 1, a job of another file or scene, has not finished writing to “//render/”" in said["refusal"]
+    )
     assert [(state, path.partition("shots/")[2]) for state, path in said["jobs"]] == [
         ("waiting", "render/garden/####.png"),
         ("waiting", "render/####.png"),

@@ -10,7 +10,7 @@ from pathlib import Path
 from PIL import Image
 
 _TEST = "tests/system/test_extension.py::test_the_same_journey_in_a_window"
-_CROPS = {"addon": None, "addon-question": (858, 182, 1272, 412)}
+_CROPS = {"addon": None, "addon-question": (858, 182, 1272, 398)}
 _DIALOGS = ("addon-join", "addon-encoder", "addon-share")
 _IMAGE_EDITOR = (0, 690, 810, 915)
 _DIALOG_GREY = 24

@@ -89,7 +89,10 @@ class Animation(Sending):
             return ""
         if shot["action"] == "failed":
             return shot["reason"]
-        for text in filter(None, (*outcome["notes"], shot["reason"], *shot["left"])):
+        reason = shot["reason"]
+        if reason and outcome["job"]:  # the note outlasts its cause
+            reason = f"sent because {reason.partition('; continues ')[0]}"
+        for text in filter(None, (*outcome["notes"], reason, *shot["left"])):
             self._add_note(text)
         self._stale = _STALE if shot["stays_stale"] else ""
         if outcome["job"]:

@@ -98,14 +98,14 @@ class RENDER_MESH_OT_cancel(Dialog, bpy.types.Operator):
     """Stop this job. Frames that are already written are kept"""
 
     bl_idname = "render_mesh.cancel"
-    bl_label = "Cancel the Job"
+    bl_label = confirm = "Stop the Job"
 
     job: bpy.props.StringProperty(options={"HIDDEN"})
 
     def draw(self, _context):
         if job := session.session.farm.job(self.job):
             done = f"{job['frames_done']} of {counted(job['frames_total'], 'frame')}"
-            text = f"Click OK to cancel {job['name']}. It has rendered {done}, which are kept. Press Esc to let it continue."
+            text = f"Stop {job['name']}? It has rendered {done}. Frames that are written are kept."
             explain(self.layout, text, "QUESTION")
 
     def execute(self, _context):
@@ -180,6 +180,8 @@ def _draw_job(context, layout, job: dict) -> None:
         write(context, column, words, icon="BLANK1")
     if job.get("delivery_waiting"):
         note(context, column, job["delivery_waiting"], "ERROR" if job["delivery"] == "held" else "INFO")
+    if job.get("destination") and not job.get("part_of"):  # it tells shots of one name apart
+        note(context, column, os.path.dirname(job["destination"]), "BLANK1")
     if job.get("destination") and job["frames_delivered"]:
         opener = column.operator("wm.path_open", text="Open Folder", icon="FILE_FOLDER")
         opener.filepath = os.path.dirname(job["destination"])
@@ -191,6 +193,8 @@ def _draw_buttons(layout, job: dict) -> None:
         action, label, icon = _ACTIONS[state]
         button = row.operator("render_mesh.act", text=label, icon=icon)
         button.job, button.action = job["job"], action
+    elif state == "waiting":  # Pause will appear here
+        row.label(text="")
     if state in ("waiting", "running", "paused"):
         row.operator("render_mesh.cancel", text="Cancel…", icon="X").job = job["job"]
     elif _can_continue(job):

@@ -61,7 +61,11 @@ def _draw_invite(context, layout, code):
     """The other machine has another clipboard, so the code must be readable."""
     text = "This code was copied. On the other machine, press “Join a Farm” and enter it:"
     widgets.write(context, layout, text, "INFO")
-    widgets.write(context, layout, code)
+    groups, column = code.split("-"), layout.column(align=True)
+    for first in range(0, len(groups), 3):  # capitals are wider than `write` assumes
+        column.label(
+            text="-".join(groups[first : first + 3]) + "-" * bool(groups[first + 3 :]), translate=False
+        )
 
 
 def _is_button(fix):

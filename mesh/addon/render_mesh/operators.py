@@ -184,7 +184,7 @@ class RENDER_MESH_OT_frame(Sender, bpy.types.Operator):
 
 
 def _rival_words(rival, scene):
-    return f"{rival}, a job of another file or scene, is still to write to {scene.render.filepath}."
+    return f"{rival}, a job of another file or scene, has not finished writing to “{scene.render.filepath}”."
 
 
 def _new_output(scene):

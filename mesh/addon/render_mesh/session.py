@@ -156,6 +156,9 @@ class Session:
     def render_remaining(self, job, is_whole):
         self.overtaken = [one for one in self.sent if not one.is_over]
         self.sent.insert(0, Remainder(self.farm, job, is_whole).begin())
+        self._states[self.sent[0]] = next(
+            (state for one, state in self._states.items() if one.job == job["job"]), None
+        )
         self.word, self.selected = "", self.sent[0].request.id
 
     def selected_job(self):

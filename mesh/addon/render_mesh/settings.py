@@ -4,6 +4,7 @@ is trusted with is kept in no file: a stranger's would come with all of it allow
 
 import math
 import os
+import re
 
 import bpy
 
@@ -159,7 +160,8 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
 
     def frame_set(self):
         scene = self.id_data
-        return "".join(self.frames.split()) or frame_set(scene.frame_start, scene.frame_end, scene.frame_step)
+        typed = re.sub(r"(?<=\d)\s+(?=\d)", ",", self.frames)
+        return "".join(typed.split()) or frame_set(scene.frame_start, scene.frame_end, scene.frame_step)
 
     def control_words(self, *names):
         """The arguments of `mesh submit` for those of these properties that are set."""

@@ -6,7 +6,7 @@ from itertools import zip_longest
 import bpy
 
 from .settings import checkbox
-from .words import folded_lines, lines_of, options_in, with_commands
+from .words import ON_PROCESSORS, folded_lines, lines_of, options_in, with_commands
 
 LETTER = 6.5
 """Pixels of an average letter, to break lines: labels do not do that themselves."""
@@ -37,6 +37,8 @@ def _lines(layout, text, icon, width, room_for=""):
 def _draw_checkboxes(context, layout, text):
     for option in options_in(text):
         layout.prop(*checkbox(context.scene, option))
+    if ON_PROCESSORS in text:
+        layout.prop_enum(context.scene.render_mesh, "device", "cpu", text="Use Processors")
 
 
 def write(context, layout, text, icon="NONE", room_for=""):
@@ -102,8 +104,12 @@ def switch(layout, operator, is_on):
 class Dialog:
     """An operator whose button opens a dialog first."""
 
+    confirm = ""
+    """The label of the button that is otherwise called OK."""
+
     def invoke(self, context, _event):
-        return context.window_manager.invoke_props_dialog(self, width=DIALOG)
+        label = {"confirm_text": self.confirm} if self.confirm and bpy.app.version >= (4, 1) else {}
+        return context.window_manager.invoke_props_dialog(self, width=DIALOG, **label)
 
 
 class SubPanel:

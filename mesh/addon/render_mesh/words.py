@@ -18,14 +18,18 @@ SETTINGS = {
 _CHECKBOXES = {**SETTINGS, "--progressive": "Progressive"}
 UPDATE = "Only Missing or Stale Frames"
 """The checkbox for `--update`."""
+ON_PROCESSORS = "set Options > Device to “Processors”"
 _BUTTONS = {
+    "No node has the renderer blender with gpu.": "No machine has a graphics card that Blender can use.",
+    "is busy until its user frees it": "has “Render for the Farm” turned off",
+    " (see `mesh machine list`)": "",
     "run `mesh invite` on an admin's machine and `mesh join --code` here": (
         "ask one of its admins for an invite code and press “Join a Farm”"
     ),
     "run `mesh join --create`": "press “Start a New Farm”",
     "use --overwrite in place of --update": "turn that option off and enable Output > Overwrite",
     "--update": f"“{UPDATE}”",
-    "use --device cpu": "set Options > Device to “Processors”",
+    "use --device cpu": ON_PROCESSORS,
     "--frame-timeout": "“Frame Timeout”",
     "--start-at": "“Start At”",
 }
@@ -71,10 +75,15 @@ def with_commands(text, folder=""):
 
 
 def lines_of(text, width):
-    """Broken between words; a path that is too long for a line, after its slashes."""
+    """Broken between words; a path that is too long for a line, after its slashes, and a name after its underscores."""
     lines = []
     for word in text.split():
         parts = [word] if len(word) <= width else re.findall(r"[^/\\]*[/\\]|[^/\\]+", word)
+        parts = [
+            one
+            for part in parts
+            for one in (re.findall(r"[^_]*_|[^_]+", part) if len(part) > width else [part])
+        ]
         gap = " "
         for piece in (piece for part in parts for piece in textwrap.wrap(part, width)):
             if lines and len(lines[-1] + gap + piece) <= width:
@@ -179,7 +188,7 @@ def at_words(job):
     if job.get("missing") and job["state"] != "paused":
         return "waiting for a file, see the Render Mesh panel"
     if job["waiting"] and job["state"] != "paused":  # that sentence names a command, and here is a button
-        return re.sub("start it now with: .*", _START_NOW, job["waiting"])
+        return re.sub("start it now with: .*", _START_NOW, for_blender(job["waiting"]))
     if job.get("preparing"):  # nodes of 0.1.0 do not report it
         return job["preparing"]
     if job["state"] != "running":
@@ -231,7 +240,7 @@ def delivery_words(job):
         count = "movie delivered" if job["frames_delivered"] else "movie not delivered yet"
     elif job.get("kind") == "package":
         count = "package written" if job["frames_delivered"] else "package not written yet"
-    return f"{count}, replaced by a newer job" if verdict_of(job) == "replaced" else count
+    return f"{count}, replaced by a newer job" if "replaced" in (verdict_of(job), state) else count
 
 
 def row_words(job):
@@ -270,4 +279,4 @@ def cut_short_words(frames):
     written = (
         f"cancelled after writing frame{'s' * (not frames.lstrip('-').isdigit())} {frames.replace(',', ', ')}"
     )
-    return f"{written}. To continue, select the job and press “Render the Remaining Frames”"
+    return f"{written}. Continue it under Jobs"
