@@ -343,7 +343,11 @@ class Model:
         job.version = self.scenes[request.shot, request.scene]
         if request.scene == "comp":
             plate = f"{request.shot}/{PLATE}"
-            job.plate, job.reads_after = self.files[plate], self.owner(plate) is job.after.newest
+            source = job.after.newest  # it keeps its claim if it is given another destination
+            job.plate = self.files[plate]
+            job.reads_after = self.owner(plate) is source and not (
+                source.output and source.output.path(1) != plate
+            )
         if request.mode != DETACH:
             self._claim(job, request.pattern, job.frames)
         if request.mode == DELIVER:
