@@ -338,6 +338,8 @@ class RENDER_MESH_OT_f12(Finder, bpy.types.Operator):
         return {"PASS_THROUGH"}
 
     def take(self, context, finding):
+        if not session.session.awaits(finding):
+            return
         if finding.trouble:
             hand_back()
             bpy.ops.render.render("INVOKE_DEFAULT")

@@ -233,7 +233,7 @@ class Session:
             if not sending.is_repeatable or self.farm.has_added_files(sending.job):
                 continue
             if self._states.get(sending) == now and (picture := sending.arrived.picture(scene.frame_current)):
-                self.in_window, self.shown = None, ""
+                self.yield_window()
                 _show(picture, scene)
                 return True
         return False
@@ -255,9 +255,16 @@ class Session:
         jobs = [job for job in known if not self.farm.has_added_files(job)]
         return self._find(name, scene, jobs.copy, patience=AT_ONCE) if jobs else None
 
+    def awaits(self, finding):
+        return finding is self._finding
+
+    def yield_window(self):
+        """The render window shows something else now, which no earlier request may replace."""
+        self.in_window, self.shown, self._finding = None, "", None
+
     def show_found(self, finding, scene):
         """Or say why there is nothing to show."""
-        if finding is not self._finding:
+        if not self.awaits(finding):
             return
         self.word = finding.trouble
         if not finding.trouble:
@@ -419,7 +426,7 @@ def _tick():
 def _shows_another(*_):
     """Called on the thread that renders, too."""
     if not window.waits_for_passes():
-        session.in_window, session.shown = None, ""
+        session.yield_window()
 
 
 @bpy.app.handlers.persistent

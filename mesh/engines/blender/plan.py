@@ -38,7 +38,7 @@ from mesh.engines.blender.sampling.planning import plan_sampling, sampling_mode
 from mesh.engines.blender.scanning import Scanner, scanner_for
 from mesh.engines.blender.settings import Device, Options, origin_of
 from mesh.engines.blender.snapshot import in_place_of, with_real_paths
-from mesh.engines.blender.unread import leave_out_unread, unread_notes
+from mesh.engines.blender.unread import job_frames, leave_out_unread, unread_notes
 from mesh.engines.blender.uploads import uploads
 from mesh.engines.blender.versions import dotted, how_to_get, numbers, older_than_file
 from mesh.engines.contract import Build, Plan, Wish
@@ -97,8 +97,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     options = replace(wish.options, saved_by=tuple(facts["saved_by"]), simulates=simulates)
     options = replace(options, origin=origin_of(scene), newly_accepted=facts.get("newly_accepted", False))
     options = replace(options, looked_by=numbers(build.name)[:2], colors=colors.name)
-    first, last, step = facts["frames"]
-    frames = wish.frames or ((facts["frame"],) if options.sampling else tuple(range(first, last + 1, step)))
+    (first, last, _), frames = facts["frames"], job_frames(facts, wish)
     if wish.live and wish.snapshot and frames[0] == facts["frame"]:
         options = replace(options, keeps_unkeyed=facts["has_unkeyed"])
     name = default_job_name(scene.stem, options.scene, facts["scenes"]) if wish.name_after_scene else ""

@@ -25,8 +25,9 @@ def leave_out_unread(blender: Program, facts: Any, wish: Wish[Options], project:
     may_have_gaps = scan["sequences"] and not wish.allow_missing
     if not (obstacles or may_have_gaps):
         return
-    first, last, step = facts["frames"]
-    read = blender.ask("read_files", frames=list(wish.frames or range(first, last + 1, step)))
+    # A resubmission may choose other frames, and must then not lack a file that exists.
+    frames = () if any(map(os.path.isfile, obstacles)) else job_frames(facts, wish)
+    read = blender.ask("read_files", frames=list(frames))
     idle = set(read.get("unread", ()))
     facts["unread"] = unread = dict.fromkeys(file for file in obstacles if file in idle)
     facts["files"] = [file for file in facts["files"] if file not in unread]
@@ -38,6 +39,13 @@ def leave_out_unread(blender: Program, facts: Any, wish: Wish[Options], project:
             for one in scan["numbered"]
             if not one["is_volume"] or idle.isdisjoint(file for _, file in one["files"])
         ]
+
+
+def job_frames(facts: Any, wish: Wish[Options]) -> tuple[int, ...]:
+    first, last, step = facts["frames"]
+    return wish.frames or (
+        (facts["frame"],) if wish.options.sampling else tuple(range(first, last + 1, step))
+    )
 
 
 def _obstacles(facts: Any, wish: Wish[Options], project: Path) -> Iterator[str]:

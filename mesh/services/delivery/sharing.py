@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 import trio
@@ -42,6 +43,8 @@ class SharedWriting:
         self._views = views
         self._feed = feed
         self._threads = threads
+        self._removing: set[tuple[str, str]] = set()
+        """The folders whose slots a thread is removing. New slots there would be removed too."""
         self._claimed_since: dict[int, float] = {}
 
     async def announce(self, record: DeliveryRecord, *, is_under_way: bool) -> None:
@@ -50,7 +53,7 @@ class SharedWriting:
         if new == output_on_volume(self._views, record.job):
             return
         await self._withdraw(record.job)
-        if new is not None:
+        if new is not None and new[:2] not in self._removing:
             with suppress(OSError, NotMounted):
                 await self._threads.run(record.place.mount, lambda: _create_slots(record.place, record.job))
                 self._feed(ActOnJob(record.job, EditName.VOLUME_OUTPUT, words=new))
@@ -65,9 +68,17 @@ class SharedWriting:
         if (old := output_on_volume(self._views, job)) is None:
             return
         self._feed(ActOnJob(job, EditName.VOLUME_OUTPUT))
+
+        def remove(volume: Volume) -> None:
+            try:
+                FrameSlots(Path(f"{volume.mount()}/", old[1]), job).remove()
+            finally:
+                self._removing.discard(old[:2])
+
         for volume in (one for one in self._volumes if one.name == old[0]):
+            self._removing.add(old[:2])
             with suppress(OSError), trio.move_on_after(DISK_SECONDS):
-                await in_own_thread(FrameSlots(Path(f"{volume.mount()}/", old[1]), job).remove)
+                await in_own_thread(partial(remove, volume))
 
     async def slot(self, record: DeliveryRecord, frame: int) -> FrameSlot | None:
         """Return the slot of the rendering node that has claimed a frame. Otherwise the frame is now this node's."""

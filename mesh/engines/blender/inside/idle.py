@@ -31,7 +31,11 @@ def _hide_objects(scene: Any, frames: Sequence[int]) -> None:
     reach = 2 * math.ceil(max(shutters, default=0))
     times = [half / 2 for half in range(-reach, reach + 1)]
     for thing in bpy.data.objects:
-        curve = _visibility_keys(thing)
+        is_instanced = thing.parent and thing.parent.instance_type in (
+            "VERTS",
+            "FACES",
+        )  # even while it is hidden
+        curve = None if is_instanced else _visibility_keys(thing)
         if curve and all(curve.evaluate(frame + time) >= 1 for frame in frames for time in times):
             with suppress(AttributeError, RuntimeError):  # what stays counts as read
                 thing.hide_render, curve.data_path = True, ""
@@ -53,6 +57,8 @@ def _mute_strips(strips: Sequence[Any], first: int, last: int) -> None:
     """A transition, a mask and a meta strip can read a strip outside its own frames."""
     read = {getattr(one, name, None) for one in strips for name in ("input_1", "input_2")}
     read |= {getattr(modifier, "input_mask_strip", None) for one in strips for modifier in one.modifiers}
+    if any(one and one.type in ("ADJUSTMENT", "MULTICAM") for one in read):  # these read whole channels
+        return
     for strip in strips:
         if strip.type in ("MOVIE", "IMAGE") and strip not in read and not strip.parent_meta():
             is_renamed = hasattr(strip, "left_handle")  # since Blender 5.1

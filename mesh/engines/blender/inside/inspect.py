@@ -184,7 +184,10 @@ def look(
 
 
 def read_files(frames: list[int]) -> dict[str, Any]:
-    """Return the `sequences` that these frames of the inspected scene can read, and the files that it is sure not to."""
+    """Return the `sequences` that these frames of the inspected scene can read, and the files that they are sure not to.
+
+    Without frames, any frame counts.
+    """
     assert _inspected is not None
     usage, scan, second_scan = _inspected
     libraries = usage.libraries()
