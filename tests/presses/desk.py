@@ -23,7 +23,9 @@ from tools.releases.install import ROOT, install_previous
 
 VERSIONS = ("3.4", *windowed_blender.ROOTS)
 _SHADERS = platformdirs.user_cache_path("mesh-tests") / "shaders"
-"""Without a graphics card, compiling them takes longer than all else that a new Blender does."""
+"""Without a graphics card, compiling them takes longer than all else that a new Blender does. Each Blender has a subfolder:
+another release of Mesa resizes the cache's index, which crashes the programs that have it mapped."""
+_OPTIONS = "--enable-event-simulate --window-geometry 0 0 400 300 -noaudio -t 1"
 
 
 class BlenderEnded(Exception):
@@ -50,7 +52,7 @@ class Blender:
         folder.mkdir()
         self._folder, self._log, self._process = folder, folder / "blender.log", None
         self._environment = {**os.environ, "HOME": str(folder), "TMPDIR": str(folder), "MESH_HOME": str(home)}
-        self._environment["MESA_SHADER_CACHE_DIR"] = str(_SHADERS)
+        self._environment["MESA_SHADER_CACHE_DIR"] = str(_SHADERS / version)
         _SHADERS.mkdir(parents=True, exist_ok=True)
         self._version, self._lines = version, io.StringIO()
 
@@ -69,24 +71,13 @@ class Blender:
         self._screen = Path(tempfile.mkdtemp(prefix="screen-", dir=self._folder))
         address, self._pid = self._folder / "socket", None
         address.unlink(missing_ok=True)
-        options = (
-            "--enable-event-simulate",
-            "--window-geometry",
-            "0",
-            "0",
-            "640",
-            "480",
-            "-noaudio",
-            "-t",
-            "1",
-        )
         script = ("--python", Path(__file__).with_name("inside.py"), "--", address)
         with socket.socket(socket.AF_UNIX) as listener, self._log.open("ab") as log:
             listener.bind(str(address))
             listener.listen()
             listener.settimeout(PATIENCE)
             self._process = subprocess.Popen(
-                (*self._command(), *options, *script), env=self._environment, stdout=log, stderr=log
+                (*self._command(), *_OPTIONS.split(), *script), env=self._environment, stdout=log, stderr=log
             )
             try:
                 connection, _ = listener.accept()

@@ -46,6 +46,10 @@ def prepare():
 def install(archive):
     if bpy.app.version >= (4, 2):
         bpy.context.preferences.system.use_online_access = True
+        if hasattr(bpy.context.preferences.experimental, "use_remote_asset_libraries"):
+            bpy.context.preferences.asset_libraries.use_online_essentials = (
+                False  # or each start downloads a list
+            )
         bpy.ops.extensions.package_install_files(
             filepath=archive, repo="user_default", enable_on_install=True
         )

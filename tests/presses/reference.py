@@ -36,10 +36,14 @@ class Reference:
         self._windows, self._files = {}, {}
         folder.mkdir()
         paint(folder, "green")
-        blender.ask("build", folder / "template.blend")
+        self._start()
         for name, color in zip(FILES, ("green", "red"), strict=True):
             blender.ask("edit", {"color": color})
             blender.ask("save", folder / f"{name}.blend")
+
+    def _start(self):
+        self._blender.start()
+        self._blender.ask("build", self._folder / "template.blend")
 
     def new_project(self, folder):
         folder.mkdir()
@@ -48,6 +52,8 @@ class Reference:
             shutil.copy(self._folder / f"{name}.blend", folder)
 
     def _set_up(self, shot, **changes):
+        if not self._blender.is_running:  # it has crashed in an earlier sequence
+            self._start()
         paint(self._folder, shot.texture)
         self._blender.ask("reload_texture")
         settings = {**dict(shot.settings), **changes}

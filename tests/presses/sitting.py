@@ -61,7 +61,7 @@ def running_desk(folder, version="3.4", release=""):
         own, artist = (Blender(version, folder / name, paths.home) for name in ("own", "artist"))
         for blender in (own, artist):
             stack.callback(blender.kill)
-            blender.start()
+        artist.start()
         artist.ask("install", archive)
         artist.ask("press", "create", {})
         reference = Reference(own, folder / "reference")
