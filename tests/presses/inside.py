@@ -120,6 +120,10 @@ def _outcomes(operator):
             setattr(kind, name, method)
 
 
+def listed_errors():
+    return sum(report.type == "ERROR" for report in getattr(bpy.context.window_manager, "reports", ()))
+
+
 def has_button(name):
     return name in dir(bpy.ops.render_mesh)
 
