@@ -34,6 +34,16 @@ def test_a_generated_sequence_follows_the_rules(desk, seed):
 
 
 @soak_repeats("test_a_generated_sequence_follows_the_rules")
+def test_a_run_continues_after_the_reference_blender_has_crashed(desk):
+    before = desk.counts["windows"]
+    desk.reference._blender.kill()
+
+    desk.perform(["exposure=1", "view=Raw", "camera=turned", "still"])
+
+    assert desk.counts["windows"] == before + 1
+
+
+@soak_repeats("test_a_generated_sequence_follows_the_rules")
 def test_the_rules_find_the_faults_of_an_earlier_release_and_not_in_this_one(desk, tmp_path):
     if not has_history(FAULTY_RELEASE):
         pytest.skip(f"this checkout does not have commit {FAULTY_RELEASE}: run `git fetch --unshallow`")
