@@ -60,6 +60,12 @@ def farm(tmp_path_factory):
         )
 
 
+@pytest.fixture(autouse=True)
+def _own_data_folder(tmp_path, monkeypatch):
+    """A Blender that the user has installed would be chosen instead of the stand-in."""
+    monkeypatch.setenv("MESH_HOME", str(tmp_path / "home"))
+
+
 @pytest.fixture
 def addon(tmp_path):
     def write(source=""):
@@ -125,8 +131,7 @@ def test_an_addon_needs_the_permission_for_scripts(farm, addon, tmp_path):
         Blender().open(forged)
 
 
-def test_without_a_sandbox_an_addon_needs_the_owners_consent(farm, addon, monkeypatch, tmp_path):
-    monkeypatch.setenv("MESH_HOME", str(tmp_path / "home"))
+def test_without_a_sandbox_an_addon_needs_the_owners_consent(farm, addon, monkeypatch):
     monkeypatch.setattr(sandbox, "confinement", lambda: Confined(0, seccomp=False))
 
     with pytest.raises(AddonsNeedSandbox, match="mesh join --allow-unconfined"):
@@ -136,8 +141,7 @@ def test_without_a_sandbox_an_addon_needs_the_owners_consent(farm, addon, monkey
     assert plan(farm, addon()).options.addons == ("tool",)
 
 
-def test_an_offered_addon_is_readable_without_being_required(farm, addon, monkeypatch, tmp_path):
-    monkeypatch.setenv("MESH_HOME", str(tmp_path / "home"))
+def test_an_offered_addon_is_readable_without_being_required(farm, addon, tmp_path):
     scene = tmp_path / "share/shot.blend"
     scene.parent.mkdir()
     scene.write_text(json.dumps(SCENE | {"scan reads": [addon(), str(farm.private)]}))
@@ -171,7 +175,6 @@ def test_a_watched_scene_is_scanned_in_the_sandbox(farm):
 
 
 def test_without_a_sandbox_a_watched_scene_is_scanned_with_the_nodes_rights(farm, monkeypatch, tmp_path):
-    monkeypatch.setenv("MESH_HOME", str(tmp_path / "home"))
     monkeypatch.setattr(sandbox, "confinement", lambda: Confined(0, seccomp=False))
     scene = tmp_path / "shot.blend"
     scene.write_text(json.dumps(SCENE | {"scan reads": [str(farm.private)]}))
