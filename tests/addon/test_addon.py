@@ -38,7 +38,9 @@ from mesh.addon.render_mesh.words import (
     job_icon,
     lines_of,
     listed_jobs,
+    listed_shots,
     options_in,
+    row_end,
     verdict_notes,
     with_commands,
 )
@@ -181,6 +183,31 @@ def test_finished_single_frames_and_older_versions_are_not_listed_and_undelivere
         job_status("undelivered", 24, delivery="pending"),
     )
     assert [job["name"] for job in listed_jobs(to_json(jobs))] == ["still", "undelivered", "delivered"]
+
+
+def test_a_shot_has_one_row_which_mentions_older_jobs_that_have_a_problem_or_work_left() -> None:
+    me = mesh_status().me
+
+    def job(name: str, done: int, minute: int, machine: str = me, **changes: Any) -> Any:
+        delivery = "delivered" if done else "none"
+        changes |= {"submitted_ms": 60_000 * minute, "submitter_node": machine, "delivery": delivery}
+        return job_status(name, done, **changes)
+
+    jobs = (
+        job("kitchen", 0, 1, machine="", state=JobState.FAILED),
+        job("kitchen", 24, 2),
+        job("kitchen", 24, 3, machine="another"),
+        job("kitchen", 0, 4, state=JobState.WAITING, unlisted=True),
+        job("garden", 24, 6),
+        job("garden", 0, 5, state=JobState.PAUSED),
+    )
+
+    assert [(shot[0]["name"], *row_end(shot)) for shot in listed_shots(to_json(mesh_status(jobs=jobs)))] == [
+        ("kitchen", "waiting", "NONE"),
+        ("garden", "current, 1 paused", "NONE"),
+        ("kitchen", "current, 1 failed", "ERROR"),
+        ("kitchen", "current", "NONE"),
+    ]
 
 
 def test_what_the_program_proposes_is_called_as_in_the_panel(tmp_path: Path) -> None:

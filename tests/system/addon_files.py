@@ -187,7 +187,8 @@ def refused_late() -> dict[str, Any]:
     wait_until(lambda: all(sending.is_over for sending in mesh.sent))
     shown = ["soon" in panel().text]
     settings.frame_timeout = "never"
-    sent_by(bpy.ops.render_mesh.animation)
+    third = sent_by(bpy.ops.render_mesh.animation).request.id
+    wait_until(lambda: (mesh.farm.job(third) or {}).get("failures"))
     shown.append("soon" in panel().text)
     session.begin()
     bpy.ops.wm.open_mainfile(filepath=str(BLEND))
@@ -218,6 +219,8 @@ def snapshots() -> dict[str, Any]:
     scene.camera, scene.render.filepath, scene.render_mesh.frames = scene.objects["Camera"], "//next/", "1"
     sent_by(bpy.ops.render_mesh.animation)
     show()
+    wait_until(lambda: "2 of 2 delivered" in panel().lines and "1 of 1 delivered" in panel().lines)
+    facts["two folders"] = [panel().lines.count(text) for text in ("take", "Open Folder")]
     bpy.ops.wm.open_mainfile(filepath=str(BLEND))
     show()
     facts["managed"] = [bpy.data.images["Mesh Render"].use_view_as_render]
@@ -253,6 +256,39 @@ def same_output() -> dict[str, Any]:
         cancel(**properties)
         wait_until(lambda sending=sending: sending.is_over)
     return facts | {"offered": bool(panel().button("Render the Remaining Frames"))}
+
+
+def continued() -> dict[str, Any]:
+    """A job is refused for lack of a graphics card, sent again, cancelled after its scout frames, and continued."""
+    scene, mesh = small_scene(), session.session
+    scene.frame_end, scene.render.filepath, scene.render_mesh.scout = 4, "//out/", 2
+    scene.render_mesh.job_name, scene.render_mesh.device = "continued", "gpu"
+    refused = sent_by(bpy.ops.render_mesh.animation)
+    wait_until(lambda: (mesh.farm.job(refused.request.id) or {}).get("failures"))
+    facts: dict[str, Any] = {"refusal": panel().text}
+    setattr(*panel().choices["Use Processors"])
+    bpy.ops.render_mesh.animation()
+    first = mesh.sent[0]
+    wait_until(lambda: "2 of 4 delivered" in first.stage)
+    bpy.ops.render_mesh.cancel(job=first.job)
+    wait_until(lambda: first.is_over)
+
+    test_frame = ["submit", str(BLEND), "--frames=3", f"--output={BLEND.parent}/out/####", "--on=ada"]
+    assert not mesh.farm.installation.run([*test_frame, "--name=test frame"])
+    wait_until(lambda: mesh.farm.job(first.job)["delivery"] == "replaced")
+    wait_until(lambda: panel().button("Render the Remaining Frames"))
+    rest = sent_by(lambda: bpy.ops.render_mesh.remaining(job=first.job))
+    facts["rest"] = [rest.trouble, mesh.farm.job(rest.job)["frames"]]
+    facts["files"] = sorted(file.name for file in (BLEND.parent / "out").iterdir())
+
+    scene.frame_set(2)
+    bpy.ops.render_mesh.show()
+    facts["caption"] = mesh.word or mesh.shown
+    late = mesh.find("continued", scene)
+    bpy.ops.render.render()
+    wait_until(lambda: late.is_over)
+    mesh.show_found(late, scene)
+    return facts | {"late": [bool(late.picture), mesh.shown]}
 
 
 def two_movies() -> dict[str, Any]:

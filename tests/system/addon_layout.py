@@ -12,7 +12,7 @@ class Layout:
     """Stands in for `UILayout`, and refuses unknown icons, operators and properties as that does."""
 
     def __init__(self):
-        self.lines, self.buttons = [], []
+        self.lines, self.buttons, self.choices = [], [], {}
 
     def row(self, **_):
         return self
@@ -36,8 +36,9 @@ class Layout:
         self.buttons.append((options.get("text") or title, operator, vars(properties)))
         return properties
 
-    def prop_enum(self, _holder, _name, value, text=""):
+    def prop_enum(self, holder, name, value, text=""):
         self.label(text or value)
+        self.choices[text or value] = holder, name, value
 
     def template_list(self, kind, _name, data, rows, active_data, active, /, **_):
         kind = getattr(bpy.types, kind)

@@ -188,6 +188,7 @@ def test_a_job_is_the_file_as_it_was_at_the_press_and_its_frames_are_shown_with_
     )
     assert "with the camera “Camera.001”" in other_camera
     assert ["sent" in caption and "changed" not in caption for caption in current] == [True, True]
+    assert said["two folders"] == [1, 2], "one row, and a button for each job"
     assert said["managed"] == [False, True, False], "only a linear picture gets the view transform"
     # The receipts name the artist's file, which has its content of the first press again.
     update = ("--name=take", "--scene=Scene", "--frames=1,3", f"--output={frames[0].parent}/####", "--update")
@@ -207,6 +208,18 @@ def test_another_file_s_output_is_not_taken_without_asking(
         ("waiting", "render/####.png"),
     ]
     assert said["offered"]
+
+
+def test_a_refused_job_is_sent_to_the_processors_and_continued_around_a_test_frame(
+    tmp_path: Path, blender: Path, ada: NodeProcess
+) -> None:
+    said = with_files("continued", tmp_path, blender, ada)
+
+    assert said["refusal"].count("No machine has a graphics card") == 1
+    assert said["rest"] == ["", "2"]
+    assert said["files"] == ["0001.png", "0002.png", "0003.png", "0004.png"]
+    assert said["caption"].startswith("Frame 2 from the farm") and "changed" not in said["caption"]
+    assert said["late"] == [True, ""], "a frame that is found after F12 does not replace that render"
 
 
 def test_images_that_are_painted_on_are_named_and_not_written(

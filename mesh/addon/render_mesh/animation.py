@@ -195,6 +195,11 @@ class Animation(Sending):
             self.notes.append(f"an earlier job was still writing to the same files and {end}")
 
 
+def frames_due(job, delivery):
+    """The frame set that a job has neither written nor left to another job."""
+    return frames_left(job["frames"], ",".join(filter(None, map(delivery.get, ("written", "ceded")))))
+
+
 class Remainder(Animation):
     """The frames that a cancelled job has not written, rendered from the scene that the farm has stored."""
 
@@ -207,8 +212,8 @@ class Remainder(Animation):
 
     def _submit(self):
         self.stage, path = "submitting the remaining frames", f"/v1/jobs/{self._cancelled['job']}"
-        written = "" if self._is_whole else self._farm.node.get(f"{path}/delivery")["written"]
-        if not (frames := frames_left(self._cancelled["frames"], written)):
+        delivery = {} if self._is_whole else self._farm.node.get(f"{path}/delivery")
+        if not (frames := frames_due(self._cancelled, delivery)):
             self.notes.append("all its frames are written")
             return ""
         answer = self._farm.node.post(f"{path}/resubmit", {"frames": frames})

@@ -8,6 +8,7 @@ from functools import partial
 import bpy
 
 from . import machines, session, writes
+from .animation import frames_due
 from .missing_files import draw_missing
 from .widgets import Dialog, SubPanel, explain, message, note, progress, write
 from .words import (
@@ -18,7 +19,8 @@ from .words import (
     for_blender,
     job_icon,
     listed_jobs,
-    row_words,
+    listed_shots,
+    row_end,
     verdict_notes,
     verdict_of,
 )
@@ -41,13 +43,10 @@ def _jobs() -> list[dict]:
     return (session.session.farm.status or {}).get("jobs", [])
 
 
-def shots() -> list[dict]:
-    """A movie or a package has no row, because it is shown with the job that renders its frames."""
+def shots() -> list[list[dict]]:
     status = session.session.farm.status
     if status is not _Listed.status:  # each row asks for the list
-        jobs = listed_jobs(_jobs())
-        ids = {job["job"] for job in jobs}
-        _Listed.status, _Listed.shots = status, [job for job in jobs if job.get("part_of") not in ids]
+        _Listed.status, _Listed.shots = status, listed_shots(status) if status else []
     return _Listed.shots
 
 
@@ -57,11 +56,11 @@ def _parts(job: dict) -> list[dict]:
 
 def _selected_index(_list: object = None) -> int:
     chosen = session.session.selected_job()
-    return next((row for row, job in enumerate(shots()) if job["job"] == chosen), 0)
+    return next((row for row, shot in enumerate(shots()) for job in shot if job["job"] == chosen), 0)
 
 
 def _select(_list: object, row: int) -> None:
-    session.session.selected = "".join(job["job"] for job in shots()[row : row + 1])
+    session.session.selected = "".join(shot[0]["job"] for shot in shots()[row : row + 1])
 
 
 class RenderMeshJobList(bpy.types.PropertyGroup):
@@ -84,11 +83,12 @@ def resize() -> float:
 
 class RENDER_MESH_UL_jobs(bpy.types.UIList):
     def draw_item(self, _context, layout, _data, _item, _icon, _active_data, _active_property, index):
-        for job in shots()[index : index + 1]:
-            layout.label(text=job["name"], icon=job_icon(job), translate=False)
+        for shot in shots()[index : index + 1]:
+            layout.label(text=shot[0]["name"], icon=job_icon(shot[0]), translate=False)
             right = layout.row()
             right.alignment = "RIGHT"
-            right.label(text=row_words(job))
+            text, icon = row_end(shot)
+            right.label(text=text, icon=icon)
 
     def draw_filter(self, _context, layout):
         layout.label(text="The web page can filter jobs")
@@ -131,9 +131,14 @@ class RENDER_MESH_OT_remaining(bpy.types.Operator):
 
 
 def _can_continue(job: dict) -> bool:
-    is_own = job.get("destination") and job.get("delivery") != "replaced" and not job.get("part_of")
+    is_own = job.get("destination") and job.get("submitter_node") and not job.get("part_of")
     is_followed = any(sending.job == job["job"] and not sending.is_over for sending in session.session.sent)
-    return bool(is_own and job.get("submitter_node") and verdict_of(job) == "cancelled" and not is_followed)
+    if not is_own or verdict_of(job) != "cancelled" or is_followed:
+        return False
+    if job.get("delivery") != "replaced":
+        return True
+    delivery = session.session.farm.lookup(f"/v1/jobs/{job['job']}/delivery") or {}
+    return "ceded" in delivery and not _parts(job) and bool(frames_due(job, delivery))
 
 
 class RENDER_PT_mesh_jobs(SubPanel, bpy.types.Panel):
@@ -149,9 +154,10 @@ class RENDER_PT_mesh_jobs(SubPanel, bpy.types.Panel):
         self.layout.template_list(
             "RENDER_MESH_UL_jobs", "", jobs, "rows", jobs, "active", rows=ROWS, maxrows=ROWS
         )
-        for job in shots()[jobs.active : jobs.active + 1]:
-            for shown in (job, *listed_jobs(_parts(job))):
-                _draw_job(context, self.layout, shown)
+        for shot in shots()[jobs.active : jobs.active + 1]:
+            for job in shot:
+                for shown in (job, *listed_jobs(_parts(job))):
+                    _draw_job(context, self.layout, shown)
 
 
 def _draw_job(context, layout, job: dict) -> None:
@@ -165,8 +171,10 @@ def _draw_job(context, layout, job: dict) -> None:
         write(context, column, ended_words(job, time.time()), icon="BLANK1")
     elif state != "failed":
         progress(context, column, job["fraction"], at_words(job))
-    for failure in job["failures"][:2] if state not in ("done", "cancelled") else ():
-        message(context, column, for_blender(failure), "ERROR")
+    above = [session.session.refusal, *(sending.trouble for sending in session.session.reported)]
+    for failure in map(for_blender, job["failures"][:2] if state not in ("done", "cancelled") else ()):
+        if not any(failure in text for text in above):
+            message(context, column, failure, "ERROR")
     for text in verdict_notes(job, time.time()):
         note(context, column, text)
     machines.draw_for_job(context, column, job)

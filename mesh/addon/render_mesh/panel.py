@@ -61,10 +61,8 @@ class RENDER_PT_mesh(bpy.types.Panel):
             message(context, layout, mesh.refusal, "ERROR")
         if mesh.word:
             write(context, layout, mesh.word, icon="INFO")
-        for sending in mesh.sent:
-            has_new_error = sending.trouble and sending in mesh.overtaken
-            if sending is mesh.sent[0] or not sending.is_over or has_new_error:
-                self._draw_sending(context, sending)
+        for sending in mesh.reported:
+            self._draw_sending(context, sending)
 
     def _draw_sending(self, context, sending):
         """What is told of a job from here beside what the mesh knows."""
@@ -73,12 +71,16 @@ class RENDER_PT_mesh(bpy.types.Panel):
             write(context, self.layout, f"{sending.name}: {sending.stage}", icon="SORTTIME")
         if sending.trouble:
             message(context, self.layout, sending.trouble, "ERROR")
-        if job and not listed_jobs([job]):
+        is_listed = job and listed_jobs([job])
+        if job and not is_listed:
             job_list.draw_warnings(context, self.layout, job)
         for text in sending.notes:
             note(context, self.layout, f"{sending.name}: {text}", folder=sending.folder)
         if sending.folder and sending.is_over:
-            _draw_folders(context, self.layout, sending)
+            if sending.other_folders or not is_listed:
+                note(context, self.layout, _folder_words(sending), "FILE_FOLDER")
+            if not is_listed:
+                self.layout.operator("wm.path_open", text="Open Folder").filepath = sending.folder
 
 
 class RENDER_PT_mesh_options(SubPanel, bpy.types.Panel):
@@ -118,14 +120,13 @@ def _draw_animation_settings(scene, layout):
         column.prop(*checkbox(scene, "--update"))
 
 
-def _draw_folders(context, layout, sending):
+def _folder_words(sending):
     """The mesh writes nothing outside of the frames' folder, whatever File Output nodes say."""
     is_whole = sending.is_over and not sending.trouble and sending.stage != "cancelled"
     words = f"{'The frames are' if is_whole else 'The frames received so far are'} in {sending.folder}"
     if others := [os.path.relpath(folder, sending.folder) for folder in sending.other_folders]:
         words += f", and the files of File Output nodes are in its subfolders: {', '.join(others)}"
-    note(context, layout, words, "FILE_FOLDER")
-    layout.operator("wm.path_open", text="Open Folder").filepath = sending.folder
+    return words
 
 
 def _why_none(mesh):

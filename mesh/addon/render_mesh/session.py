@@ -102,7 +102,7 @@ class Session:
                 if not sending.is_over:
                     self.cancel(sending)
                 raise
-            self.in_window, self.shown, self._finding = sending, "", None
+            self.yield_window(sending)
         elif scene.render_mesh.wait:
             self._wait_for_images(sending)
 
@@ -189,10 +189,21 @@ class Session:
                 return f"An animation of “{scene}” could not be sent last time: {for_blender(job['failures'][0])}"
         return ""
 
+    @property
+    def reported(self):
+        """The sendings whose messages the panel shows below the buttons."""
+        return [
+            sending
+            for sending in self.sent
+            if sending is self.sent[0]
+            or not sending.is_over
+            or (sending.trouble and sending in self.overtaken)
+        ]
+
     def _wait_for_images(self, sending):
         window.open_ahead()
-        self._followed, self.in_window, self.shown = (sending, ""), sending, ""
-        self._finding = None
+        self.yield_window(sending)
+        self._followed = sending, ""
 
     def escape(self):
         """Cancel the frame whose image the render window waits for. Returns whether there is one."""
@@ -258,9 +269,9 @@ class Session:
     def awaits(self, finding):
         return finding is self._finding
 
-    def yield_window(self):
-        """The render window shows something else now, which no earlier request may replace."""
-        self.in_window, self.shown, self._finding = None, "", None
+    def yield_window(self, sending=None):
+        """The render window now belongs to `sending`, or shows another picture. No earlier request may replace that."""
+        self.in_window, self.shown, self._finding = sending, "", None
 
     def show_found(self, finding, scene):
         """Or say why there is nothing to show."""
@@ -268,7 +279,7 @@ class Session:
             return
         self.word = finding.trouble
         if not finding.trouble:
-            self.in_window = None
+            self.yield_window()
             with self.telling():
                 take, is_current = finding.take, self._is_current(finding, scene)
                 camera = take.camera_at(finding.frame) if take else ""

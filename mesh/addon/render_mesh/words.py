@@ -243,9 +243,14 @@ def delivery_words(job):
     return f"{count}, replaced by a newer job" if "replaced" in (verdict_of(job), state) else count
 
 
-def row_words(job):
-    """The end of a job's row in the list."""
-    return f"{100 * job['fraction']:.0f} %" if verdict_of(job) == "running" else verdict_of(job)
+def row_end(shot):
+    """The text and the icon at the end of a shot's row. An older job is mentioned if it has a problem or work left."""
+    newest, *older = shot
+    text = f"{100 * newest['fraction']:.0f} %" if verdict_of(newest) == "running" else verdict_of(newest)
+    problems = [verdict_of(job) for job in older if job_icon(job) == "ERROR"]
+    if verdicts := problems or [verdict_of(job) for job in older if job["state"] not in ENDED]:
+        text += f", {verdicts.count(verdicts[0])} {verdicts[0]}"
+    return text, "ERROR" if problems else "NONE"
 
 
 def job_icon(job):
@@ -258,6 +263,20 @@ def listed_jobs(jobs):
     shown = (job for job in shown if not (job.get("kind") == "segments" and job.get("part_of")))
     shown = (job for job in shown if not job.get("folded"))
     return sorted(shown, key=lambda job: job["state"] in ENDED and job.get("delivery") not in UNDER_WAY)
+
+
+def listed_shots(status):
+    """The rows of the list. Each has the jobs of one name from one machine, newest first.
+
+    Single frames have a row of their own. A movie or a package has none, because it is shown with the job that renders its frames.
+    """
+    jobs, shots = listed_jobs(status["jobs"]), {}
+    ids = {job["job"] for job in jobs}
+    for job in jobs:
+        if job.get("part_of") not in ids:
+            machine = job.get("submitter_node") or status["me"]  # a request has none yet
+            shots.setdefault((job["name"], machine, job.get("unlisted")), []).append(job)
+    return [sorted(shot, key=lambda job: -job["submitted_ms"]) for shot in shots.values()]
 
 
 def counted(count, word):

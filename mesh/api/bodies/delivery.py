@@ -34,6 +34,8 @@ class DeliveryDetail:
     cursor: int = 0
     left: str = ""
     """The frames that a client has left to the node, as a frame set."""
+    ceded: str = ""
+    """The frames whose files another job has taken over, as a frame set."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -140,6 +140,7 @@ class Deliveries:
             tuple(frame for number, of, frame in self._recent if number > after and of == job),
             self._recent[-1][0] if self._recent else after,
             record.left,
+            record.ceded,
         )
 
     async def on_disk(self, job: JobId) -> FilesOnDisk:
