@@ -40,16 +40,16 @@ def prepare():
     theme.transparent_checker_primary = theme.transparent_checker_secondary = (0, 0, 0)
     for area in bpy.context.window_manager.windows[0].screen.areas:
         area.type = "INFO"
+    if "bl_pkg" in sys.modules:  # Blender 5 asks for its online assets whenever a file is opened
+        sys.modules["bl_pkg"].remote_asset_library_sync = lambda *_, **__: None
     return os.getpid()
 
 
 def install(archive):
     if bpy.app.version >= (4, 2):
         bpy.context.preferences.system.use_online_access = True
-        if hasattr(bpy.context.preferences.experimental, "use_remote_asset_libraries"):
-            bpy.context.preferences.asset_libraries.use_online_essentials = (
-                False  # or each start downloads a list
-            )
+        if libraries := getattr(bpy.context.preferences, "asset_libraries", None):
+            libraries.use_online_essentials = False  # or each start downloads their list
         bpy.ops.extensions.package_install_files(
             filepath=archive, repo="user_default", enable_on_install=True
         )
@@ -169,6 +169,10 @@ class _Lines(addon_layout.Layout):
 
 
 addon_layout.Layout = _Lines
+
+
+def select_job(job):
+    _session().selected = job
 
 
 def panel():

@@ -340,6 +340,9 @@ class Sitting:
         job = self._job_in("cancelled")
         presses = self._cancelled.get(job.job) if job else None
         if presses and presses[-1] is self._animations[-1][1] and self._ask("has_button", "remaining"):
+            self._ask("select_job", job.job)
+            button = ["PLAY", "Render the Remaining Frames"]
+            _until("the button Render the Remaining Frames", lambda: button in self._ask("panel")["lines"])
             self._ask("press", "remaining", {"job": job.job})
             presses[-1].is_cancelled = False
             _until("the remaining frames to be submitted", lambda: job.job != self._newest_jobs()[0].job)
