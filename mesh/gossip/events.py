@@ -204,6 +204,17 @@ class Member:
     out_of_reach: bool = False
     """Its whole site is: it may be well, and may be not."""
     public_key: bytes = b""
+    absent: bool = False
+    """Gossip does not know it. The other fields come from what the farm has stored."""
+
+    @property
+    def is_online(self) -> bool:
+        return self.state in (NodeState.ALIVE, NodeState.SUSPECT) and not self.out_of_reach
+
+    @property
+    def is_expected(self) -> bool:
+        """Whether it should answer: it has not stopped in order, and is neither a cloud machine nor a pool's worker."""
+        return self.state is not NodeState.LEFT and not (self.pooled or self.meta.temporary)
 
     @property
     def pooled(self) -> bool:

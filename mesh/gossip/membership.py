@@ -288,6 +288,12 @@ class Membership:
         """How many `alive()` would name."""
         return self._table.live
 
+    @property
+    def is_alone(self) -> bool:
+        """Whether no other member is alive and in reach."""
+        table = self._table
+        return table.live_here == 1 and all(site in table.out_of_reach for site in table.sites[1:])
+
     def in_live_sessions(self) -> tuple[Member, ...]:
         """Those of `alive()` that host a live session or are lent to one."""
         found = [known for known in self._table if known.claim.meta.live or known.claim.meta.lent_to]

@@ -34,6 +34,7 @@ from mesh.wire.gossip import Accusation, Handle, Record, handle_of
 _REMEMBER_FORGOTTEN = 120.0
 """Seconds. After that whoever still takes them for alive, such as a site that was cut off when they died, is believed: they are
 then probed, and found dead, once more."""
+_MAX_CLASHES = 256
 
 
 class Registrar:
@@ -59,7 +60,7 @@ class Registrar:
         self._prober = prober
         self._syncer = syncer
         self._seen: dict[Handle, float] = {}
-        self._clashes: set[Boot] = set()
+        self._clashes: set[tuple[Boot, Address]] = set()
         self._forgotten: dict[Handle, tuple[float, tuple[Boot, int]]] = {}
         """Whom we forgot lately, when, and the newest that we knew. Others get round to it some seconds later, and would
         bring them back to life."""
@@ -120,8 +121,8 @@ class Registrar:
             self._clash(me.claim.boot, source)
 
     def _clash(self, boot: Boot, where: Address) -> None:
-        if boot not in self._clashes:
-            self._clashes.add(boot)
+        if (boot, where) not in self._clashes and len(self._clashes) < _MAX_CLASHES:
+            self._clashes.add((boot, where))
             self._outbox.notify(IdentityClash(where))
 
     def _tell_change(self, state: NodeState | None, old: Known | None, known: Known) -> None:

@@ -4,6 +4,7 @@
     identity/          0700
       root.crt         who is trusted
       root.key         makes issuers; where the mesh was founded, until somebody puts it into a safe
+      root.exported    empty; exists once the root key has been exported or imported here
       issuer.crt       only on admins' nodes: the same key, as one that signs for the mesh
       pool.key         only on a pool's workers: the key of the pool's invite, which signs node.crt
       node.crt         this node's certificate, then its issuer's

@@ -5,6 +5,7 @@ The root key makes admins and nothing else, so it is needed rarely, and whoever 
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
 
 from cryptography import x509
@@ -23,6 +24,7 @@ from mesh.identity.files import read_private, write_private
 from mesh.system import files
 
 ROOT_KEY_FILE = "root.key"
+_EXPORTED_FILE = "root.exported"
 
 
 def key_pem(key: Ed25519PrivateKey) -> bytes:
@@ -45,6 +47,16 @@ def load_key(path: Path) -> Ed25519PrivateKey:
 
 def has_root_key(folder: Path) -> bool:
     return (folder / ROOT_KEY_FILE).exists()
+
+
+def was_exported(folder: Path) -> bool:
+    return (folder / _EXPORTED_FILE).exists()
+
+
+def note_export(folder: Path) -> None:
+    """Record that the root key has a copy elsewhere. If that fails, `mesh doctor` only continues to ask for one."""
+    with suppress(OSError):
+        write_private(folder / _EXPORTED_FILE, b"")
 
 
 def load_root_key(folder: Path) -> Ed25519PrivateKey:
@@ -71,6 +83,7 @@ def bring_back(folder: Path, root: x509.Certificate, data: bytes, passphrase: st
     if not isinstance(key, Ed25519PrivateKey) or raw_public(key.public_key()) != key_in(root):
         raise NotRootKey(reason="it is the key of another mesh")
     write_private(folder / ROOT_KEY_FILE, key_pem(key))
+    note_export(folder)
 
 
 def take_away(folder: Path) -> None:

@@ -470,7 +470,7 @@ def submit(
     except MeshError:
         return receipt  # the job was accepted, and only the warning is lost
     exploring = {node.node for node in mesh.nodes if node.exploring}
-    if machines and machines.lacking - exploring:
+    if machines and (machines.lacking - exploring or machines.unreachable):
         warn(machines.text)
     return receipt
 

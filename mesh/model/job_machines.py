@@ -6,6 +6,11 @@ from mesh.lazy.dataclasses import dataclass
 
 MAX_LISTED = 20
 """The number of machines that one record names."""
+IF_RUNNING = (
+    "If another machine is running, the network may hide it, as a VPN without multicast does. Restart this node with "
+    "`mesh join --at HOST`, where HOST is that machine's address on the VPN, or add HOST to `seeds` in mesh.toml"
+)
+"""The advice for a node that reaches no other."""
 _LACKS = ("features", "engine", "build", "needs")
 
 
@@ -55,6 +60,8 @@ class JobMachines:
     """Such as `1 of 3 machines can render it`."""
     unable: tuple[UnableMachines, ...] = ()
     fixes: tuple[Fix, ...] = ()
+    unreachable: int = 0
+    """If no other machine answers, the number of those that may be running. They are not part of `total`."""
 
     @property
     def lacking(self) -> set[str]:

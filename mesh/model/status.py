@@ -140,6 +140,9 @@ class NodeStatus:
     """Its operating system: `Linux`, `Windows` or `macOS`."""
     pool: str = ""
     """The name of the pool that it is a worker of. It is empty for a permanent member."""
+    offline: bool = False
+    """It has been off for a while, or since before this node started, so only what the farm has stored about it is known.
+    Its `state` is `left` if it stopped in order. Otherwise it is `dead`, and may have run long after it was last seen."""
 
     @property
     def builds(self) -> tuple[tuple[str, str, frozenset[str]], ...]:
@@ -160,6 +163,13 @@ class NodeStatus:
     def was_stopped(self) -> bool:
         """Whether an order has stopped it."""
         return self.state is NodeState.LEFT and self.hold == "stopping"
+
+    @property
+    def absence(self) -> str:
+        """Why it is `offline`, in words."""
+        if self.state is NodeState.DEAD:
+            return "has not come back"
+        return f"stopped{' by an order' if self.was_stopped else ''} {duration(self.seen_seconds)} ago"
 
     @property
     def at_rest(self) -> str:

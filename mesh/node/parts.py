@@ -32,6 +32,7 @@ from mesh.node.dispatcher import EffectDispatcher
 from mesh.node.machines.factory import make_core
 from mesh.node.machines.timers import TimerQueue
 from mesh.node.machines.views import MemberViews, OrderViews
+from mesh.node.membership.absences import Absences
 from mesh.node.membership.admission import Admission
 from mesh.node.membership.credentials import Credentials
 from mesh.node.membership.directory import Directory
@@ -194,6 +195,7 @@ class NodeParts(ABC):
             jobs=self.core.scheduler.views,
             trust=self.trust,
         )
+        self.absences = Absences(self.core.membership, self.trust, self.order_book.profile)
         self.routing = Routing(site=self.config.site, membership=self.core.membership, reach=self.core.reach)
         self._timers = TimerQueue(lambda tokens: self.feed(Together(tuple(map(TimerFired, tokens)))))
 

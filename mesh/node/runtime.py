@@ -22,6 +22,7 @@ from mesh.gossip.keyring import (
     RotateKey,
 )
 from mesh.net.discovery.interfaces import subnet_of
+from mesh.node.membership.absences import MEETING_SECONDS
 from mesh.node.membership.credentials import news_of
 from mesh.node.membership.statements import rotation
 from mesh.node.network.monitor import POLL_SECONDS
@@ -193,6 +194,9 @@ class Node(NodeParts):
             with self._internal_errors.survived(timeouts):
                 timeouts.tick(self.rendering.host.lanes)
             if second % KEYS_SECONDS == 1 and self.local_member.look_at_keys():
+                self.revision.bump()
+            if second == MEETING_SECONDS and not self.identity.is_pool_worker:  # a worker has no journal
+                self.absences.has_waited = True
                 self.revision.bump()
             if second % SCENES_SECONDS == 0:
                 self.rendering.keep_scenes(self.core.scheduler.views.open_scenes())

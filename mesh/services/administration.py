@@ -143,7 +143,7 @@ class Administration:
         another key, and replaces the mesh key. Raises NotIssuer, UnknownNode, RemovesItself, and TakesRootKey unless
         it may go `with_root_key`."""
         identity, roster = admin_identity(self._node), self._node.roster
-        subject = self._find(text, self._contestable())
+        subject = self._find(text, self._contestable(), strict=True)
         if subject.node == self._node.me:
             raise RemovesItself(name=subject.name)
         settled = with_root_key or has_root_key(identity.folder)
@@ -229,9 +229,9 @@ class Administration:
             if node not in final and deeds.keys_granted(node, statements)
         }
 
-    def _find(self, text: str, removed: Collection[NodeId] = ()) -> Subject:
+    def _find(self, text: str, removed: Collection[NodeId] = (), *, strict: bool = False) -> Subject:
         """A member by what people call it, also one that is long off, or one of `removed`. Raises UnknownNode, AmbiguousNode."""
-        node = find_member(self._node, text, removed)
+        node = find_member(self._node, text, removed, strict=strict)
         if (member := self._node.members.view(node)) and member.pooled:
             raise IsPoolWorker(name=member.name)
         return Subject(node, self._node.directory.node_name(node))

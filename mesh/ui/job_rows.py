@@ -63,9 +63,9 @@ def machines_cell(job: JobStatus) -> str:
 def machines_note(job: JobStatus) -> str:
     """Why some machines cannot render the job, and what would help. It is empty if `waiting` has all of that."""
     machines = job.machines
-    if machines is None or not machines.unable:
+    if machines is None or not (machines.unable or machines.unreachable):
         return ""
-    adds_nothing = job.waiting and not machines.able and not machines.lacking
+    adds_nothing = job.waiting and not machines.able and not (machines.lacking or machines.unreachable)
     return "" if adds_nothing else harmless(machines.text)
 
 

@@ -114,6 +114,8 @@ def activity_cells(
 ) -> tuple[Text, Text]:
     """Two table cells: what a node is working on, and a progress bar of `width` cells."""
     nothing = Text()
+    if node.offline:
+        return Text(f"offline, {node.absence}", "red" if node.state is NodeState.DEAD else QUIET), nothing
     if node.state is NodeState.LEFT:
         gone = "restarting" if node.hold == "restarting" else "left the mesh"
         return Text("stopped by an order" if node.was_stopped else gone, QUIET), nothing

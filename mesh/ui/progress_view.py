@@ -71,7 +71,9 @@ def _left(job: JobStatus) -> str:
 
 def _workers(job: JobStatus, mesh: MeshStatus, width: int) -> RenderableType:
     done = {share.node: share for share in job.shares}
-    nodes = [node for node in mesh.nodes if node.state is not NodeState.LEFT or node.node in done]
+    nodes = [
+        node for node in mesh.nodes if node.node in done or not (node.offline or node.state is NodeState.LEFT)
+    ]
     nodes.sort(key=lambda node: (node.state is not NodeState.ALIVE, not _for(job, node), node.name))
     table = Table.grid(padding=(0, 1), expand=True)
     table.add_column(no_wrap=True)

@@ -220,12 +220,16 @@ def _sites(nodes: Sequence[NodeStatus], width: int) -> list[Text]:
 def _header(status: MeshStatus, width: int) -> RenderableType:
     living = [node for node in status.nodes if node.state in (NodeState.ALIVE, NodeState.SUSPECT)]
     alive = [node for node in living if not node.out_of_reach]
-    dead = sum(node.state is NodeState.DEAD for node in status.nodes)
+    dead = sum(node.state is NodeState.DEAD and not node.offline for node in status.nodes)
+    offline = [node for node in status.nodes if node.offline]
     facts = [(plural(len(alive), "node"), "")]
     if len(alive) < len(living):
         facts.append((f"{len(living) - len(alive)} out of reach", "yellow"))
     if dead:
         facts.append((f"{dead} dead", "red"))
+    if offline:
+        is_lost = any(node.state is NodeState.DEAD for node in offline)
+        facts.append((f"{len(offline)} offline", "red" if is_lost else QUIET))
     facts.append((plural(sum(node.slots for node in alive), "thread"), ""))
     if status.frames_a_minute >= 0.05:
         facts.append((f"{status.frames_a_minute:.1f} frames/min", ""))
@@ -254,7 +258,7 @@ def nodes_table(
     """The table of nodes and what each is rendering."""
     wide, narrow = width >= WIDE, width < _NARROW
     with_sites = wide or (not narrow and len({node.site for node in nodes}) > 1)
-    with_systems = not narrow and len({node.system for node in nodes}) > 1
+    with_systems = not narrow and len({node.system for node in nodes if node.system or not node.offline}) > 1
     table = _table(width)
     table.add_column("", no_wrap=True)
     if with_sites:

@@ -9,10 +9,11 @@ from enum import IntEnum
 from typing import Annotated
 
 from mesh.lazy.dataclasses import dataclass
-from mesh.model.bounds import AtMost, Range, Time
+from mesh.model.bounds import SITE_FORM, AtMost, Range, Time
+from mesh.model.features import Features
 from mesh.model.ids import JobId, NodeId
 from mesh.wire.base import Message
-from mesh.wire.fields import Counter, Seconds, Sentence, Size
+from mesh.wire.fields import Counter, HostPort, Seconds, Sentence, Size
 
 BUCKETS = 64
 FINGERPRINT = 8
@@ -38,6 +39,7 @@ class EntryKind(IntEnum):
     RECEIPT = 2
     JOB = 3
     CLOUD_RUN = 4
+    MEMBER = 5
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,6 +126,22 @@ class CloudRunRecord:
     """0 while it runs."""
     period: Annotated[float, Range(1, 1e9)]
     """The billing period in seconds."""
+
+
+@dataclass(frozen=True, slots=True)
+class MemberSighting:
+    """The latest run of a member, as gossip described it. The entry's key is the member's id."""
+
+    name: Label
+    address: HostPort = ("", 0)
+    boot: Counter = 0
+    left: bool = False
+    """The run ended with a goodbye."""
+    temporary: bool = False
+    site: Annotated[str, AtMost(96, SITE_FORM)] = ""
+    features: Features = 0
+    release: Annotated[str, AtMost(24, r"[A-Za-z0-9.+!-]*")] = ""
+    system: Annotated[int, Range(0, 255)] = 0
 
 
 # --- replication --------------------------------------------------------------------------------------

@@ -112,9 +112,9 @@ min_free = 1
         receives("grace job-failed bad")
         assert "false" in ada.does(re.search(r"mesh logs [\w-]+", hook.received[1]["message"])[0])
 
-        # and the doctor finds nothing wrong on any machine
+        # and the doctor finds only that the root key has no backup
         report = json.loads(linus.does("mesh doctor --json 2>/dev/null"))["results"]
-        assert [one for one in report if one["severity"] != "ok"] == []
+        assert [(one["machine"], one["check"]) for one in report if one["fix"]] == [("ada", "root-key")]
         checks = {
             "ports",
             "firewall",

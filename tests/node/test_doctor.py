@@ -6,8 +6,10 @@ import shutil
 from dataclasses import replace
 from datetime import timedelta
 from types import SimpleNamespace
+from unittest.mock import AsyncMock, Mock
 
 import pytest
+import trio
 
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
@@ -17,14 +19,17 @@ from mesh.gossip.events import Member
 from mesh.identity.certificates import utc_now
 from mesh.identity.folder import found_mesh
 from mesh.identity.renewal import sign_own
+from mesh.model.doctor import failed
 from mesh.model.features import SUPPORTED
 from mesh.model.pools import POOL_WORKER
 from mesh.model.status import NodeState
 from mesh.node.doctor import local
+from mesh.node.doctor.clones import CloneWatch
 from mesh.node.doctor.farm import Examination, FarmComparison, clock_offset
 from mesh.system import sandbox
 from mesh.system.confined import Confined
-from mesh.wire.gossip import EngineBuild, Meta
+from mesh.wire.effects import DatagramReceived
+from mesh.wire.gossip import EngineBuild, Meta, Ping
 from mesh.wire.journal import CheckupAnswer
 from tests.support.blender_stand_in import write_stand_in
 
@@ -79,6 +84,13 @@ DEAF = replace(ANSWER, hears_beacons=False)
             linus(),
         ),
         (healthy("linus", NodeState.DEAD), "node", "`mesh join`", healthy("linus", NodeState.LEFT)),
+        (
+            linus(member=replace(healthy("linus", NodeState.DEAD).member, absent=True)),
+            "node",
+            "`mesh remove 6c69-6e75`",
+            healthy("linus", NodeState.DEAD, temporary=True),
+        ),
+        (linus(clones=[failed("identity", "Cloned.", "Join again.")]), "identity", "Join again.", linus()),
     ],
 )
 def test_a_farm_check_blames_the_machine_that_differs(broken, check, fix, fixed):
@@ -224,3 +236,16 @@ def test_a_blender_that_no_longer_renders_is_found_by_a_test_frame(paths, tmp_pa
 def test_a_killed_pool_worker_needs_no_fix():
     worker = replace(healthy("pod", NodeState.DEAD).member, warrant=POOL_WORKER)
     assert farm_findings(healthy("ada"), Examination(worker)) == []
+
+
+@pytest.mark.parametrize(
+    ("life", "answers_as", "found"), [(50, 50, 1), (50, None, 0), (50, 100, 0), (100, 50, 0)]
+)
+def test_a_clone_that_cannot_report_itself_is_found_by_its_probes(life, answers_as, found):
+    member = replace(linus().member, boot=100)
+    node = Mock(listeners=[])
+    node.core.membership.node_of.return_value, node.core.membership.view.return_value = member.node, member
+    watch = CloneWatch(node, Mock(ping=AsyncMock(return_value=answers_as)))
+    node.listeners[0](DatagramReceived(source=("copy.test", 7401), messages=(Ping(1, b"", b"", 0, life),)))
+    results = trio.run(watch.check, member)
+    assert ["copy.test:7401 and linus.test:7401" in one.message for one in results] == [True] * found

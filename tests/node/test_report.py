@@ -49,6 +49,7 @@ class DeskNode:
         self.event_log = EventLog()
         self.progress = ProgressSmoother()
         self.network_monitor = SimpleNamespace(alone="")
+        self.absences = SimpleNamespace(everyone=lambda: (me,), unreachable=lambda _revision: ())
         self.local_member = SimpleNamespace(damage="")
         self.transport = SimpleNamespace(relay_to=lambda _node: None)
         self.rights = SimpleNamespace(steers=lambda _submitter: True)

@@ -38,7 +38,9 @@ time.time_ns = lambda: real() - 90 * 10**9 * os.path.exists({flag!r})
 def findings(node, *machines):
     with node.connect() as client:
         results = client.doctor(machines).results
-    return [one for one in results if one.severity is not Severity.OK and one.check != "disk"]
+    return [
+        one for one in results if one.severity is not Severity.OK and one.check not in ("disk", "root-key")
+    ]
 
 
 @pytest.mark.needs("nft", "nsenter")

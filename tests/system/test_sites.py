@@ -220,7 +220,7 @@ def test_all_nodes_of_a_site_join_with_the_same_link_and_no_address(tmp_path: Pa
             # the first of the firm by its link, the second at the first
             with nodes[machine].connect() as client:
                 code = code or client.invite(2, 1.0)
-                wait_for(client, lambda status: len(status.nodes) == len(nodes))
+                wait_for(client, lambda status: sum(not one.offline for one in status.nodes) == len(nodes))
         assert not unseen(nodes, PATIENCE)
 
 

@@ -29,7 +29,7 @@ def leave() -> None:
 def nodes(node: str | None, as_json: bool) -> None:
     """List the nodes, or show the details of one.
 
-    NODE is a node's name, its ID or a prefix of its ID.
+    A member that is off stays listed until it is removed. NODE is a node's name, its ID or a prefix of its ID.
 
     \b
     Examples:
@@ -46,7 +46,7 @@ def nodes(node: str | None, as_json: bool) -> None:
     if as_json:
         print_json(everyone)
         return
-    is_mixed = len({member.system for member in everyone}) > 1
+    is_mixed = len({member.system for member in everyone if member.system or not member.offline}) > 1
     print_table(
         (
             "node",
@@ -68,7 +68,11 @@ def nodes(node: str | None, as_json: bool) -> None:
                 member.name + (" *" if member.is_me else ""),
                 member.short,
                 member.role,
-                "out of reach" if member.out_of_reach else member.state.value,
+                "offline"
+                if member.offline
+                else "out of reach"
+                if member.out_of_reach
+                else member.state.value,
                 member.site,
                 f"through {member.through}" if member.through else member.address,
                 str(member.slots),
@@ -92,6 +96,8 @@ def nodes(node: str | None, as_json: bool) -> None:
 
 
 def _doing(node: NodeStatus) -> str:
+    if node.offline:
+        return node.absence
     if node.state in (NodeState.DEAD, NodeState.LEFT):
         stopped = "stopped by an order, " if node.was_stopped else ""
         return f"{stopped}last seen {duration(node.seen_seconds)} ago"
@@ -130,6 +136,9 @@ def _print_node(node: NodeStatus) -> None:
         "rendering": _doing(node),
         "rendered": f"{plural(node.frames_done, 'frame')} ({plural(node.buckets_done, 'bucket')})",
     }
+    if node.offline:
+        stored = ("id", "system", "release", "address", "site", "tags", "engines", "role")
+        facts = {"state": f"offline, {node.absence}"} | {one: facts[one] or "unknown" for one in stored}
     print_facts(node.name, node.short, facts, 10, node.distrusted)
     if node.key_trouble:
         click.secho(f"  {node.key_trouble}.", fg="yellow")

@@ -11,7 +11,7 @@ from mesh.cli.shared.misuse import MeshCommand
 from mesh.config.paths import Paths
 from mesh.errors import ExitCode, MeshError
 from mesh.identity.folder import load
-from mesh.identity.keys import bring_back, load_root_key, locked, take_away
+from mesh.identity.keys import bring_back, load_root_key, locked, note_export, take_away
 from mesh.migration.upgrade import require_current_identity
 from mesh.system import commands, files
 
@@ -71,6 +71,7 @@ def _export(folder: Path, file: Path, take_off: bool) -> None:
             files.sync_file(stream)
     except OSError as error:
         raise FileNotWritten(file=file, reason=error.strerror) from error
+    note_export(folder)
     click.echo(
         f"Exported the root key to {file}. To restore it, run `mesh root import {commands.quote(str(file))}` on any machine in the mesh."
     )

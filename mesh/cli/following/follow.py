@@ -37,6 +37,7 @@ from mesh.jobs.results.polling import MAX_PAUSE, Pause, Poller
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.delivery import DeliveryState
 from mesh.model.ids import short
+from mesh.model.job_machines import IF_RUNNING
 from mesh.model.look import Remark
 from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.system import processes
@@ -170,6 +171,8 @@ class _Run:
                     if status is None:  # a site that is cut off later is reported as an event
                         for note in unreachable_sites(step):
                             report.note(note)
+                    elif _is_cut_off(step.job) and not _is_cut_off(status) and not following.own_node:
+                        report.note(f"no other machine of the mesh answers. {IF_RUNNING}")
                     status = step.job
                 elif isinstance(step, FrameWritten):
                     _tell_remark(following, job.told, step)
@@ -201,6 +204,10 @@ class _Run:
         report.close(Closing(status, written, collector.shown_pattern, time.monotonic() - self._started))
         if not (is_whole and (following.selection or status.state is JobState.DONE)):
             self.code = ExitCode.FRAMES_FAILED
+
+
+def _is_cut_off(job: JobStatus) -> bool:
+    return bool(job.machines and job.machines.unreachable)
 
 
 def _is_taken_over(client: Client, job: JobStatus) -> bool:

@@ -36,8 +36,8 @@ def doctor(machines: tuple[str, ...], local: bool, everything: bool, as_json: bo
     """Check this machine and the farm, and propose fixes.
 
     The checks cover settings, ports, firewalls, multicast, clocks, releases, engines, devices, the sandbox, disks,
-    certificates and notifications. Only members of your mesh are contacted. If no node is running here, the command checks
-    whether one could start. The exit code is 1 if there is a problem, and 0 if there are only warnings.
+    certificates, notifications, missing and cloned machines, and the backup of the root key. Only members of your mesh are
+    contacted. If no node is running here, the command checks whether one could start. The exit code is 1 if there is a problem, and 0 if there are only warnings.
 
     \b
     Examples:

@@ -55,7 +55,7 @@ def engines_command(ctx: click.Context, as_json: bool) -> None:
     ]
     try:
         with connect() as client:
-            others = [node for node in client.status().nodes if not node.is_me]
+            others = [node for node in client.status().nodes if not (node.is_me or node.offline)]
     except NoNode:
         others = []
     for node in others:

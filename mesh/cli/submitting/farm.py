@@ -13,9 +13,10 @@ from mesh.cli.shared.solo import any_node, is_farm_member
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.errors import MeshError
+from mesh.model.job_machines import IF_RUNNING
 from mesh.model.status import ENDED, MeshStatus, NodeState, NodeStatus
 
-NO_ANSWER = "Note: no other machine of the mesh answers. They join in when they are back."
+NO_ANSWER = f"Note: no other machine of the mesh answers. They join in when they are back. {IF_RUNNING}."
 _FIND_SECONDS = 8.0
 """Long enough to dial another site through a proxy."""
 _IDLE_SECONDS = 20.0

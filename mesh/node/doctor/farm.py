@@ -13,6 +13,7 @@ from mesh.gossip.events import Member
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.doctor import CheckResult, Severity, failed, passed, warned
 from mesh.model.features import UNANNOUNCED_RELEASE, Feature
+from mesh.model.ids import short
 from mesh.model.status import NodeState, Stage
 from mesh.model.words import duration, listed
 from mesh.node.doctor.local import RESTART
@@ -34,16 +35,14 @@ class Examination:
     """Whether the member's TCP and UDP port answered, if they were probed."""
     clock: tuple[float, float] | None = None
     """How many seconds the member's clock is ahead of the asking node's, and the uncertainty of that."""
+    clones: Sequence[CheckResult] = ()
+    """The copies of the member that the asking node has found itself."""
 
 
 def clock_offset(sent_ms: int, answer: CheckupAnswer, received_ms: int) -> tuple[float, float]:
     """Compute the offset and its uncertainty as NTP does (RFC 5905, section 8)."""
     there, back = answer.received_ms - sent_ms, received_ms - answer.answered_ms
     return (there - back) / 2000, abs(there + back) / 2000
-
-
-def is_online(member: Member) -> bool:
-    return member.state in (NodeState.ALIVE, NodeState.SUSPECT) and not member.out_of_reach
 
 
 def _release(member: Member) -> str:
@@ -57,7 +56,7 @@ def _release_order(member: Member) -> list[int]:
 class FarmComparison:
     def __init__(self, members: Sequence[Member], examined: Sequence[Examination]) -> None:
         """`members` lists all known nodes. The first of `examined` is the asking node."""
-        self._online = [member for member in members if is_online(member)]
+        self._online = [member for member in members if member.is_online]
         self._examined = examined
         self._asker = examined[0].member
 
@@ -67,11 +66,22 @@ class FarmComparison:
             yield passed("node", "It was stopped, and was not checked.")
         elif member.pooled and member.state is NodeState.DEAD:
             yield passed("node", "It was a pool's worker, and is not expected back.")
-        elif not is_online(member):
+        elif member.meta.temporary and member.state is NodeState.DEAD:
+            yield passed("node", "It was a cloud machine, and is not expected back.")
+        elif member.absent:
+            yield warned(
+                "node",
+                "It is a member, but is offline and was not seen to stop in order.",
+                "Check its power and its network, and start its node with `mesh join`. If it is gone for good, run "
+                f"`mesh remove {short(member.node)}` on an admin's machine.",
+            )
+        elif not member.is_online:
             fix = "Check its power and its network, and start its node with `mesh join`."
             yield warned("node", "It has stopped answering, and was not checked.", fix)
         else:
-            yield from self._own_report(one)
+            own = list(self._own_report(one))
+            yield from own
+            yield from (clone for clone in one.clones if all(line.check != clone.check for line in own))
             yield from self._firewall(one)
             yield from self._multicast(one)
             yield from self._clock(one)

@@ -18,10 +18,12 @@ from mesh.engines.sandbox.setting import unsandboxed_renderers
 from mesh.engines.sandbox.trial import sandbox_error
 from mesh.identity.folder import damage
 from mesh.identity.identity import Identity
+from mesh.identity.keys import has_root_key, was_exported
 from mesh.identity.renewal import WARN_BEFORE
 from mesh.model.alerts import SendResult
 from mesh.model.doctor import CheckResult, failed, from_error, passed, warned
 from mesh.model.words import listed, size
+from mesh.node.membership.local_member import saved_standing
 from mesh.node.rendering.installed import withheld
 from mesh.node.storage.disk_space import disk_spaces, nearest_existing
 from mesh.system import commands, diagnostics, sandbox
@@ -44,6 +46,7 @@ def check_machine(
     used = [*destinations, *(Path(os.path.expanduser(watch.folder)) for watch in config.watch)]
     return [
         *(check_certificates(identity, now) if identity else ()),
+        *(check_root_key(identity) if identity else ()),
         *check_disks(paths, config),
         *check_local_folders(paths, config),
         *check_path_length(paths),
@@ -70,6 +73,27 @@ def check_certificates(identity: Identity, now: datetime) -> Iterator[CheckResul
         )
     else:
         yield passed("certificates", f"The certificate is valid until {ends:%Y-%m-%d}, and renews itself.")
+
+
+def check_root_key(identity: Identity) -> Iterator[CheckResult]:
+    """Only an admin admits machines and renews certificates, and only the root key makes an admin."""
+    if not has_root_key(identity.folder):
+        return
+    standing = saved_standing(identity)
+    if was_exported(identity.folder):
+        yield passed("root-key", "The root key is here, and has been exported.")
+    elif set(standing.issuers.values()) - {identity.node_id}:
+        yield passed("root-key", "The root key is here, and the mesh has another admin.")
+    elif standing.admitted.keys() - standing.removed.keys() - {identity.node_id} or standing.open_pools():
+        yield warned(
+            "root-key",
+            "This is the only admin, and no export of the root key is recorded. If its disk fails, no machine can "
+            "join, and the others drop out as their certificates expire.",
+            "Run `mesh root export FILE`, and keep the file on another disk. You can also add a second admin with "
+            "`mesh grant NODE admin`.",
+        )
+    else:
+        yield passed("root-key", "This is the only member. Export the root key once the mesh has more.")
 
 
 def _write_error(folder: Path) -> str:

@@ -8,10 +8,11 @@ from contextlib import suppress
 import trio
 
 from mesh.gossip.events import Member
+from mesh.model.ids import Boot
 from mesh.net.transport import tls
 from mesh.net.transport.websocket import Broken
 from mesh.node.runtime import Node
-from mesh.wire.effects import DatagramReceived, SendDatagram
+from mesh.wire.effects import Address, DatagramReceived, SendDatagram
 from mesh.wire.gossip import Ack, Ping, handle_of
 
 PROBE_SECONDS = 3.0
@@ -21,12 +22,12 @@ _PINGS = 6
 class PortProber:
     def __init__(self, node: Node) -> None:
         self._node = node
-        self._pings: dict[int, trio.Event] = {}
+        self._pings: dict[int, trio.MemorySendChannel[Boot]] = {}
 
     def hear(self, datagram: DatagramReceived) -> None:
         for message in datagram.messages if self._pings else ():
             if isinstance(message, Ack) and message.probe in self._pings:
-                self._pings[message.probe].set()
+                self._pings.pop(message.probe).send_nowait(message.boot)
 
     async def probe(self, member: Member) -> tuple[bool, bool] | None:
         """Return whether a member of this site answers over TCP and over UDP, or None if this node cannot dial."""
@@ -34,24 +35,31 @@ class PortProber:
             context = self._node.identity.client_context()
         except OSError:  # the key files are damaged, which another check reports
             return None
-        number, connected = 1 + secrets.randbelow(2**32 - 1), False
-        acked = self._pings[number] = trio.Event()
-        try:
-            async with trio.open_nursery() as nursery:
-                nursery.start_soon(self._ping, member, number, acked)
-                with trio.move_on_after(PROBE_SECONDS), suppress(Broken):
-                    # The node's own dialer would hide a closed port, because it can have the member dial back.
-                    async with tls.connected(member.address, context) as (_, certificate):
-                        tls.check_peer(certificate, member.node)
-                        connected = True
-        finally:
-            del self._pings[number]
-        return connected, acked.is_set()
+        connected = False
 
-    async def _ping(self, member: Member, number: int, acked: trio.Event) -> None:
+        async def connect() -> None:
+            nonlocal connected
+            with trio.move_on_after(PROBE_SECONDS), suppress(Broken):
+                # The node's own dialer would hide a closed port, because it can have the member dial back.
+                async with tls.connected(member.address, context) as (_, certificate):
+                    tls.check_peer(certificate, member.node)
+                    connected = True
+
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(connect)
+            boot = await self.ping(member, member.address)
+        return connected, boot is not None
+
+    async def ping(self, member: Member, address: Address) -> Boot | None:
+        """Return the run of the process that answers as `member` at `address`, if one does."""
+        number = 1 + secrets.randbelow(2**32 - 1)
         ping = Ping(number, handle_of(self._node.me), handle_of(member.node), member.boot)
-        for _ in range(_PINGS):
-            self._node.transport.send_datagram(SendDatagram(member.address, (ping,)))
-            with trio.move_on_after(PROBE_SECONDS / _PINGS):
-                await acked.wait()
-                return
+        self._pings[number], answers = trio.open_memory_channel[Boot](1)
+        try:
+            for _ in range(_PINGS):
+                self._node.transport.send_datagram(SendDatagram(address, (ping,)))
+                with trio.move_on_after(PROBE_SECONDS / _PINGS):
+                    return await answers.receive()
+        finally:
+            self._pings.pop(number, None)
+        return None

@@ -20,7 +20,8 @@ from mesh.model.features import Feature
 from mesh.model.ids import NodeId
 from mesh.model.status import Stage
 from mesh.net.discovery.beacons import INTERVAL
-from mesh.node.doctor.farm import Examination, FarmComparison, clock_offset, is_online
+from mesh.node.doctor.clones import CloneWatch
+from mesh.node.doctor.farm import Examination, FarmComparison, clock_offset
 from mesh.node.doctor.local import check_machine, check_notify, check_rendering
 from mesh.node.doctor.probes import PortProber
 from mesh.node.journal.sending import check_urls
@@ -56,6 +57,7 @@ class Doctor:
     def __init__(self, node: Node, journal: JournalService) -> None:
         self._node, self._journal = node, journal
         self._prober = PortProber(node)
+        self._clones = CloneWatch(node, self._prober)
         self.port_problems: list[CheckResult] = []
         """Ports that the node could not open, and runs without."""
         self.destinations: Callable[[], list[Path]] = list
@@ -104,7 +106,7 @@ class Doctor:
     def _is_near(self, member: Member) -> bool:
         """Return whether the member should be reachable directly. Two nodes without a site may be on different networks."""
         site = self._me.meta.site
-        if not is_online(member) or member.node == self._node.me or member.meta.site != site:
+        if not member.is_online or member.node == self._node.me or member.meta.site != site:
             return False
         return bool(site) or not self._node.core.reach.seems_outside(member.node)
 
@@ -122,6 +124,7 @@ class Doctor:
     async def _checkup(self) -> CheckupAnswer:
         node, config = self._node, self._node.config
         deadline = trio.current_time() + _CHECKUP_SECONDS
+        clones = await self._clones.check(self._me)
         hears_beacons = await self._hears_beacons()
         async with self._checking:
             with trio.move_on_after(_EXPLORE_SECONDS):
@@ -147,7 +150,7 @@ class Doctor:
                 results += await trio.to_thread.run_sync(list, rendering, abandon_on_cancel=True)
         lines = tuple(
             CheckupLine(one.check, one.severity.value, clipped(one.message, 1024), clipped(one.fix, 1024))
-            for one in (*self._check_network(), *node.health.results(), *results)
+            for one in (*clones, *self._check_network(), *node.health.results(), *results)
         )
         tcp, udp, discovery = (clipped(command, 1024) for command in opening)
         return CheckupAnswer(
@@ -189,7 +192,7 @@ class Doctor:
 
     async def examine(self, only: Collection[NodeId] = ()) -> DoctorReport:
         """Check the given members, or all. A few neighbours always take part, because they probe this node."""
-        node, members = self._node, self._node.core.membership.members()
+        node, members = self._node, self._node.absences.everyone()
         near = [one.node for one in members if self._is_near(one) and one.meta.features & Feature.JOURNAL]
         includes_me = not only or node.me in only
         witnesses = near[:_WITNESSES] if includes_me else []
@@ -231,8 +234,9 @@ class Doctor:
 
     async def _examine(self, member: Member, *, probe_back: bool) -> Examination:
         reached = await self._prober.probe(member) if self._is_near(member) else None
-        if not is_online(member) or not member.meta.features & Feature.JOURNAL:
-            return Examination(member, reached=reached)
+        clones = await self._clones.check(member) if member.is_online else []
+        if not member.is_online or not member.meta.features & Feature.JOURNAL:
+            return Examination(member, reached=reached, clones=clones)
         asked, sent_ms = _Asked(secrets.randbits(60)), unix_ms()
         self._asked[member.node, asked.number] = asked
         try:
@@ -242,4 +246,4 @@ class Doctor:
         finally:
             del self._asked[member.node, asked.number]
         clock = clock_offset(sent_ms, asked.answer, asked.received_ms) if asked.answer else None
-        return Examination(member, asked.answer, reached, clock)
+        return Examination(member, asked.answer, reached, clock, clones)

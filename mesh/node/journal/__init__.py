@@ -6,6 +6,7 @@ machine_watch    raises the alerts about lost machines and full disks
 writer           raises and clears alerts for those two
 history          builds the history records, and answers queries
 cloud_runs       the records of cloud machines
+sightings        the records of each member's latest run
 sending          sends a notification through Apprise or the owner's command
 apprise_child    the process that loads Apprise
 store            keeps the journal on disk

@@ -19,11 +19,11 @@ from mesh.journal.notifier import NotifierConfig, NotifierState
 from mesh.journal.table import JournalTable
 from mesh.model.alerts import AlertEvent, SendResult
 from mesh.model.features import Feature
-from mesh.model.status import NodeState
 from mesh.node.errors import ServiceDown
 from mesh.node.journal.job_watch import JobWatch
 from mesh.node.journal.machine_watch import MachineWatch
 from mesh.node.journal.sending import Notification, NotifyTarget, notification_for, send_to_all, targets_of
+from mesh.node.journal.sightings import apply_entry
 from mesh.node.journal.store import JournalStore
 from mesh.node.journal.thumbnails import ReadThumbnail, thumbnail_folder
 from mesh.node.journal.writer import JournalWriter, unix_ms
@@ -31,7 +31,7 @@ from mesh.node.machines.timers import TimerQueue
 from mesh.node.runtime import Node
 from mesh.node.storage.data_folder import remembered_peers
 from mesh.wire.effects import MessageReceived, Send, SetTimer, TimerFired
-from mesh.wire.journal import JOURNAL_MESSAGES, JournalEntry
+from mesh.wire.journal import JOURNAL_MESSAGES, EntryKind, JournalEntry
 
 logger = logging.getLogger(__name__)
 
@@ -98,6 +98,9 @@ class JournalService:
         self.journal = await trio.to_thread.run_sync(self._load)
         writer = JournalWriter(self.journal, self._enter)
         self._jobs, self._machines = JobWatch(node, writer), MachineWatch(node, writer)
+        for kind in (EntryKind.MEMBER, EntryKind.CLOUD_RUN):
+            for entry in self.journal.table.of_kind(kind):
+                apply_entry(node.absences, entry)
         self.feed(events.Start(unix_ms(), self._expects_peers))
         node.listeners.append(self._listen)
         node.before_leaving.append(self.finish)
@@ -141,6 +144,7 @@ class JournalService:
     async def finish(self) -> None:
         """Before the node stops: record what has just happened, and complete a notification that is due."""
         await self.update()
+        self._machines.leave()
         self.feed(events.Leave())
         with trio.move_on_after(_LEAVE_SECONDS):
             while self.journal.notifier.state is not NotifierState.IDLE:
@@ -175,8 +179,7 @@ class JournalService:
             for one in self._node.core.membership.members()
             if one.node != self._node.me
             and one.meta.features & Feature.JOURNAL
-            and one.state in (NodeState.ALIVE, NodeState.SUSPECT)
-            and not one.out_of_reach
+            and one.is_online
             and not (one.pooled or self._node.identity.is_pool_worker)
         )
 
@@ -218,6 +221,8 @@ class JournalService:
                 self._unsaved[name] = entry
                 self._save.set()
                 self._jobs.entry_changed(name)
+                if entry is not None:
+                    apply_entry(self._node.absences, entry)
             case events.SendAlerts():
                 self._due.append(effect)
                 self._became_due.set()

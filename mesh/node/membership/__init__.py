@@ -9,4 +9,5 @@ local_member     applies the roster to this node, and saves it
 admission        decides on join requests
 renewal          renews this node's certificate
 directory        looks up names, sites and addresses
+absences         lists the members that gossip does not know
 """

@@ -139,15 +139,18 @@ class LocalMember:
         self._event_log.say("admin", text)
 
 
+def saved_standing(identity: Identity) -> Standing:
+    return judge(root_of(identity), {name_of(one): one for one in kept_statements(identity)})
+
+
 def check_member(identity: Identity) -> None:
     """Raise RemovedFromMesh if the saved roster shows that this node was removed."""
-    statements = kept_statements(identity)
-    standing = judge(root_of(identity), {name_of(one): one for one in statements})
+    standing = saved_standing(identity)
     if _end_of_pool(identity, standing):
         raise PoolRevoked
     removal = standing.removed.get(identity.node_id)
     if removal is not None:
-        admins = {one.key: one.name for one in statements if one.deed is Deed.GRANTED}
+        admins = {one.key: one.name for one in kept_statements(identity) if one.deed is Deed.GRANTED}
         by = admins.get(removal.author) or admins.get(removal.behind)
         when = datetime.fromtimestamp(removal.at_ms / 1000, UTC)
         raise RemovedFromMesh(

@@ -119,6 +119,8 @@ class Trust:
     def role_of(self, node: NodeId, warrant: bytes) -> str:
         """Return the role to display for a member whose warrant has already been verified."""
         role = Role.ADMIN if node in self.issuers.values() else from_byte(warrant[:1])
+        if role is None and (admission := self.admission(node)):  # an absent member has no warrant
+            return Role.ARTIST.value if admission.role == Role.ADMIN else admission.role
         return "" if role is None else role.value
 
     def was_admin(self, public_key: bytes) -> bool:

@@ -7,6 +7,7 @@ from ipaddress import ip_address
 
 from mesh.config.settings import NodeConfig
 from mesh.config.values import write_endpoint
+from mesh.model.job_machines import IF_RUNNING
 from mesh.model.status import NodeState
 from mesh.net.discovery.interfaces import all_interfaces, describe_search
 from mesh.net.transport.endpoint import is_name
@@ -75,7 +76,7 @@ def what_was_tried(config: NodeConfig, port: int, asked: Sequence[Address]) -> s
     )
     return (
         f"Tried {', '.join(named)}, and {describe_search(config.discovery)}.{lost} This node keeps searching. If other nodes "
-        f"are running, check that no firewall blocks TCP and UDP {port}{beacons}."
+        f"are running, check that no firewall blocks TCP and UDP {port}{beacons}. {IF_RUNNING}."
     )
 
 

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from mesh.model.builds import BLENDER, is_same_series, mixes, series_of
 from mesh.model.ids import NodeId
-from mesh.model.job_machines import MAX_LISTED, JobMachines, UnableMachines
+from mesh.model.job_machines import IF_RUNNING, MAX_LISTED, Fix, JobMachines, UnableMachines
 from mesh.model.status import Stage
 from mesh.model.words import listed, plural
 from mesh.node.status.fixes import Fixes, missing_needs
@@ -49,6 +50,18 @@ def job_machines(
         else "no render machine is online",
         tuple(sorted(unable, key=lambda one: (-one.count, one.text))),
         Fixes(view, groups, reasons, advisor).all() if unable else (),
+    )
+
+
+def with_unreachable(machines: JobMachines, nodes: Sequence[NodeId], reasons: WaitReasons) -> JobMachines:
+    """Add that this node reaches none of `nodes`. It cannot tell whether they are off."""
+    if not nodes:
+        return machines
+    return replace(
+        machines,
+        summary=f"{machines.summary}, and this machine cannot reach {reasons.subject(nodes)}",
+        fixes=(*machines.fixes, Fix("", IF_RUNNING)),
+        unreachable=len(nodes),
     )
 
 

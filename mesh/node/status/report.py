@@ -39,7 +39,7 @@ from mesh.node.runtime import Node
 from mesh.node.status import transfers
 from mesh.node.status.downloadable import downloadable_renderers
 from mesh.node.status.install_fixes import InstallAdvisor
-from mesh.node.status.job_machines import job_machines
+from mesh.node.status.job_machines import job_machines, with_unreachable
 from mesh.node.status.offline import offline_candidates, offline_renderers
 from mesh.node.status.pools import pool_name
 from mesh.node.status.relations import with_relations
@@ -110,9 +110,7 @@ def node_statuses(node: Node) -> tuple[NodeStatus, ...]:
     doing: dict[NodeId, list[ActivityView]] = {}
     for view in node.core.scheduler.views.activities():
         doing.setdefault(view.node, []).append(view)
-    members = sorted(
-        node.core.membership.members(), key=lambda one: (one.node != node.me, one.name, one.node)
-    )
+    members = sorted(node.absences.everyone(), key=lambda one: (one.node != node.me, one.name, one.node))
     return tuple(node_status(node, member, doing.get(member.node, [])) for member in members)
 
 
@@ -129,7 +127,7 @@ def node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeSt
         name=member.name,
         state=member.state,
         is_me=member.node == node.me,
-        address=write_endpoint(_address(node, member)),
+        address=write_endpoint(_address(node, member)) if member.address != NOWHERE else "",
         site=meta.site,
         tags=meta.tags,
         engines=tuple(f"{engine.name} {engine.build}" for engine in meta.engines),
@@ -148,11 +146,11 @@ def node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeSt
         offers=tuple(" ".join(engine.all_offers) for engine in meta.engines),
         key_trouble=(node.local_member.damage if member.node == node.me else "")
         or _expiry(member, here=here),
-        confined=str(Confined.from_byte(meta.confined)),
+        confined="" if member.absent else str(Confined.from_byte(meta.confined)),
         role=node.trust.role_of(member.node, member.warrant),
         through=_through(node, member) if here else "",
         out_of_reach=here and member.out_of_reach,
-        release=meta.release if meta.features else UNANNOUNCED_RELEASE,
+        release=meta.release if meta.features or not member.boot else UNANNOUNCED_RELEASE,
         features=_feature_names(meta.features),
         hold="" if is_loan_over else hold_name(meta.hold),
         hold_text="" if is_loan_over else node.directory.hold(member.node),
@@ -160,6 +158,7 @@ def node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeSt
         memory_bytes=meta.memory << 20,
         system=system_name(meta.system),
         pool=pool_name(node.roster.standing, member),
+        offline=member.absent,
     )
 
 
@@ -380,7 +379,9 @@ def _machines(node: Node, view: JobView, told: WaitReasons) -> JobMachines:
         told.subject,
         node.members.view,
     )
-    return job_machines(view, node.core.scheduler.views.node_groups(view.job), told, advisor)
+    machines = job_machines(view, node.core.scheduler.views.node_groups(view.job), told, advisor)
+    silent = [one.node for one in node.absences.unreachable(node.revision.number)]
+    return with_unreachable(machines, [one for one in silent if not view.on or one in view.on], told)
 
 
 def _job(node: Node, job: JobId) -> str:

@@ -113,7 +113,7 @@ class NodeSource:
         if time.monotonic() >= self._relist_at:
             self._relist_at = time.monotonic() + RELIST_SECONDS
             self._jobs.mark_new(self._views.jobs())
-            self._nodes.mark_new(member.node for member in self._node.members.members())
+            self._nodes.mark_new(member.node for member in self._node.absences.everyone())
             self._machines.mark_new(known_machine_ids(self._node))
             self._watched.clear()
         self._watch()
@@ -199,7 +199,7 @@ class NodeSource:
 
     def _member(self, key: bytes) -> NodeStatus | None:
         node = NodeId(key)
-        member = self._node.members.view(node)
+        member = self._node.absences.view(node)
         self._transferring.pop(node, None)
         if member is None:
             self._settings.pop(node, None)

@@ -15,7 +15,6 @@ from mesh.model.ids import JobId
 from mesh.model.kinds import usable_machines
 from mesh.model.sites import is_in
 from mesh.model.status import JobState, NodeState, Stage
-from mesh.node.doctor.farm import is_online
 from mesh.node.runtime import Node
 from mesh.sched.view_types import JobView
 
@@ -32,7 +31,7 @@ def survey(node: Node, started_ms: Mapping[str, int]) -> PoolSurvey:
     }
     seen = {name: found for name, one in latest.items() if (found := _sighting(one, started_ms.get(name, 0)))}
     jobs = [job for job in map(views.job, views.jobs()) if job and _may_use_cloud(job, config)]
-    local = [one for one in members if not _machine(one, names) and is_online(one)]
+    local = [one for one in members if not _machine(one, names) and one.is_online]
     rendering = {one.node for job in jobs for one in job.activities}  # gossip reports this later
     demands = tuple(_demand(job, views.job) for job in jobs)
     if any(one.meta.stage == Stage.EXPLORING for one in local):  # it may yet find the renderer
@@ -42,9 +41,7 @@ def survey(node: Node, started_ms: Mapping[str, int]) -> PoolSurvey:
         demands=demands,
         local=sum(is_working(one) or one.node in rendering for one in local),
         seen=seen,
-        productive=frozenset(
-            name for name, one in latest.items() if is_online(one) and one.meta.buckets_done
-        ),
+        productive=frozenset(name for name, one in latest.items() if one.is_online and one.meta.buckets_done),
         believed_running=frozenset(started_ms),
     )
 
@@ -62,7 +59,7 @@ def is_working(member: Member) -> bool:
 
 
 def _sighting(member: Member, started_ms: int) -> Sighting | None:
-    if is_online(member):
+    if member.is_online:
         return Sighting.WORKING if is_working(member) else Sighting.IDLE
     return Sighting.LEFT if member.state is NodeState.LEFT and member.boot >= started_ms else None
 
@@ -72,7 +69,7 @@ def is_leader(node: Node) -> bool:
     rivals = filter(None, map(node.members.view, node.directory.admins()))
     pool = node.config.site.cloud.pool
     return node.identity.can_issue and not any(
-        one.meta.cloud_pool == pool and is_online(one) and (one.boot, one.node) < (node.boot, node.me)
+        one.meta.cloud_pool == pool and one.is_online and (one.boot, one.node) < (node.boot, node.me)
         for one in rivals
     )
 

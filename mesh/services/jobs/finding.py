@@ -21,21 +21,28 @@ _SHORT_ID = 8
 
 
 def find_node(node: Node, text: str) -> NodeId:
-    """Find a node that gossip knows, in order to report on it. Raises UnknownNode, AmbiguousNode."""
+    """Find a listed node, in order to report on it. Raises UnknownNode, AmbiguousNode."""
     found = find_member(node, text, reading=True)
-    members = {one.node: one.name for one in node.members.members()}
+    members = {one.node: one.name for one in node.absences.everyone()}
     if found not in members:
         raise UnknownNode(text, members.values())
     return found
 
 
-def find_member(node: Node, text: str, removed: Collection[NodeId] = (), *, reading: bool = False) -> NodeId:
-    """Find a member, even if it has been off for long or is in `removed`. Raises UnknownNode, AmbiguousNode."""
+def find_member(
+    node: Node, text: str, removed: Collection[NodeId] = (), *, reading: bool = False, strict: bool = False
+) -> NodeId:
+    """Find a member, even if it has been off for long or is in `removed`. Raises UnknownNode, AmbiguousNode.
+
+    A machine that was set up again leaves an absent member of the same name. Unless `strict`, the name means the new one.
+    """
     text, standing = composed(text), node.roster.standing
     gossiped = {one.node: one.name for one in node.members.members()}
     admitted = [one for one in standing.admitted if one in removed or one not in standing.removed]
     names = {one: node.directory.node_name(one) for one in admitted} | gossiped
-    named = [one for one, name in gossiped.items() if name == text]
+    absent = {one.node: one.name for one in node.absences.absent()}
+    names |= absent
+    named = [one for one, name in (gossiped | absent if strict else gossiped).items() if name == text]
     named = named or [one for one in admitted if text in (names[one], standing.admitted[one].name)]
     return choose_node(text, names, named, removed_names(node), reading=reading)
 

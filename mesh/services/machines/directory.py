@@ -16,7 +16,6 @@ from mesh.model.machines import Hold
 from mesh.model.sites import is_in
 from mesh.model.status import NodeState
 from mesh.model.words import listed
-from mesh.node.doctor.farm import is_online
 from mesh.node.runtime import Node
 from mesh.services.jobs.finding import choose_node
 from mesh.wire.orders import MAX_WAKERS, MachineProfile
@@ -48,7 +47,7 @@ class KnownMachine:
 
     @property
     def online(self) -> bool:
-        return self.member is not None and is_online(self.member)
+        return self.member is not None and self.member.is_online
 
     @property
     def too_old(self) -> bool:

@@ -14,7 +14,6 @@ from mesh.model.doctor import DoctorReport
 from mesh.model.history import FarmHistory, HistoryFilter
 from mesh.model.ids import NodeId
 from mesh.model.status import MeshStatus
-from mesh.node.doctor.farm import is_online
 from mesh.node.doctor.offline import cannot_listen, open_listeners
 from mesh.node.doctor.service import Doctor
 from mesh.node.journal.history import farm_history
@@ -72,7 +71,7 @@ class NodeMonitoring:
         await self.journal.ready()
         table, group = self.journal.journal.table, self._node.config.notify.group_number
         members = sorted(self._node.members.members(), key=lambda one: (one.boot, one.node))
-        senders = [one for one in members if is_online(one) and one.meta.notify_events]
+        senders = [one for one in members if one.is_online and one.meta.notify_events]
         found = []
         for entry in heapq.nlargest(_SHOWN_ALERTS, table.of_kind(EntryKind.ALERT), key=lambda one: one.at_ms):
             if alert := alerts.read_alert(entry):

@@ -44,9 +44,12 @@ function jobProblems(job) {
 /** @param {Api.NodeStatus} node */
 function machineProblems(node) {
   const path = `/machines/${node.node}`;
+  const lost = node.offline
+    ? "it has not come back. Check its power and its network, or remove it."
+    : "it stopped answering. Other machines take over its work.";
   return listed(node.name, [
     ["bad", path, node.distrusted.join(" ")],
-    ["warn", path, node.state === "dead" && "it stopped answering. Other machines take over its work."],
+    ["warn", path, node.state === "dead" && lost],
     ["warn", path, node.key_trouble],
   ]);
 }

@@ -6,7 +6,7 @@ import { capitalised, percent } from "./lib/format.js";
 import { badge, progress } from "./lib/widgets.js";
 
 /**
- * A member of the farm. It has no `status` once gossip has forgotten it, and no `live` while it is off.
+ * A member of the farm. It has no `live` while it is off, and a stopped cloud machine has no `status`.
  * @typedef {Api.MachineEntry & {status?: Api.NodeStatus, live?: Api.NodeStatus}} Machine
  */
 

@@ -55,7 +55,7 @@ export function open(signal, id) {
         status?.key_trouble && callout("warn", capitalised(status.key_trouble)),
         remark(machine) && callout("idle", `${remark(machine)}.`),
         install && callout(INSTALL_TONES[install.state] ?? "busy", drawInstall(install)),
-        status && drawFigures(status, Boolean(machine.live)),
+        status && !status.offline && drawFigures(status, Boolean(machine.live)),
         h(
           "div.machine",
           { key: "cards" },
@@ -154,7 +154,7 @@ function drawNode({ short, site, status, live }) {
       Relay: live?.through,
       "Round trip": live?.rtt_ms && `${live.rtt_ms.toFixed(1)} ms`,
       Sandbox: status?.confined,
-      Frames: status && `${number(status.frames_done)} since its start`,
+      Frames: status && !status.offline && `${number(status.frames_done)} since its start`,
     }),
   );
 }

@@ -38,7 +38,7 @@ const COLUMNS = [
   {
     name: "hardware",
     label: "Hardware",
-    cell: ({ status }) => status && twoLines(hardware(status), devices(status)),
+    cell: ({ status }) => status && !status.offline && twoLines(hardware(status), devices(status)),
     order: ({ status }) => status?.slots ?? -1,
     descending: true,
   },

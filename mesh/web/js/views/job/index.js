@@ -22,7 +22,7 @@ import { exportList } from "../exports.js";
 import { drawDetails } from "./details.js";
 import { FrameView } from "./frame.js";
 import { Grid } from "./grid.js";
-import { drawMachines } from "./machines.js";
+import { drawMachines, lacksMachines } from "./machines.js";
 import { moviePlayer } from "./movie.js";
 import { diskReport } from "./on_disk.js";
 import { drawScouts } from "./scouts.js";
@@ -109,7 +109,7 @@ function drawHeader(job) {
       h(
         "span",
         {},
-        [framesText(job), timeText(job), !job.machines?.unable.length && job.machines?.summary]
+        [framesText(job), timeText(job), !lacksMachines(job) && job.machines?.summary]
           .filter(Boolean)
           .join(", "),
       ),

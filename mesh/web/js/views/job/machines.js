@@ -10,8 +10,13 @@ import { allMachines, drawInstall, lastInstall } from "../../machine_status.js";
 const MAX_INSTALLS = 5;
 
 /** @param {Api.JobStatus} job */
+export function lacksMachines({ machines }) {
+  return Boolean(machines?.unable.length || machines?.unreachable);
+}
+
+/** @param {Api.JobStatus} job */
 export function drawMachines(job) {
-  if (!job.machines?.unable.length) return null;
+  if (!job.machines || !lacksMachines(job)) return null;
   const { summary, unable, fixes } = job.machines;
   const lacking = new Set(unable.flatMap((one) => (["engine", "build"].includes(one.reason) ? one.nodes : [])));
   const installs = allMachines().flatMap((machine) => {
