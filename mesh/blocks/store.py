@@ -129,8 +129,16 @@ class BlockStore(DiskCache):
             from mesh.blocks.blend_storing import store_blend  # loads numpy, which many nodes never need
 
             return store_blend(self, whole, lambda _fraction: None, keep_file=False)
+        return self._add_pieces(cut(whole, (REST,) if kind is BlobKind.TREE else None), kind)
+
+    def put_pieces(self, pieces: Iterable[bytes]) -> Stored:
+        """Like `put_blob`, for bytes that the caller has cut into blocks. There must be at least one."""
+        stored = self._add_pieces(pieces, BlobKind.BYTES)
+        self.flush()
+        return stored
+
+    def _add_pieces(self, pieces: Iterable[bytes], kind: BlobKind) -> Stored:
         with self.adding() as (add, _write):
-            pieces = cut(whole, (REST,) if kind is BlobKind.TREE else None)
             leaves = [RecipeEntry(add(piece), len(piece)) for piece in pieces]
             *_, root = map(add, build_recipes(leaves, kind))
         return root, sum(leaf.length for leaf in leaves)

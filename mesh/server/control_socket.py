@@ -37,7 +37,6 @@ from mesh.system import files, sockets
 
 STALLED_SECONDS = 15.0
 """A client that takes nothing for so long (it is suspended, say) is cut off."""
-_WRITE_BYTES = 64 * 1024
 
 
 async def serve_control(
@@ -141,15 +140,18 @@ class _Impatient:
     limit such a client would keep the node from stopping."""
 
     def __init__(self, stream: trio.SocketStream) -> None:
-        self._stream = stream
         self.socket = stream.socket
         self.receive_some = stream.receive_some
         self.send_eof = stream.send_eof
         self.aclose = stream.aclose
 
     async def send_all(self, data: bytes) -> None:
-        for start in range(0, len(data), _WRITE_BYTES):
-            with trio.move_on_after(STALLED_SECONDS) as limit:
-                await self._stream.send_all(memoryview(data)[start : start + _WRITE_BYTES])
-            if limit.cancelled_caught:
-                raise trio.BrokenResourceError(f"the client read nothing for {STALLED_SECONDS:g} s")
+        left = memoryview(data)
+        try:
+            while left:
+                with trio.fail_after(STALLED_SECONDS):
+                    left = left[await self.socket.send(left) :]
+        except trio.TooSlowError:
+            raise trio.BrokenResourceError(f"the client read nothing for {STALLED_SECONDS:g} s") from None
+        except OSError as error:
+            raise trio.BrokenResourceError(error.strerror) from error

@@ -330,11 +330,13 @@ def test_a_client_that_stops_reading_does_not_keep_the_node_from_stopping(
 def test_a_client_that_reads_slowly_gets_all_of_a_large_response() -> None:
     data, received = os.urandom(1_000_000), bytearray()
 
-    async def slow_link(part: bytes) -> None:
-        await trio.sleep(len(part) / 20_000)
-        received.extend(part)
+    async def slow_link(part: bytes) -> int:
+        await trio.sleep(1)
+        received.extend(part[:20_000])
+        return len(part[:20_000])
 
-    trio.run(_Impatient(Mock(send_all=slow_link)).send_all, data, clock=MockClock(autojump_threshold=0))
+    stream = Mock(socket=Mock(send=slow_link))
+    trio.run(_Impatient(stream).send_all, data, clock=MockClock(autojump_threshold=0))
 
     assert received == data
 

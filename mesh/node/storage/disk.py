@@ -31,6 +31,7 @@ from mesh.node.loading import InstallationChanged, load_module
 from mesh.node.monitoring.internal_errors import STRICT, origin_of
 from mesh.node.storage.blob_writer import AGAIN_SECONDS, BlobNotStored, BlobWriter, Outcome
 from mesh.node.storage.block_exchange import BlockExchange
+from mesh.node.storage.result_blocks import cut_result
 from mesh.node.storage.transfers import Transfers
 from mesh.node.storage.upkeep import Upkeep
 from mesh.node.storage.volumes.reader import VolumeReader
@@ -44,8 +45,6 @@ THREADS = 4
 
 GATHER_SECONDS = 0.02
 """How long records are collected before a write. A commit costs the same for one record or many."""
-
-READ_CHUNK = 1 << 20
 
 
 class NodeDisk:
@@ -232,11 +231,12 @@ class NodeDisk:
         return await trio.to_thread.run_sync(self.store.put_blob, [data], limiter=self._limiter)
 
     async def put_file(self, path: Path) -> tuple[Digest, int]:
-        """Store a file as a blob. Returns (root, size). Raises DiskFault or OSError."""
+        """Store a renderer's result as a blob. Returns (root, size). Raises DiskFault or OSError."""
 
         def put() -> tuple[Digest, int]:
             with path.open("rb") as file:
-                return self.store.put_blob(iter(lambda: file.read(READ_CHUNK), b""))
+                is_empty = not file.peek(1)
+                return self.store.put_blob(()) if is_empty else self.store.put_pieces(cut_result(file))
 
         return await trio.to_thread.run_sync(put, limiter=self._limiter)
 

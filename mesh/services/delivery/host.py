@@ -18,6 +18,7 @@ from mesh.node.runtime import Node
 from mesh.node.status.report import job_status
 from mesh.sched.view_types import JobView
 from mesh.sched.views import Views
+from mesh.services.delivery.own_client import OwnNodeClient
 from mesh.services.delivery.record import PackageWriter
 from mesh.services.delivery.writers import Writers
 
@@ -48,7 +49,7 @@ class DeliveryHost:
 
     @classmethod
     def of(cls, node: Node, view: Callable[[JobId], JobView], write_package: PackageWriter) -> DeliveryHost:
-        connect = partial(ApiClient, node.paths)
+        connect = partial(OwnNodeClient, node.paths, node.disk.store)
         return cls(
             node.me,
             node.jobs,

@@ -21,6 +21,8 @@ _MY_GROUPS = Path("/proc/self/cgroup")
 MAX_HEAPS = 2
 _MMAP_BYTES = 2 << 20
 """Allocations of this size or more are mapped separately and returned when freed. It exceeds every block."""
+_KEPT_BYTES = 32 << 20
+"""Free memory that a heap keeps until `give_memory_back`. It exceeds a batch of blocks."""
 
 _M_TRIM_THRESHOLD = -1
 _M_MMAP_THRESHOLD = -3
@@ -109,7 +111,7 @@ def keep_heap_small() -> bool:
     advice = (
         (_M_ARENA_MAX, MAX_HEAPS),
         (_M_MMAP_THRESHOLD, _MMAP_BYTES),
-        (_M_TRIM_THRESHOLD, 2 * _MMAP_BYTES),
+        (_M_TRIM_THRESHOLD, _KEPT_BYTES),
     )
     return all(_call_libc("mallopt", parameter, value) for parameter, value in advice)
 
