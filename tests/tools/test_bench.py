@@ -7,6 +7,7 @@ import importlib
 import pytest
 
 from tools.bench.__main__ import main, names
+from tools.bench.output import longest_lag
 from tools.bench.peers.installed import PEERS, report_missing
 from tools.bench.report import cost
 
@@ -34,3 +35,15 @@ def test_a_benchmark_runs_without_optional_programs_and_names_them(capsys) -> No
     assert report_missing("project")
     assert [line.split()[0] for line in capsys.readouterr().err.splitlines()][:2] == ["rsync", "restic"]
     assert set(PEERS) <= set(names())
+
+
+@pytest.mark.parametrize(
+    ("samples", "seconds"),
+    [
+        ([(0, 0, 0), (1, 5, 5), (2, 9, 9)], 0),
+        ([(0, 2, 0), (1, 4, 1), (2, 6, 2), (5, 6, 3), (6, 6, 6)], 4),
+        ([(0, 0, 1), (1, 3, 0), (9, 3, 0)], 8),
+    ],
+)
+def test_delivery_is_as_far_behind_as_its_oldest_unwritten_frame(samples, seconds) -> None:
+    assert longest_lag(samples) == seconds
