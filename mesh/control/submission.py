@@ -55,7 +55,7 @@ job_name = accepts_wish(submission.job_name)
 def find_build(
     engine: Engine[Any], options: Any, needs: Sequence[str], client: Client
 ) -> tuple[str, MeshStatus]:
-    return submission.find_build(engine, options, needs, client)
+    return submission.find_build(engine, options, needs, client)[0], client.status()
 
 
 def submit(

@@ -112,7 +112,7 @@ class NodeService:
             folder,
             node.config.jobs.keep_days,
             Host(
-                lambda job: choose_build(job.engine, job.plan.options, job.plan.needs, mesh_status(node)),
+                lambda job: choose_build(job.engine, job.plan.options, job.plan.needs, self.farm_status()),
                 self.uploads.store,
                 self._opening.check,
                 self._opening.open_late,
@@ -155,6 +155,9 @@ class NodeService:
         jobs = (*self.pending.statuses(), *map(self._describe, status.jobs))
         jobs = tuple(sorted(jobs, key=lambda job: -job.submitted_ms))
         return replace(status, jobs=jobs, live=self.live.sessions())
+
+    def farm_status(self) -> MeshStatus:
+        return replace(mesh_status(self._node, with_jobs=False), live=self.live.sessions())
 
     def _describe(self, status: JobStatus) -> JobStatus:
         return self.previews.describe(self.deliveries.describe(status))

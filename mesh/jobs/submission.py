@@ -419,9 +419,9 @@ def find_build(
     engine: Engine[Any], options: Any, needs: Sequence[str], client: ApiClient
 ) -> tuple[str, MeshStatus]:
     """Like `choose_build`, but waits for nodes that are still detecting their renderers. Also returns the status it
-    used.
+    used, which may lack the jobs.
     """
-    mesh = client.status()
+    mesh = client.farm_status()
     while True:
         try:
             return choose_build(engine, options, needs, mesh), mesh

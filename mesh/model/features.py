@@ -99,6 +99,8 @@ class Feature(IntEnum):
     """The node delivers the files that a Blender script moves or writes, and reads their names in a result."""
     SIGHTINGS = 1 << 42
     """The node records members in the journal, and alerts to absent ones (docs/design/monitoring.md). No job needs this."""
+    DORMANT_JOBS = 1 << 43
+    """The node lets no claim of a dormant job expire, and compares its jobs by a checksum. No job needs this."""
 
 
 SUPPORTED: int = sum(Feature)

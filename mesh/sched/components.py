@@ -5,6 +5,7 @@ from __future__ import annotations
 from mesh.sched.consequences import Consequences
 from mesh.sched.controls.gates import Gates
 from mesh.sched.controls.seats import Seats
+from mesh.sched.dormancy import Dormancy
 from mesh.sched.fairness.ranking import Ranking
 from mesh.sched.lifecycle import Lifecycle
 from mesh.sched.progressive.limits import StillLimits
@@ -62,6 +63,7 @@ class Components:
         self.scrub = Scrub(core, self.recorder, self.copies)
         self.availability = Availability(core, self.recorder)
         self.convictions.on_change = self.audits.apply_distrust
+        self.dormancy = Dormancy(core)
         self.ranking = Ranking(core)
         self.slots = Slots(core)
         self.failing = Failing(core, self.recorder)

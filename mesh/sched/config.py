@@ -16,7 +16,7 @@ class SchedConfig:
     pulse_seconds: float = 1.0
     """How often a keeper compares its ledger with another's while the job runs."""
     pulse_most_seconds: float = 60.0
-    """The same for a job that has ended: the pauses double up to this."""
+    """The same for a job that waits or has ended: the pauses double up to this."""
     watch_seconds: float = 30.0
     """How long somebody who watches is sent news without asking again."""
     fanout: int = 4

@@ -12,7 +12,7 @@ from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.wire.base import Message
 from mesh.wire.copies import CopyParts, CopyPixels, CopyScene, PixelsCopied, SceneCopied
-from mesh.wire.jobs import JobEdits, JobForgotten, JobOffer, JobsKnown, JobWanted
+from mesh.wire.jobs import JobEdits, JobForgotten, JobOffer, JobsChecksum, JobsKnown, JobWanted
 from mesh.wire.ledger import JobSummary, LedgerDelta, LedgerPulse, LedgerVector
 from mesh.wire.stealing import (
     AssignSeat,
@@ -45,6 +45,8 @@ class Inbox:
                     self._components.thief.expect_part(offered)
             case JobsKnown():
                 self._components.roll_call.on_known(sender, message)
+            case JobsChecksum():
+                self._components.roll_call.on_checksum(sender, message.checksum)
             case JobForgotten():
                 forgotten = core.jobs.get(message.job)
                 if forgotten is not None:

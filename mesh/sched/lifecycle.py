@@ -173,6 +173,7 @@ class Lifecycle:
         self._audits.drop(job)
         self._sources.forget(job)
         del core.jobs[job.id]
+        core.awake.pop(job.id, None)
         core.allowance.free(job)
         core.touched.pop(job.id, None)
         core.out.append(Unpin(job.id))

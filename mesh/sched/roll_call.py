@@ -6,6 +6,7 @@ A pool's workers compare only with permanent members, or they would pass forgott
 
 from __future__ import annotations
 
+from mesh.model.features import Feature
 from mesh.model.ids import NodeId
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
@@ -13,9 +14,9 @@ from mesh.sched.state.peers import Peers
 from mesh.sched.sync.dissemination import Dissemination
 from mesh.sched.sync.tombstones import send_tombstone
 from mesh.sched.trust.convictions import ConvictionBook
-from mesh.wire.jobs import JobBrief, JobEdits, JobsKnown
+from mesh.wire.jobs import JobBrief, JobEdits, JobsChecksum, JobsKnown
 
-_MAX_BRIEFS = 4096
+_FEW_BRIEFS, _MAX_BRIEFS = 16, 4096
 
 
 class RollCall:
@@ -29,7 +30,23 @@ class RollCall:
         core = self._core
         permanent = (peer for peer in core.peers.infos() if not peer.pooled)
         for node in (Peers(permanent) if core.pooled else core.peers).sample(core.rng, 1):
-            self._core.send(node, self._known(node, answer=True))
+            peer = core.peers.get(node)
+            if len(core.jobs) > _FEW_BRIEFS and peer and peer.features & Feature.DORMANT_JOBS:
+                core.send(node, JobsChecksum(self._checksum()))
+            else:
+                core.send(node, self._known(node, answer=True))
+
+    def on_checksum(self, sender: NodeId, checksum: int) -> None:
+        core = self._core
+        if checksum != self._checksum():
+            core.send(sender, self._known(sender, answer=True))
+        elif core.first_listed is None:
+            core.first_listed = []
+
+    def _checksum(self) -> int:
+        jobs = self._jobs(extensions=True)
+        briefs = sum(int.from_bytes(job.id[:7]) ^ job.edits.brief() for job in jobs)
+        return (briefs + self._convictions.brief(extensions=True)) % (1 << 56)
 
     def greet(self, node: NodeId) -> None:
         """A node has come: it may know jobs, or need to."""

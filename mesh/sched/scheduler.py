@@ -321,7 +321,7 @@ class Scheduler:
             case ev.Leave():
                 self._presence.leave()
             case ev.ClockReading(unix_ms):
-                core.clock_step_ms = unix_ms - core.unix_ms()
+                self._components.gates.on_clock(unix_ms)
             case ev.Woke(asleep):
                 self._presence.slept(asleep)
             case _:

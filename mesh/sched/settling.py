@@ -5,7 +5,6 @@ from __future__ import annotations
 from mesh.model.ids import JobId
 from mesh.sched.components import Components
 from mesh.sched.ledger.sums import SumFacts
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.stored import SceneState
@@ -39,7 +38,14 @@ class Settling:
             job = core.jobs.get(job_id)
             if job is not None:
                 self._components.replication.plan_flush(job)
+                self._plan_timers(job)
         core.touched.clear()
+
+    def _plan_timers(self, job: Job) -> None:
+        components = self._components
+        components.claims.plan_renewal(job)
+        if self._core.keeps(job):
+            components.replication.plan_pulse(job, is_active=components.rescue.plan_patrol(job))
 
     def _settle_job(self, job: Job) -> None:
         core = self._core
@@ -47,10 +53,10 @@ class Settling:
         self._components.sources.update(job)
         self._components.gates.update(job)
         self._components.seats.update(job)
-        self._components.ranking.note_change(job)
         self._components.lifecycle.update(job)
+        self._components.dormancy.update(job)
+        self._components.ranking.note_change(job)
         self._components.replication.take_role(job)
-        self._components.replication.plan_pulse(job)
         self._components.audits.choose(job)
         if job.sums is not None:
             self._settle_still(job, job.sums)
@@ -67,8 +73,6 @@ class Settling:
         self._components.reuse.follow(job)
         self._components.scenes.make_durable(job)
         self._components.part_copies.spread(job)
-        if core.keeps(job):
-            core.wake((Alarm.PATROL, job.id), core.now + core.config.patrol_seconds)
 
     def _settle_still(self, job: Job, facts: SumFacts) -> None:
         """Nodes that render a progressive still or hold its sums follow its ledger, to learn which sums they can free."""

@@ -323,7 +323,7 @@ class Views:
 
     def activities(self) -> tuple[ActivityView, ...]:
         """Everything being rendered, here and elsewhere, as far as known."""
-        return tuple(activity for job in self._core.jobs.values() for activity in self._activities(job))
+        return tuple(activity for job in self._core.awake.values() for activity in self._activities(job))
 
     def activities_of(self, job_id: JobId) -> list[ActivityView]:
         job = self._core.jobs.get(job_id)
@@ -554,7 +554,7 @@ class Views:
 
     def renders(self) -> bool:
         """Return whether the engine has any unit."""
-        return bool(self._core.audits_running) or any(job.work.runs for job in self._core.jobs.values())
+        return bool(self._core.audits_running) or any(job.work.runs for job in self._core.awake.values())
 
     def frame_timeout(self, attempt: Attempt) -> int:
         """Return the seconds that a unit of this node may take, or 0 for any time."""

@@ -76,16 +76,16 @@ async def program(call: Call) -> ProgramInfo:
 async def status(call: Call) -> MeshStatus:
     if call.query["wait"] > 0:
         return await call.service.wait_status(call.query["after"], call.query["wait"])
-    return call.service.status()
+    return call.service.status() if call.query["jobs"] else call.service.farm_status()
 
 
 async def nodes(call: Call) -> NodeList:
-    return NodeList(call.service.status().nodes)
+    return NodeList(call.service.farm_status().nodes)
 
 
 async def node(call: Call) -> NodeStatus:
     wanted = call.service.find_node(call.path["id"]).hex()
-    return next(node for node in call.service.status().nodes if node.node == wanted)
+    return next(node for node in call.service.farm_status().nodes if node.node == wanted)
 
 
 async def sites(call: Call) -> SitesStatus:

@@ -15,6 +15,10 @@ from mesh.services.delivery.interface import DeliveryControl
 class Farm(Protocol):
     def status(self) -> MeshStatus: ...
 
+    def farm_status(self) -> MeshStatus:
+        """The status without its jobs."""
+        ...
+
     async def wait_status(self, revision: int, seconds: float) -> MeshStatus:
         """The status as soon as its revision differs from `revision`, or after `seconds`."""
         ...

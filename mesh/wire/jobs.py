@@ -165,6 +165,13 @@ class JobsKnown(Message):
 
 
 @dataclass(frozen=True, slots=True)
+class JobsChecksum(Message):
+    """Stands in for a long `JobsKnown`. A receiver whose own checksum differs answers with its list."""
+
+    checksum: Counter
+
+
+@dataclass(frozen=True, slots=True)
 class JobWanted(Message):
     """I heard of this job and do not know it: offer it to me."""
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from mesh.wire.base import Message
 from mesh.wire.copies import CopyParts, CopyPixels, CopyScene, PixelsCopied, SceneCopied
-from mesh.wire.jobs import JobEdits, JobForgotten, JobOffer, JobsKnown, JobWanted
+from mesh.wire.jobs import JobEdits, JobForgotten, JobOffer, JobsChecksum, JobsKnown, JobWanted
 from mesh.wire.ledger import JobSummary, LedgerDelta, LedgerPulse, LedgerVector
 from mesh.wire.stealing import (
     AssignSeat,
@@ -47,5 +47,6 @@ SCHED_MESSAGES: dict[int, type[Message]] = {
     63: FinishFrame,
     64: CopyParts,
     65: AssignSeat,
+    72: JobsChecksum,
 }
 """Type numbers, never reused: 40 to 79 are the scheduler's. 58 told a convicted node alone, 59 shared samples."""

@@ -148,6 +148,9 @@ class FakeService:
     left: bool = False
     changed: trio.Event = field(default_factory=trio.Event)
 
+    def farm_status(self) -> MeshStatus:
+        return replace(self.status(), jobs=())
+
     def status(self) -> MeshStatus:
         jobs = tuple(detail.status for detail in self.details.values())
         return replace(self.shown, jobs=jobs + self.shown.jobs)

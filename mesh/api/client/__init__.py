@@ -99,6 +99,10 @@ class ApiClient(
     def status(self) -> MeshStatus:
         return self._get(MeshStatus, "/v1/status")
 
+    def farm_status(self) -> MeshStatus:
+        """The status without its jobs, which is quick however many there are. An older node includes them."""
+        return self._get(MeshStatus, "/v1/status", jobs=0)
+
     def wait_status(self, revision: int, seconds: float) -> MeshStatus:
         """The status as soon as its revision differs from `revision`, or after `seconds`."""
         return self._get(MeshStatus, "/v1/status", after=revision, wait=min(seconds, MAX_WAIT))

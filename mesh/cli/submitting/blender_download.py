@@ -45,7 +45,7 @@ def _farm_builds() -> list[str] | None:
     paths = Paths.locate()
     try:
         with Client.connect(paths) as client:
-            return _builds(client.status())
+            return _builds(client.farm_status())
     except NoNode:
         return None if is_farm_member(paths) else []
 

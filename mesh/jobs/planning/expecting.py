@@ -31,5 +31,5 @@ def announce(spec: JobSpec, job: JobWish, caller: Caller) -> None:
         if options is not None and (series := engine.traits(options).series):
             with caller.connect(spec) as client:
                 if client is not None:
-                    build = choose_build(engine, options, (), client.status())
+                    build = choose_build(engine, options, (), client.farm_status())
                     client.expect(ExpectedJob(submitter(), engine.name, build, series))

@@ -6,6 +6,7 @@ Only nodes that follow a job's ledger do this. They all derive the same entries,
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import islice
 
 import trio
 
@@ -35,6 +36,7 @@ from mesh.wire.journal import Alert, EntryKind, JobHistoryRecord, JournalEntry
 _NEW_EPOCH = (EditName.RERENDER, EditName.CONTINUE)
 _SETTLE_POLLS = 3
 """A job that has ended is checked for this many more polls, because the last ledger entries may still be on their way."""
+_WAITING_A_POLL = 4
 _STALL_MS = 2000
 """A job can look stalled for a moment, such as before the news that its submitter holds the scene has arrived."""
 _COUNTER_BITS = 42
@@ -47,6 +49,8 @@ class JobWatch:
         self._changed: dict[JobId, None] = dict.fromkeys(self._views.jobs())
         self._polled: dict[JobId, int] = dict.fromkeys(self._changed, 1)
         """The jobs to check at the next poll, each with the number of polls that remain once it has ended."""
+        self._waiting: dict[JobId, None] = {}
+        """The unfinished jobs that nobody is rendering. They take turns, the first one next."""
         self._stalled_since: dict[JobId, int] = {}
         self._running: dict[JobId, JournalEntry] = {}
         """The latest history of unfinished jobs. It is written only if the job is deleted."""
@@ -67,7 +71,7 @@ class JobWatch:
             self._polled.setdefault(JobId(name[1]), 1)
 
     def poll(self) -> None:
-        self._changed |= dict.fromkeys(self._polled)
+        self._changed |= dict.fromkeys((*self._polled, *islice(self._waiting, _WAITING_A_POLL)))
         self._polled = {job: polls - 1 for job, polls in self._polled.items() if polls > 1}
 
     async def update(self) -> None:
@@ -80,6 +84,7 @@ class JobWatch:
     def _check(self, job: JobId) -> None:
         view = self._views.job(job)
         deleted = self._running.pop(job, None)
+        self._waiting.pop(job, None)
         if view is None:
             if deleted is not None:
                 self._write_history(deleted)
@@ -89,7 +94,11 @@ class JobWatch:
         if view.submitter == self._node.me and not keepers and view.state not in ENDED:
             self._node.feed(Watch(job))  # its keepers run an older release
         if view.state not in ENDED and (view.complete_view or view.submitter == self._node.me):
-            self._polled.setdefault(job, _SETTLE_POLLS)
+            if view.activities or not keepers:
+                self._polled.setdefault(job, _SETTLE_POLLS)
+            else:
+                self._polled.pop(job, None)
+                self._waiting[job] = None
         if not view.complete_view:
             return
         record = job_record(

@@ -68,10 +68,10 @@ SHOWN_MISSING = 20
 _feature_names = lru_cache(16)(feature_names)
 
 
-def mesh_status(node: Node) -> MeshStatus:
-    """Return the complete status, for the live view."""
+def mesh_status(node: Node, *, with_jobs: bool = True) -> MeshStatus:
+    """Return the complete status, for the live view. The jobs are most of its cost."""
     known = node.core.scheduler.views
-    views = {job: view for job in known.jobs() if (view := known.job(job)) is not None}
+    views = {job: view for job in (known.jobs() if with_jobs else ()) if (view := known.job(job)) is not None}
     told = reasons(node, views.get)
     usage = node.disk.store.usage()
     scenes = transfers.SceneTransfers(node.core.membership.members())

@@ -11,12 +11,22 @@ from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 
 _CHECK_SECONDS = 10.0
-"""A longer timer would be late if the machine sleeps, or if its clock is set."""
+_STEP_MS = 500
 
 
 class Gates:
     def __init__(self, core: Core, watch: Callable[[Job], None], seek_work: Callable[[], None]) -> None:
         self._core, self._watch, self._seek_work = core, watch, seek_work
+
+    def on_clock(self, unix_ms: int) -> None:
+        """The timers for start times are wrong once the machine's clock has been set."""
+        core = self._core
+        step = unix_ms - core.unix_ms()
+        if abs(step - core.clock_step_ms) > _STEP_MS:
+            core.clock_step_ms = step
+            for job in core.jobs.values():
+                if job.controls.start_ms:
+                    core.touch(job)
 
     def update(self, job: Job) -> None:
         core, gate, controls = self._core, job.gate, job.controls
@@ -35,7 +45,7 @@ class Gates:
         if job.ended:
             return
         if gate.is_early:
-            core.wake((Alarm.CONTROLS, job.id), core.now + min(wait, _CHECK_SECONDS))
+            core.wake((Alarm.CONTROLS, job.id), core.now + wait)
         elif gate.scouts and not core.keeps(job):
             self._watch(job)  # only the ledger shows when the job pauses, or loses a scout frame
             core.wake((Alarm.CONTROLS, job.id), core.now + _CHECK_SECONDS)

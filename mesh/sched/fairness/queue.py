@@ -82,7 +82,7 @@ class Queue:
         self._looked_at = core.events
         doing = {
             node: job.id
-            for job in core.jobs.values()
+            for job in core.awake.values()
             for node in chain(
                 (core.me,) if job.work.runs else (),
                 (node for node, claim in job.replica.claims.items() if claim.activities),

@@ -14,6 +14,7 @@ from mesh.model.ids import JobId, NodeId
 from mesh.model.status import JobState
 from mesh.sched.fairness.quotas import Quotas
 from mesh.sched.fairness.shares import Demand, due, whole
+from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.dependencies import dependencies
 from mesh.sched.state.job import Job
@@ -21,7 +22,7 @@ from mesh.sched.state.peers import rendezvous
 
 _FEW = 32
 """Jobs that are ranked anew whenever anybody asks."""
-_REUSED_SECONDS = 0.0005
+_REUSED_SECONDS = 0.002
 """For each job beyond those, so long a ranking is used again: looking at hundreds after every event would leave a node no
 time for anything else."""
 
@@ -52,29 +53,34 @@ class Ranking:
         self._key: Hashable = None
         self._mine: JobId | None = None
         self._ranking: list[Job] = []
+        self._mine_to_render: list[Job] = []
         self._with_inputs: list[Job] = []
-        self._candidates: set[JobId] = set()
-        """Those that the ranking was made of."""
         self._made_for: Hashable = None
         self._good_until = 0.0
+        self._is_outdated = False
 
     def note_change(self, job: Job) -> None:
-        """Something of it has changed: where it begins or ceases to have work, all are ranked anew."""
-        if (job.id in self._candidates) == (job.ended or job.paused):
-            self._made_for = None
+        self._is_outdated |= job.id in self._core.awake
 
     def ranked(self) -> list[Job]:
         """Jobs that may have work, the most deserving first; where there are very many, as they were a moment ago."""
         core = self._core
-        key = (len(core.jobs), core.peers.version, core.capacity)
-        if key != self._made_for or core.now >= self._good_until:
-            candidates = [job for job in core.jobs.values() if not job.ended and not job.paused]
-            self._candidates = {job.id for job in candidates}
+        key = (core.peers.version, core.capacity)
+        if key != self._made_for or core.now >= self._good_until or len(core.awake) <= _FEW:
+            candidates = [job for job in core.awake.values() if not job.ended and not job.paused]
             self._with_inputs = [job for job in candidates if job.layout.has_inputs]
             self._ranking = self._rank([job for job in candidates if not job.layout.has_inputs])
-            self._made_for = key
-            self._good_until = core.now + max(0, len(core.jobs) - _FEW) * _REUSED_SECONDS
+            self._made_for, self._is_outdated = key, False
+            self._good_until = core.now + max(0, len(candidates) - _FEW) * _REUSED_SECONDS
+            self._mine_to_render = [job for job in self._ranking if core.i_can_render(job)]
+        elif self._is_outdated:
+            core.wake((Alarm.SEEK,), self._good_until)
         return self._ranking
+
+    def renderable(self) -> list[Job]:
+        """Those of `ranked` that this node can render."""
+        self.ranked()
+        return self._mine_to_render
 
     def with_inputs(self) -> list[Job]:
         """Return the open jobs that have inputs. `ranked` leaves them out, because a keeper assigns their units."""

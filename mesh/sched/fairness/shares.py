@@ -12,6 +12,7 @@ nodes swing from job to job. What averaging usage does for whole nodes, turns do
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 
 from mesh.lazy.dataclasses import dataclass
@@ -21,6 +22,9 @@ _ROUNDS = 60
 """Of bisection: to about 1e-15 of the range."""
 _ROUNDING = 1e-9
 _GOLDEN = 0.6180339887498949
+
+Kind = tuple[int, float]
+"""A job's `priority` and `most`. A queue of hundreds of jobs has only a few kinds."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,38 +42,39 @@ def due(demands: Sequence[Demand], nodes: float) -> dict[JobId, float]:
         return {}
     if sum(demand.most for demand in demands) <= nodes:
         return {demand.job: demand.most for demand in demands}
+    categories: dict[str, Counter[Kind]] = {}
+    for demand in demands:
+        categories.setdefault(demand.category, Counter())[demand.priority, demand.most] += 1
     low, high = 0.0, 2.0 * nodes + 1.0
     for _ in range(_ROUNDS):
         rating = (low + high) / 2
-        if sum(_at(demands, rating).values()) < nodes:
+        if sum(_total(kinds, _level(kinds, rating)) for kinds in categories.values()) < nodes:
             low = rating
         else:
             high = rating
-    return _at(demands, high)
+    levels = {category: _level(kinds, high) for category, kinds in categories.items()}
+    return {one.job: _use(one.priority, one.most, levels[one.category]) for one in demands}
 
 
-def _at(demands: Sequence[Demand], rating: float) -> dict[JobId, float]:
-    """What each job uses where all that want more have this rating."""
-    uses: dict[JobId, float] = {}
-    categories: dict[str, list[Demand]] = {}
-    for demand in demands:
-        categories.setdefault(demand.category, []).append(demand)
-    for members in categories.values():
-        greatest = max(demand.priority for demand in members)
-        low, high = 0.0, rating * greatest
-        for _ in range(_ROUNDS):
-            total = (low + high) / 2
-            if sum(_use(demand, rating - total / greatest) for demand in members) > total:
-                low = total
-            else:
-                high = total
-        for demand in members:
-            uses[demand.job] = _use(demand, rating - high / greatest)
-    return uses
+def _level(kinds: Counter[Kind], rating: float) -> float:
+    """The nodes for each point of priority in one category, if all jobs that want more have this rating."""
+    greatest = max(priority for priority, _ in kinds)
+    low, high = 0.0, rating * greatest
+    for _ in range(_ROUNDS):
+        total = (low + high) / 2
+        if _total(kinds, rating - total / greatest) > total:
+            low = total
+        else:
+            high = total
+    return rating - high / greatest
 
 
-def _use(demand: Demand, level: float) -> float:
-    return min(max(0.0, demand.priority * level), demand.most)
+def _total(kinds: Counter[Kind], level: float) -> float:
+    return sum(count * _use(*kind, level) for kind, count in kinds.items())
+
+
+def _use(priority: int, most: float, level: float) -> float:
+    return min(max(0.0, priority * level), most)
 
 
 def whole(dues: dict[JobId, float], turn: int) -> dict[JobId, int]:

@@ -77,7 +77,7 @@ class Runner:
     def wanted(self) -> tuple[list[Job], bool]:
         """The jobs whose work would be welcome here, best first, and whether there is other work to do."""
         jobs: list[Job] = []
-        for job in self._ranking.ranked():
+        for job in self._ranking.renderable():
             if self.ready(job):
                 if self.first_to_try(job) is not None:
                     return jobs, True
@@ -111,7 +111,7 @@ class Runner:
         """Starts the next unit of the most deserving job that has any here. The last step of a frame goes before all units, and
         one slot is kept for it while its pieces come."""
         core = self._core
-        ranked = self._ranking.ranked()
+        ranked = self._ranking.renderable()
         kept_until = 0.0
         for job in (*self._ranking.with_inputs(), *ranked):
             if job.work.last_steps and self.ready(job):

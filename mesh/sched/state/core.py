@@ -63,6 +63,8 @@ class Core:
         self.knows_others = False
         """Some are here, or were in earlier lives."""
         self.jobs: dict[JobId, Job] = {}
+        self.awake: dict[JobId, Job] = {}
+        """The jobs that may have work or workers. Loop over these in anything that runs often."""
         self.first_listed: list[JobId] | None = None
         """The unknown jobs in the first list that another node has sent, or None until one has."""
         self.links = 0
@@ -94,6 +96,7 @@ class Core:
         """What is certain of this life, for a scheduler that begins anew in the middle of it: no jobs, and no alarms."""
         core = Core(self.me, self.boot, self.config, self.rng, Peers(self.peers.infos()))
         core.now, core.unix_offset_ms, core.numbers = self.now, self.unix_offset_ms, self.numbers
+        core.clock_step_ms = self.clock_step_ms
         core.names, core.gone, core.out_of_reach = dict(self.names), dict(self.gone), dict(self.out_of_reach)
         core.dropped, core.left_out = dict(self.dropped), dict(self.left_out)
         core.tombstones = dict(self.tombstones)

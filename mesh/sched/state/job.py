@@ -131,6 +131,15 @@ class Job:
         """As far as known."""
         return bool(self.work.runs) + sum(bool(claim.activities) for claim in self.replica.claims.values())
 
+    @property
+    def is_in_progress(self) -> bool:
+        """Whether any of it is being rendered, stored or handed over, as far as known."""
+        work = self.work
+        claims = self.replica.claims.values()
+        return bool(work.runs or work.grants or work.stored or work.last_steps) or any(
+            claim.activities for claim in claims
+        )
+
     def limit_text(self) -> str:
         """The frames that may be begun for now, as somebody wrote them; empty for all."""
         edit = self.edits.get(EditName.LIMIT)

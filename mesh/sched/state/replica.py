@@ -38,6 +38,12 @@ class Replica:
     """The same for those who watch."""
     fresh_claims: dict[NodeId, None] = field(default_factory=dict)
     own_claim_fresh: bool = False
+    own_claim_at: float = -1e9
+    """When this node last stated its claim."""
+    is_dormant: bool = False
+    """See `dormancy.py`."""
+    awake_since: float = -1e9
+    """When it last ceased to be dormant."""
     flushed_at: float = -1e9
     watchers: dict[NodeId, float] = field(default_factory=dict)
     """Until when each wants news."""
@@ -45,7 +51,7 @@ class Replica:
     kept_before: bool = False
     """Whether this node kept the ledger when it last looked."""
     pulse_pause: float = 0.0
-    """Seconds between comparisons of a ledger whose job has ended: grows while nothing changes."""
+    """Seconds between comparisons of a ledger: grows while nobody works on its job."""
     home: NodeId | None = None
     """The keeper that this node reports to where it keeps no ledger itself."""
     summary_done: int = 0
@@ -64,6 +70,13 @@ class Replica:
         """Who is to be told, after a life that a mistake of ours ended."""
         self.worked_at = before.worked_at
         self.watchers, self.watching_until = before.watchers, before.watching_until
+
+    def set_dormant(self, now: float, *, is_dormant: bool) -> None:
+        """The claims of a job that wakes get a whole lease, because nobody has renewed them."""
+        self.is_dormant = is_dormant
+        if not is_dormant:
+            self.awake_since = now
+            self.renew_all(now)
 
     def doubt(self) -> None:
         """More may be missing than when a keeper last said that it is over."""

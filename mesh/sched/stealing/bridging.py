@@ -6,6 +6,7 @@ One keeper claims that work as well, and the workers steal it there. The older n
 from __future__ import annotations
 
 from mesh.model.features import Feature
+from mesh.sched.events import PeerInfo
 from mesh.sched.ledger.intervals import IntervalSet
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
@@ -16,13 +17,18 @@ def claim_for_workers(core: Core, job: Job) -> None:
         core.claims_changed(job)
 
 
+def older_owners(core: Core, job: Job) -> list[PeerInfo]:
+    """The nodes without pools that have work to spare."""
+    owners = filter(None, (core.peers.get(node) for node, claim in job.replica.claims.items() if claim.spare))
+    return [peer for peer in owners if not peer.features & Feature.WORKER_POOLS]
+
+
 def _stranded_work(core: Core, job: Job) -> IntervalSet:
     """Return what this keeper should claim now, which is nothing unless a worker is idle."""
     claims, taken = job.replica.claims, IntervalSet()
     if job.work.owned or job.paused or core.pool_keepers(job)[:1] != [core.me]:
         return taken
-    owners = filter(None, (core.peers.get(node) for node, claim in claims.items() if claim.spare))
-    older = [peer for peer in owners if not peer.features & Feature.WORKER_POOLS]
+    older = older_owners(core, job)
     if not older or not _has_idle_worker(core, job):
         return taken
     for peer in older:

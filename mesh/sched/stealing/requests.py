@@ -107,7 +107,7 @@ class Requests:
     def _look_again(self) -> None:
         """Even an engine that reports nothing tells by its silence that its unit is worth cutting."""
         core = self._core
-        began = [run.began for job in core.jobs.values() for run in job.work.runs.values()]
+        began = [run.began for job in core.awake.values() for run in job.work.runs.values()]
         if self._waiting and began:
             core.wake((Alarm.SERVE,), core.now + max(_CUT_AGAIN, (core.now - min(began)) / 2))
 

@@ -20,6 +20,7 @@ from mesh.sched.state.job import Job
 from mesh.sched.state.peers import rendezvous
 from mesh.sched.state.trade import Debounced
 from mesh.sched.stealing.adoption import Adoption
+from mesh.sched.stealing.bridging import older_owners
 
 
 class Rescue:
@@ -64,15 +65,44 @@ class Rescue:
         if left is not None:
             self._adoption.adopt_from(job, node, left)
 
+    def plan_patrol(self, job: Job) -> bool:
+        """Patrol an active job all the time, and another only when a claim would expire. Returns whether it is active."""
+        core = self._core
+        if job.ended:
+            return False
+        if self._is_active(job):
+            core.wake((Alarm.PATROL, job.id), core.now + core.config.patrol_seconds)
+            return True
+        job.trade.orphans, job.trade.clashes = Debounced(), Debounced()
+        if leases := self._leases(job):
+            core.wake((Alarm.PATROL, job.id), max(core.now, min(expiry for _, expiry in leases)))
+        return False
+
+    def _is_active(self, job: Job) -> bool:
+        """A patrol also settles the job, which seats, assigned units and post-processing need to repeat their steps."""
+        core, replica = self._core, job.replica
+        if not replica.is_dormant and (
+            core.now < max(replica.worked_at, replica.awake_since) + core.config.lease_seconds
+            or job.is_in_progress
+            or job.controls.max_nodes
+            or job.layout.has_inputs
+            or job.facts.awaiting_last_step
+            or job.sums is not None
+            or core.out_of_reach
+            or older_owners(core, job)
+        ):
+            return True
+        return bool(self._clashes(job) or _unclaimed(job)) and not (
+            replica.is_dormant and core.leaves_to_others(job)
+        )
+
     def patrol(self, job: Job) -> None:
         """Looks for missing work that nobody claims, and for work that two nodes claim."""
         core, config = self._core, self._core.config
-        self._expire(job)
-        unclaimed = job.facts.missing.copy()
-        for claim in job.replica.claims.values():
-            unclaimed.remove_all(claim.spans)
-        unclaimed.remove_all(job.work.claimed())
-        unclaimed.remove_all(job.layout.loose_last_steps(unclaimed))
+        for node, expiry in self._leases(job):
+            if expiry <= core.now:
+                self._lapse(job, node)
+        unclaimed = _unclaimed(job)
         job.trade.orphans.see(unclaimed, core.now)
         # Turns are two patrols apart, because a keeper may notice the work a whole patrol later than the next one.
         wait = config.settle_seconds + 2 * config.patrol_seconds * self._rank(job, core.me)
@@ -88,7 +118,7 @@ class Rescue:
         """Whether each node that is here could still get a bucket that nobody has begun, of any job."""
         core = self._core
         left = 1 + len(core.peers)
-        for job in core.jobs.values():
+        for job in core.awake.values():
             if not job.ended and not job.paused:
                 spare = (claim.spare for node, claim in job.replica.claims.items() if node in core.peers)
                 left -= job.startable().size + sum(spare)
@@ -101,23 +131,28 @@ class Rescue:
         job.trade.orphans, job.trade.clashes = Debounced(), Debounced()
         job.replica.renew_all(self._core.now)
 
-    def _expire(self, job: Job) -> None:
-        """A claim that was not renewed within a lease does not count any more."""
+    def _leases(self, job: Job) -> list[tuple[NodeId, float]]:
+        """The claims that must be renewed, and when each expires."""
         core = self._core
-        for node, claim in list(job.replica.claims.items()):
-            late = core.now - claim.at > core.config.lease_seconds
-            if late and (claim.spans or claim.seat) and node not in core.out_of_reach:
-                self._lapse(job, node)
+        return [
+            (node, claim.at + core.config.lease_seconds)
+            for node, claim in job.replica.claims.items()
+            if (claim.spans or claim.seat) and node not in core.out_of_reach and not job.replica.is_dormant
+        ]
+
+    def _clashes(self, job: Job) -> IntervalSet:
+        """What this node owns, and should leave to another node that claims it too."""
+        clashes = IntervalSet()
+        if job.work.owned:
+            for node, claim in job.replica.claims.items():
+                if mixed(job.id, node) > mixed(job.id, self._core.me):
+                    clashes.add_all(job.work.owned.common(claim.spans))
+        return clashes
 
     def _yield_clashes(self, job: Job) -> None:
         """Where this node and another own the same, one of them lets go: the one that all agree on."""
         core = self._core
-        clashes = IntervalSet()
-        if job.work.owned:
-            for node, claim in job.replica.claims.items():
-                if mixed(job.id, node) > mixed(job.id, core.me):
-                    clashes.add_all(job.work.owned.common(claim.spans))
-        job.trade.clashes.see(clashes, core.now)
+        job.trade.clashes.see(self._clashes(job), core.now)
         ripe = job.trade.clashes.ripe(core.now, core.config.settle_seconds)
         if ripe:
             job.work.release(job.work.owned.common(ripe))
@@ -128,3 +163,12 @@ class Rescue:
         core = self._core
         nodes = [core.me, *core.live_keepers(job)]
         return rendezvous(about if about != core.me else job.id, nodes, len(nodes)).index(core.me)
+
+
+def _unclaimed(job: Job) -> IntervalSet:
+    unclaimed = job.facts.missing.copy()
+    for claim in job.replica.claims.values():
+        unclaimed.remove_all(claim.spans)
+    unclaimed.remove_all(job.work.claimed())
+    unclaimed.remove_all(job.layout.loose_last_steps(unclaimed))
+    return unclaimed

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from mesh.model.features import Feature
 from mesh.model.ids import NodeId
 from mesh.sched.ledger.intervals import from_numbers
 from mesh.sched.state.alarm import Alarm
@@ -15,7 +16,7 @@ from mesh.sched.state.core import Core
 from mesh.sched.state.estimates import spare_of, speed_of
 from mesh.sched.state.job import Job
 from mesh.sched.state.replica import WorkClaim
-from mesh.wire.fields import MAX_SPAN_NUMBERS
+from mesh.wire.fields import MAX_SECONDS, MAX_SPAN_NUMBERS
 from mesh.wire.ledger import Activity, ClaimSet
 
 
@@ -23,21 +24,31 @@ class Claims:
     def __init__(self, core: Core) -> None:
         self._core = core
 
+    def plan_renewal(self, job: Job) -> None:
+        core = self._core
+        if not job.replica.own_claim_fresh and self._would_expire(job):
+            due = job.replica.own_claim_at + core.config.lease_seconds / 3
+            core.wake((Alarm.RENEW, job.id), max(core.now, due))
+
     def renew(self, job: Job) -> None:
         """Says again what this node claims, since it makes progress."""
-        if job.work or job.gate.seat:
+        if self._would_expire(job):
             self._core.claims_changed(job)
 
+    def _would_expire(self, job: Job) -> bool:
+        """Whether this node has a claim, and another node expects it to be renewed."""
+        if not (job.work or job.gate.seat):
+            return False
+        peers = filter(None, map(self._core.peers.get, (*job.keepers, *job.replica.watchers)))
+        return any(not (job.replica.is_dormant and peer.features & Feature.DORMANT_JOBS) for peer in peers)
+
     def take_fresh(self, job: Job) -> list[ClaimSet]:
-        core = self._core
         claims = []
         if job.replica.own_claim_fresh:
-            job.replica.own_claim_fresh = False
+            job.replica.own_claim_fresh, job.replica.own_claim_at = False, self._core.now
             claims.append(self.mine(job))
         claims += self.of_others(job, job.replica.fresh_claims)
         job.replica.fresh_claims.clear()
-        if job.work or job.gate.seat:
-            core.wake((Alarm.RENEW, job.id), core.now + core.config.lease_seconds / 3)
         return claims
 
     def of_others(self, job: Job, nodes: Iterable[NodeId]) -> Iterator[ClaimSet]:
@@ -45,7 +56,8 @@ class Claims:
         for node in nodes:
             claim = job.replica.claims.get(node)
             if claim is not None:
-                age, spans = max(0.0, self._core.now - claim.at), claim.spans.numbers(MAX_SPAN_NUMBERS)
+                age = min(max(0.0, self._core.now - claim.at), MAX_SECONDS)
+                spans = claim.spans.numbers(MAX_SPAN_NUMBERS)
                 yield ClaimSet(
                     node,
                     claim.boot,

@@ -42,6 +42,8 @@ _HINTS = 4
 """Nodes with spare work that a worker is told of in a summary."""
 _CATCH_UP = 2
 """Keepers that a new keeper asks at once; the pulses do the rest."""
+_FEW_JOBS, _PULSE_SECONDS_A_JOB = 16, 8.0
+"""Each further job lengthens the pauses of the inactive ones, so that their pulses together keep a low, fixed rate."""
 _EVERYBODY = b"\xff" * 33
 """Above every NodeId."""
 
@@ -194,21 +196,22 @@ class Replication:
     def count_workers(self, job: Job) -> None:
         """Once in a while, where this node hears of them."""
         core = self._core
-        if core.follows(job) and job.replica.usage.is_due(core.now):
+        if core.follows(job) and (job.replica.is_dormant or job.replica.usage.is_due(core.now)):
             job.replica.usage.count(core.now, job.nodes_at_work())
 
-    def plan_pulse(self, job: Job) -> None:
-        """A keeper compares notes every second while the job runs, and ever more rarely after its end."""
+    def plan_pulse(self, job: Job, *, is_active: bool) -> None:
+        """A keeper compares its ledger every second while the job is active, and otherwise ever more rarely."""
         core = self._core
-        if core.keeps(job):
-            pause = job.replica.pulse_pause if job.ended else 0.0
-            core.wake((Alarm.PULSE, job.id), core.now + max(pause, core.config.pulse_seconds))
+        if is_active:
+            job.replica.pulse_pause = 0.0
+        core.wake((Alarm.PULSE, job.id), core.now + max(job.replica.pulse_pause, core.config.pulse_seconds))
 
     def pulse(self, job: Job) -> None:
         """Compares with one other keeper, chosen at random."""
         core = self._core
         longer = max(2 * job.replica.pulse_pause, core.config.pulse_seconds)
-        job.replica.pulse_pause = min(longer, core.config.pulse_most_seconds)
+        crowded = (len(core.jobs) - _FEW_JOBS) * _PULSE_SECONDS_A_JOB * core.rng.uniform(0.5, 1.5)
+        job.replica.pulse_pause = max(min(longer, core.config.pulse_most_seconds), crowded)
         others = core.live_keepers(job)
         if core.keeps(job) and others:
             other = core.rng.choice(others)

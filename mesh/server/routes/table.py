@@ -84,6 +84,7 @@ ROUTES: tuple[Route, ...] = (
         query=(
             Query("after", int, 0, "The last revision that you have seen."),
             Query("wait", float, 0.0, "How long to wait for a change, in seconds.", high=MAX_WAIT),
+            Query("jobs", int, 1, "With 0 and without `wait`, leave out the jobs.", high=1),
         ),
         web=Web.VIEWER,
     ),

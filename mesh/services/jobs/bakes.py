@@ -48,7 +48,7 @@ class BakeLinker:
         options = unpack(engine.options, request.options, engine.name)
         if (bake := engine.bake_for(options, request.frames, request.needs)) is None:
             return await open_one(request, submitted_ms)
-        mesh = mesh_status(self._node)
+        mesh = mesh_status(self._node, with_jobs=False)
         if bake.reader not in (None, options):
             options, request = bake.reader, replace(request, options=pack(bake.reader))
         options = engine.without_bake(options)

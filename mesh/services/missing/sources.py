@@ -5,6 +5,7 @@ A job's own file map cannot be trusted for this, because the node also signs job
 
 from __future__ import annotations
 
+import os
 from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
@@ -28,9 +29,10 @@ class Sources:
         write_record(json_file(self._file(root), Source), source)
 
     def keep_only(self, roots: Collection[Digest]) -> None:
-        for file in set(self._folder.glob("*.json")) - set(map(self._file, roots)):
-            with suppress(OSError):
-                files.remove(file)
+        with suppress(OSError):
+            for name in set(os.listdir(self._folder)).difference(f"{root.hex()}.json" for root in roots):
+                if name.endswith(".json"):
+                    files.remove(self._folder / name)
 
     def _file(self, root: Digest) -> Path:
         return self._folder / f"{root.hex()}.json"

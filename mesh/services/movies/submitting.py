@@ -41,7 +41,7 @@ class MovieSubmitter:
         source = await service.plan(job)
         plan = await trio.to_thread.run_sync(self._plan, service.job(job), source, request, sounds)
         with finding_encoder(plan.wish.output):
-            build = choose_build(engine(ENGINE), plan.options, (), service.status())
+            build = choose_build(engine(ENGINE), plan.options, (), service.farm_status())
         entry = SceneFile(ENTRY, *await service.put_blob(_chunks(ENTRY_TEXT), ENTRY))
         tables = (file for file in source.all_files if file.path in plan.options.view.files)
         stored = [

@@ -1,0 +1,63 @@
+"""Finds the jobs that nobody can work on, so that they cost no processor time while they wait.
+
+A job is *dormant* if no node is working on it, and it is paused, waits for its start time or for another job, or has no node
+that could render it. A dormant job is not ranked, and its claims neither expire nor need renewing. Whatever can end that
+state must touch the job. If two nodes disagree for longer than a lease, the one that is awake adopts the work.
+"""
+
+from __future__ import annotations
+
+from mesh.model.ids import JobId
+from mesh.sched.notifications import JobChanged
+from mesh.sched.state.constraints import after_of
+from mesh.sched.state.core import Core
+from mesh.sched.state.dependencies import lineage_of
+from mesh.sched.state.job import Job
+from mesh.wire.jobs import EditName
+
+
+class Dormancy:
+    def __init__(self, core: Core) -> None:
+        self._core = core
+        self._dependents: dict[JobId, dict[JobId, None]] = {}
+        """The jobs that have waited for each job."""
+
+    def update(self, job: Job) -> None:
+        core = self._core
+        is_idle = not _has_workers(job)
+        is_dormant = is_idle and not job.ended and self._must_wait(job)
+        if is_dormant != job.replica.is_dormant:
+            job.replica.set_dormant(core.now, is_dormant=is_dormant)
+            core.notify(JobChanged(job.id))
+        if is_dormant or (is_idle and job.ended):
+            core.awake.pop(job.id, None)
+        else:
+            core.awake[job.id] = job
+        if job.ended or job.edits.get(EditName.SUCCESSOR):
+            for later in filter(None, map(core.jobs.get, self._dependents.pop(job.id, ()))):
+                if later.replica.is_dormant and not self._awaits_job(later):
+                    core.touch(later)
+
+    def _must_wait(self, job: Job) -> bool:
+        core = self._core
+        if job.paused or job.gate.is_early or self._awaits_job(job):
+            return True
+        if core.can_render(job, core.myself()):
+            return False
+        return not any(core.can_render(job, peer) for peer in core.peers.infos())
+
+    def _awaits_job(self, job: Job) -> bool:
+        """Whether it comes after a job that has not ended. It is checked again when that job ends or is replaced."""
+        core = self._core
+        for lineage in (lineage_of(core, other) for other in after_of(job)):
+            awaited = core.jobs.get(lineage[-1])
+            if lineage[-1] not in core.dropped and not (awaited and awaited.ended):
+                for other in lineage:
+                    self._dependents.setdefault(other, {})[job.id] = None
+                return True
+        return False
+
+
+def _has_workers(job: Job) -> bool:
+    claims = job.replica.claims.values()
+    return bool(job.is_in_progress or job.gate.seat or job.gate.offered or any(one.seat for one in claims))
