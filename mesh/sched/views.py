@@ -527,7 +527,7 @@ class Views:
 
     def leaves_to_others(self) -> bool:
         """Whether any job waits for other nodes to answer."""
-        return any(not job.ended and self._core.leaves_to_others(job) for job in self._core.jobs.values())
+        return any(self._core.leaves_to_others(job) and not job.ended for job in self._core.jobs.values())
 
     def lacks_far_scene(self) -> bool:
         """Whether this node would render a job of another site, if it had the scene."""

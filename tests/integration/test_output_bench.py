@@ -15,17 +15,14 @@ from tools.bench import output
 def test_the_output_benchmark_measures_its_cases(tmp_path) -> None:
     parser = argparse.ArgumentParser()
     output.add_options(parser)
-    words = (
-        "--alone --runs 1 --sizes 0.05 --frame-mb 1 --busy 0 --idle-seconds 0.2 --cases processor job-file"
-    )
-    more = ["behind", "idle"] if IS_SOAK else []
+    words = "--alone --runs 1 --sizes 0.05 --frame-mb 1 --busy 0 --idle-seconds 0.2 --cases processor"
+    more = ["flow", "behind", "idle", "job-file"] if IS_SOAK else []
 
     cases = output.run(parser.parse_args([*words.split(), *more, f"--folder={tmp_path}"]))
 
-    assert [case.case for case in cases[:3]] == [
-        "0.001 GB of results: processor time of the submitter",
-        "0.001 GB of results: processor time of the renderer",
-        "a job file of 2 jobs",
+    assert [case.case for case in cases[:2]] == [
+        "0.001 GB of results: the submitter's node",
+        "0.001 GB of results: the renderer's node",
     ]
-    assert all(case.ours > 0 for case in cases[:3])
+    assert all(case.ours > 0 for case in cases[:2])
     assert not list(tmp_path.iterdir())

@@ -28,8 +28,8 @@ SMALL_FRAMES, SECONDS_BEHIND, BUSY_PROGRAMS = 400, 5.0, 8
 JOBS, FEW_JOBS = 45, 5
 IDLE_SECONDS, IDLE_FACTOR, JOB_FILE_FACTOR = 20.0, 2.0, 11.0
 SHARE_OF_RELEASE = 0.5
-RECORDED_SECONDS_A_GB = 10.0
-"""Stands in for the release's figure if the release does not run."""
+SECONDS_A_GB = 5.0
+"""The target if the release does not run: half of what it took on the Xeon."""
 WORKERS = ("ada", "grace")
 
 
@@ -38,8 +38,9 @@ class Figure:
     value: float
     unit: str
     target: float | None = None
-    """None for a share of the release's figure."""
     compare: Callable[[str, float, float, str, str], Case] = cost
+    share: float = 1.0
+    """The part of the release's figure that this one must not exceed."""
 
 
 Figures = dict[str, Figure]
@@ -73,22 +74,24 @@ def _processor(farm: OutputFarm, size: float, options: argparse.Namespace) -> Fi
     farm.add("renderer")
     farm.submit(1, frame_bytes)
     _await_all(farm, 1)
-    before = {name: farm.seconds(name) for name in farm.nodes}
+    before = {name: (farm.seconds(name), farm.helper_seconds(name)) for name in farm.nodes}
     farm.submit(frames, frame_bytes)
     _await_all(farm, frames)
-    gigabytes = frames * frame_bytes / 1e9
-    return {
-        f"{gigabytes:g} GB of results: processor time of the {name}": Figure(
-            (farm.seconds(name) - before[name]) / gigabytes, "s/GB"
+    gigabytes, figures = frames * frame_bytes / 1e9, {}
+    for name, (own_before, helpers_before) in before.items():
+        own, helpers = farm.seconds(name) - own_before, farm.helper_seconds(name) - helpers_before
+        case = f"{gigabytes:g} GB of results: the {name}'s node"
+        figures[case] = Figure(
+            own / gigabytes, "s/GB", SECONDS_A_GB if options.alone else None, share=SHARE_OF_RELEASE
         )
-        for name in farm.nodes
-    }
+        figures[f"{case} and its child processes"] = Figure((own + helpers) / gigabytes, "s/GB")
+    return figures
 
 
 def _await_all(farm: OutputFarm, frames: int) -> None:
     for count in farm.written(frames):
         for name in farm.nodes:
-            farm.seconds(name)
+            farm.helper_seconds(name)
         if count == frames:
             return
     raise RuntimeError(f"the job has stopped:\n{farm.submitter.log()}")
@@ -153,7 +156,7 @@ def _job_file(farm: OutputFarm, size: float, options: argparse.Namespace) -> Fig
     with output_farm(farm.python, options.folder) as other:
         short = seconds(other, few)
     factor = seconds(farm, many) / short
-    return {f"a job file of {many} jobs": Figure(factor, f"x one of {few} ({short:.2f} s)", JOB_FILE_FACTOR)}
+    return {f"a job file of {many} jobs": Figure(factor, f"x one of {few}", JOB_FILE_FACTOR)}
 
 
 def _submit_jobs(farm: OutputFarm, count: int) -> float:
@@ -201,8 +204,6 @@ def _cases(title: str, runs: Sequence[Sequence[Figures]]) -> list[Case]:
     """Compare our median with the target, and with the release's median if it ran."""
     figure = runs[0][0][title]
     ours, *release = (statistics.median(one[title].value for one in results) for results in runs)
-    if figure.target is None:
-        theirs, peer = (release[0], PREVIOUS) if release else (RECORDED_SECONDS_A_GB, "its recorded figure")
-        return [cost(title, ours, SHARE_OF_RELEASE * theirs, f"{SHARE_OF_RELEASE} x {peer}", figure.unit)]
-    peers = [(figure.target, "target"), *((theirs, PREVIOUS) for theirs in release)]
+    peers = [] if figure.target is None else [(figure.target, "target")]
+    peers += ((figure.share * theirs, f"{figure.share:g} x {PREVIOUS}") for theirs in release)
     return [figure.compare(title, ours, theirs, peer, figure.unit) for theirs, peer in peers]

@@ -63,7 +63,7 @@ class OutputFarm:
     def mesh(self, *words: str) -> float:
         """Run a command on the submitter, and return its processor seconds."""
         before = _children_seconds()
-        command = (self.python, "-P", "-m", "mesh.cli", *words)
+        command = (str(self.python), "-P", "-m", "mesh.cli", *words)
         environment = self.submitter.environment
         ended = subprocess.run(command, cwd=self.folder, env=environment, capture_output=True, check=False)
         if ended.returncode:
@@ -89,14 +89,18 @@ class OutputFarm:
             yield count
 
     def seconds(self, name: str) -> float:
-        """The processor time of a node and of our programs that it has started, without the render commands.
+        """The processor time of a node's own process."""
+        return time.clock_gettime(_processor_clock(self.nodes[name].process.pid))
 
-        A child that has ended counts with the time that it had at the last call.
+    def helper_seconds(self, name: str) -> float:
+        """That of its renderer and writer processes, without the render commands.
+
+        A process that has ended counts with the time that it had at the last call.
         """
-        known, node = self._seconds.setdefault(name, {}), psutil.Process(self.nodes[name].process.pid)
-        for process in (node, *node.children(recursive=True)):
+        known = self._seconds.setdefault(name, {})
+        for process in psutil.Process(self.nodes[name].process.pid).children(recursive=True):
             with suppress(psutil.Error, OSError):
-                if process is node or any(word.startswith("mesh.") for word in process.cmdline()):
+                if any(word.startswith("mesh.") for word in process.cmdline()):
                     known[process.pid] = time.clock_gettime(_processor_clock(process.pid))
         return sum(known.values())
 
