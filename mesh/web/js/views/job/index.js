@@ -109,9 +109,7 @@ function drawHeader(job) {
       h(
         "span",
         {},
-        [framesText(job), timeText(job), !lacksMachines(job) && job.machines?.summary]
-          .filter(Boolean)
-          .join(", "),
+        [framesText(job), timeText(job), !lacksMachines(job) && job.machines?.summary].filter(Boolean).join(", "),
       ),
       h("span.muted.text", {}, `${job.submitter} · ${moment(job.submitted_ms)}`),
     ),
