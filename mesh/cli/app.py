@@ -76,7 +76,7 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
     "engines": (
         "mesh.cli.local.engines",
         "engines_command",
-        "List the renderers on every node, install one, or test this machine's devices.",
+        "List the renderers on every node, install or add one, or test this machine's devices.",
     ),
     "submit": ("mesh.cli.rendering.submit", "submit", "Render a scene on the mesh and save the frames here."),
     "live": ("mesh.cli.rendering.live", "live", "Orbit a scene in your browser while the farm renders it."),

@@ -459,6 +459,10 @@ class Engine(ABC, Generic[Options]):
         """Errors in the request itself, regardless of the scene, which may not exist yet."""
         return ()
 
+    def for_scene(self, options: Options, scene: str) -> Options:  # noqa: ARG002 - most choose nothing by it
+        """The options with the choices that follow from the scene's file name, so that permissions can be checked early."""
+        return options
+
     def result_options(self, options: Options) -> Mapping[str, object]:
         """The planned options that can change a frame, by their flags. If one differs, `--update` renders the shot again."""
         return chosen_options(options)

@@ -1,4 +1,4 @@
-"""What nodes and commands need in order to download a renderer. Only the Blender engine implements it."""
+"""What nodes and commands need in order to download Blender, or to enable a template that comes with mesh."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from mesh.engines.registry import engine
 from mesh.model.builds import BLENDER
 
 if TYPE_CHECKING:
-    from mesh.engines.contract import Wish
+    from mesh.engines.contract import Build, Wish
     from mesh.wire.gossip import EngineBuild
 
 
@@ -42,6 +42,23 @@ class Installer(Protocol):
 @runtime_checkable
 class _HasInstaller(Protocol):
     def installer(self) -> Installer: ...
+
+
+@runtime_checkable
+class ShippedTemplates(Protocol):
+    """`settings` has a table for each engine. The methods raise MeshError."""
+
+    def add_template(
+        self, name: str, program: str | None, settings: Mapping[str, Mapping[str, object]]
+    ) -> Build: ...
+
+    def remove_template(self, name: str, settings: Mapping[str, Mapping[str, object]]) -> None: ...
+
+
+def shipped_templates() -> ShippedTemplates:
+    command = engine("command")
+    assert isinstance(command, ShippedTemplates)
+    return command
 
 
 def blender_installer() -> Installer:

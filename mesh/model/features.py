@@ -101,6 +101,8 @@ class Feature(IntEnum):
     """The node records members in the journal, and alerts to absent ones (docs/design/monitoring.md). No job needs this."""
     DORMANT_JOBS = 1 << 43
     """The node lets no claim of a dormant job expire, and compares its jobs by a checksum. No job needs this."""
+    SHIPPED_TEMPLATES = 1 << 41
+    """The node knows the templates that come with mesh, and the first and last frame of a template's animation."""
 
 
 SUPPORTED: int = sum(Feature)

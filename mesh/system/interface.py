@@ -106,7 +106,10 @@ class FileWatch(Protocol):
     """Why the program is not being watched, as a continuation of `because `. Empty if it is."""
 
     def starting(self) -> AbstractContextManager[tuple[tuple[str, ...], tuple[int, ...]]]:
-        """Start the program within this block, with the command prefix and inheriting the descriptors that it yields."""
+        """Start the program within this block, with the command prefix and inheriting the descriptors that it yields.
+
+        The prefix renames each variable MESH_PROGRAM_NAME to NAME, so that one such as LD_PRELOAD affects only the program.
+        """
 
 
 class FileAccess(Protocol):

@@ -18,7 +18,7 @@ def test_its_templates_are_read_as_they_stand() -> None:
     pages = map(page, ("docs/command-templates.md", "docs/template-access.md"))
     text = "\n".join(block for one in pages for block in one.blocks("toml"))
     templates = read_templates(tomllib.loads(text)["engines"]["command"])
-    assert list(templates) == ["povray", "vray", "corona", "movie", "paint"]
+    assert list(templates) == ["povray", "vray", "corona", "paint"]
 
 
 def test_its_engine_renders_once_it_is_installed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

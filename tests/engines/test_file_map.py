@@ -16,7 +16,6 @@ from mesh.config.paths import Paths
 from mesh.engines import file_map as file_maps
 from mesh.engines.blender.file_monitor import FileMonitor
 from mesh.engines.blender.inside.disk import Spellings, image_number, numbered_like
-from mesh.engines.blender.scene_view import SceneView
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Build, FailedHere, Scene
 from mesh.engines.file_map import (
@@ -30,6 +29,7 @@ from mesh.engines.file_map import (
 )
 from mesh.engines.sandbox.gpu_cache import JOB_CACHE
 from mesh.engines.sandbox.launch import node_environment
+from mesh.engines.support.scene_view import SceneView
 from mesh.model.traits import Picture
 from mesh.scenes.folder import NotOfScene
 from mesh.system import processes

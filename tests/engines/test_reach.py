@@ -68,7 +68,7 @@ def test_a_renderer_reaches_nothing_of_another_job(tmp_path: Path) -> None:
             scene.mkdir()
             (scene / "scene").write_text(json.dumps(list(map(str, wanted))))
             host.render(Attempt(number), job_of(build, "curious", number), Unit(1, 0, 1), scene)
-            done = await listener.next()
+            done = await listener.outcome()
             assert isinstance(done, EngineDone), done
             assert isinstance(done.payload, bytes)
             found = json.loads(done.payload[done.payload.index(b"[") :])

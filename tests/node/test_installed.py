@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from mesh.config.load import load_config
-from mesh.node.rendering.installed import installed_engines, why_withheld, withheld
+from mesh.node.rendering.installed import installed_engines, limit_problem, why_withheld, withheld
 from mesh.system.confined import Confined
 from mesh.system.linux import sandbox
 
@@ -53,7 +53,16 @@ def test_a_renderer_that_cannot_be_announced_is_logged_only_at_the_first_scan(
 ) -> None:
     settings = {"command": {f"surplus{number}": POVRAY["command"]["anything"] for number in range(20)}}
     installed_engines(settings)
-    assert "is not offered" in caplog.text
+    assert "at most 16 renderers" in caplog.text
     caplog.clear()
     installed_engines(settings)
     assert not caplog.records
+
+
+def test_templates_never_displace_our_own_renderers() -> None:
+    settings = {"command": {f"tool{number}": POVRAY["command"]["anything"] for number in range(20)}}
+
+    left_out, message = limit_problem(settings)
+
+    assert set(installed_engines(settings)) >= set(installed_engines({}))
+    assert {one.name for one in left_out} == {"command"} and left_out[0].build in message

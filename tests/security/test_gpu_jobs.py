@@ -123,7 +123,7 @@ def test_no_submitter_reaches_the_cache_of_another(tmp_path: Path) -> None:
                 folder.mkdir()
                 (folder / "scene").hardlink_to(tmp_path / "scene")
                 hosts.render(Attempt(number), job, Unit(1, 0, 1), folder, submitter=NodeId(node * 32))
-                done = await listener.next()
+                done = await listener.outcome()
                 assert isinstance(done, EngineDone), done
                 seen.append(done.payload[-5:])
             nursery.cancel_scope.cancel()

@@ -146,7 +146,8 @@ def test_a_failure_names_the_setting_only_in_the_sandbox(tmp_path: Path) -> None
 
     *failures, unconfined = render_each(tmp_path, tables, [*(("plain", one) for one in scenes), ("open", "")])
 
-    assert "add the folder to `read`" in failures[0] and "`write`. Grant" in failures[1]
+    assert failures[0].startswith(f"The sandbox refused to read {tmp_path}: add that to `read`")
+    assert failures[1].startswith("The sandbox probably refused") and "`write`, or set" in failures[1]
     assert all(b"`sandbox = false` under [engines.command.plain]" in one.encode()[:1000] for one in failures)
     assert "wrote no .txt file" in unconfined and "sandbox" not in unconfined
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import trio
 
-from mesh.engines.hosting.events import EngineEvent, EnginePreparing, EngineProgress
+from mesh.engines.hosting.events import EngineEvent, EnginePreparing, EngineProgress, EngineWarned
 from mesh.engines.hosting.host import EngineHost
 from mesh.engines.registry import TEST_ENGINES
 from mesh.engines.sandbox.launch import CACHE
@@ -52,6 +52,12 @@ class Listener:
                 self.progress.append(each)
             elif not isinstance(each, EnginePreparing):
                 self._answers.send_nowait(each)
+
+    async def outcome(self) -> EngineEvent:
+        """Like `next`, but skips warnings, such as those about files that the sandbox has refused."""
+        while isinstance(event := await self.next(), EngineWarned):
+            pass
+        return event
 
     async def next(self) -> EngineEvent:
         with trio.fail_after(PATIENCE):

@@ -41,7 +41,7 @@ def render_each(
                 job = job_of(builds["command", name], name, number)
                 job = replace(job, picture=Picture(8, 8, files=("*.txt",)), submitted_ms=number)
                 hosts.render(Attempt(number), job, Unit(1, 0, 1), scene, submitter=NodeId(bytes(32)))
-                event = await listener.next()
+                event = await listener.outcome()
                 if isinstance(event, EngineFailed):
                     results.append(event.reason)
                 else:

@@ -1,101 +1,193 @@
-"""Renderers from Debian behind templates in mesh.toml: pictures by POV-Ray, and a movie of them by ffmpeg."""
+"""The shipped templates with Debian's programs, on two nodes. Each result is compared with the program alone.
+
+Shotcut 22.12 saved `saved_by_shotcut.mlt`. It has a clip with sound, a dissolve and a title.
+"""
 
 from __future__ import annotations
 
-import json
+import gzip
+import os
+import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
+from PIL import Image
 
-from mesh.errors import ExitCode
 from tests.integration.test_commands import mesh_command
 from tools.harness.processes import running_mesh
 
-SETTINGS = """
-[engines.command.povray]
-run = [
-    "povray", "+I{scene}", "+O{output}", "+W{width}", "+H{height}", "+K{frame}", "+L{folder}", "+WT{threads}",
-    "+Q{quality}", "-D",
-]
-output = ".png"
-[engines.command.povray.arguments]
-quality = { from = 0, to = 11, default = 9 }
+pytestmark = pytest.mark.needs("povray", "synfig", "melt", "ffmpeg")
 
-[engines.command.movie]
-run = ["ffmpeg", "-framerate", "{fps}", "-i", "{folder}/ball.%04d.png", "-pix_fmt", "yuv420p", "{output}"]
-output = ".mp4"
-[engines.command.movie.arguments]
-fps = { from = 1, to = 120, default = 24 }
-"""
-
-SCENE = """
-#version 3.7;
+BALL = """#version 3.7;
 global_settings { assumed_gamma 1.0 }
-#include "colours.inc"
+#include "colors.inc"
+#include "tint.inc"
 camera { location <0, 1, -4> look_at 0 }
-light_source { <2, 4, -3> rgb 1 }
-sphere { <clock * 0.2 - 0.6, 0, 0>, 1 pigment { Tint } }
+light_source { <2, 4, -3> White }
+sphere { <clock - 0.5, frame_number / 9, 0>, 1 pigment { Tint } }
+"""
+CANVAS = """<?xml version="1.0" encoding="UTF-8"?>
+<canvas version="1.2" width="64" height="36" view-box="-4 2.25 4 -2.25" fps="24.000" begin-time="0f" end-time="3f">
+<layer type="import" active="true" version="0.1"><param name="filename"><string>../art/logo.png</string></param></layer>
+<layer type="circle" active="true" version="0.2"><param name="radius"><animated type="real">
+<waypoint time="0s" before="linear" after="linear"><real value="0.1"/></waypoint>
+<waypoint time="3f" before="linear" after="linear"><real value="0.4"/></waypoint>
+</animated></param></layer></canvas>
+"""
+EDIT = """<mlt LC_NUMERIC="C" root="{root}" producer="main_bin">
+<profile width="96" height="54" frame_rate_num="25" frame_rate_den="1" progressive="1" sample_aspect_num="1" sample_aspect_den="1"/>
+<producer id="fast" out="4"><property name="mlt_service">timewarp</property><property name="resource">2:clips/a.mp4</property></producer>
+<producer id="stills" out="2"><property name="mlt_service">qimage</property><property name="ttl">1</property>
+ <property name="resource">art/s%02d.png?begin=1</property>
+ <filter><property name="mlt_service">avfilter.lut3d</property><property name="av.file">{root}/art/swap.cube</property></filter></producer>
+<producer id="title" out="2"><property name="mlt_service">kdenlivetitle</property><property name="resource"/>
+ <property name="xmldata"><![CDATA[<kdenlivetitle width="96" height="54"><item type="QGraphicsPixmapItem" z-index="1">
+ <position x="9" y="9"><transform>1,0,0,0,1,0,0,0,1</transform></position><content url="{root}/art/logo.png"/></item></kdenlivetitle>]]></property></producer>
+<producer id="nested" out="2"><property name="mlt_service">xml</property><property name="resource">clips/inner.mlt</property></producer>
+<playlist id="track"><entry producer="fast" out="4"/><entry producer="stills" out="2"/><entry producer="title" out="2"/>
+ <entry producer="nested" out="2"/></playlist>
+<tractor out="13"><track producer="track"/>
+ <filter><property name="mlt_service">avfilter.subtitles</property><property name="av.filename">{root}/words.srt</property></filter></tractor></mlt>
 """
 
-FRAMES = 4
+
+def alone(folder, *command):
+    headless = {"QT_QPA_PLATFORM": "offscreen", "DISPLAY": "none"}
+    return subprocess.run(
+        command,
+        cwd=folder,
+        env=os.environ | headless,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        check=True,
+    ).stdout
 
 
-def pixels(picture: Path) -> bytes:
-    """Of a PNG, whose file also holds when it was written."""
-    from PIL import Image
+def pixels(folder):
+    frames = []
+    for file in sorted(folder.glob("*.png")):
+        with Image.open(file) as image:
+            frames.append((image.size, image.convert("RGBA").tobytes()))
+    return frames
 
-    with Image.open(picture) as image:
-        assert image.size == (64, 48)
-        return image.convert("RGB").tobytes()
+
+def decoded(movie):
+    """Return a checksum of each picture and of each block of sound."""
+    return alone(movie.parent, "ffmpeg", "-i", movie, "-f", "framecrc", "-").decode().splitlines()
 
 
-@pytest.mark.needs("povray", "ffmpeg", "ffprobe")
-def test_frames_by_one_program_become_a_movie_by_another(tmp_path: Path) -> None:
-    scene = tmp_path / "ball.pov"
-    scene.write_text(SCENE)
-    (tmp_path / "colours.inc").write_text("#declare Tint = rgb <1, 0.2, 0.1>;")
-    for name in ("ada", "grace"):
-        (tmp_path / name).mkdir()
-        (tmp_path / name / "mesh.toml").write_text(SETTINGS)
-    command = ("--engine", "command", "--template")
-    with running_mesh(tmp_path, ("ada", "grace")):
-        home = tmp_path / "ada"
-        # when two nodes render a scene with all that belongs to it
-        done = mesh_command(
-            home,
-            *("submit", str(scene), *command, "povray", "--with", "*.inc", "--frames", f"1-{FRAMES}"),
-            *("--resolution", "64x48", "-o", str(tmp_path / "frames")),
+@pytest.fixture(scope="module")
+def farm(tmp_path_factory):
+    """Returns a function that runs a command on a node. The tests add templates while the nodes run."""
+    folder = tmp_path_factory.mktemp("farm")
+
+    def mesh(node, *words, succeeds=True):
+        done = mesh_command(folder / node, *map(str, words))
+        assert (done.returncode == 0) == succeeds, done.stdout + done.stderr
+        return done
+
+    one_thread = dict.fromkeys(("ada", "grace"), ("--threads", "1"))  # x264's result depends on the number
+    with running_mesh(folder, tuple(one_thread), one_thread):
+        yield mesh
+
+
+@pytest.fixture(scope="module")
+def film(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("projects") / "Tom's Küche"
+    for name in ("clips", "art", "shots"):
+        (folder / name).mkdir(parents=True)
+    sources = ("-f", "lavfi", "-i", "testsrc=s=96x54:r=25:d=2", "-f", "lavfi", "-i", "sine=d=2")
+    alone(folder, "ffmpeg", *sources, "-pix_fmt", "yuv420p", "clips/a.mp4")
+    for name, color in (("logo", "red"), ("s01", "red"), ("s02", "blue"), ("s03", "yellow")):
+        Image.new("RGB", (16, 16), color).save(folder / f"art/{name}.png")
+    return folder
+
+
+def test_povray_renders_the_parts_of_an_animation_on_two_nodes(farm, film, tmp_path):
+    (film / "shots/a ball.pov").write_text(BALL)
+    (film / "shots/tint.inc").write_text("#declare Tint = rgb <1, 0.2, 0.1>;")
+    submit = (
+        "submit",
+        film / "shots/a ball.pov",
+        "--with",
+        "*.inc",
+        "--resolution",
+        "64x48",
+        "--animation",
+        "1-5",
+    )
+    refused = farm("ada", *submit, "-o", tmp_path / "farm", succeeds=False)
+    assert "`mesh engines add povray`" in " ".join(refused.stderr.split())
+
+    for node, frames in (("grace", "1-3"), ("ada", "4-5")):
+        farm(node, "engines", "add", "povray")
+        farm(node, *submit, "--frames", frames, "--on", node, "-o", tmp_path / "farm")
+
+    alone(tmp_path, "cp", film / "shots/a ball.pov", film / "shots/tint.inc", ".")
+    alone(tmp_path, "povray", '+I"a ball.pov"', "+W64", "+H48", "+KFI1", "+KFF5", "-D")
+    assert pixels(tmp_path / "farm") == pixels(tmp_path)
+    assert len(set(pixels(tmp_path))) == 5
+
+
+def test_synfig_renders_a_canvas_with_its_own_frames_size_and_images(farm, film, tmp_path):
+    scene = film / "shots/grow.sifz"
+    scene.write_bytes(gzip.compress(CANVAS.encode()))
+
+    farm("grace", "engines", "add", "synfig")
+    farm("ada", "submit", scene, "-o", tmp_path / "grace")
+    farm("ada", "engines", "add", "synfig")
+    farm("ada", "submit", scene, "--frames", "2", "--on", "ada", "-o", tmp_path / "ada")
+
+    alone(tmp_path, "synfig", scene, "-t", "png", "-o", "alone.png")
+    assert pixels(tmp_path / "grace") == pixels(tmp_path)
+    assert pixels(tmp_path / "ada") == pixels(tmp_path)[2:3]
+    assert len(set(pixels(tmp_path))) == 4
+
+
+def test_melt_renders_edits_whole_with_their_sound(farm, film, tmp_path):
+    shutil.copy(Path(__file__).with_name("saved_by_shotcut.mlt"), film / "saved.mlt")
+    (film / "cut.kdenlive").write_text(EDIT.format(root=film))
+    (film / "clips/inner.mlt").write_text(
+        '<mlt><producer out="9"><property name="resource">a.mp4</property></producer></mlt>'
+    )
+    corners = (f"{b} {r} {g}" for b in (0, 1) for g in (0, 1) for r in (0, 1))
+    (film / "art/swap.cube").write_text("\n".join(("LUT_3D_SIZE 2", *corners, "")))
+    (film / "words.srt").write_text("1\n00:00:00,000 --> 00:00:01,000\nHello\n")
+
+    for node, scene in (("grace", film / "saved.mlt"), ("ada", film / "cut.kdenlive")):
+        farm(node, "engines", "add", "mlt")
+        farm("ada", "submit", scene, "--on", node, "-o", tmp_path)
+
+        settings = "real_time=-1 threads=1 vcodec=libx264 crf=18 pix_fmt=yuv420p acodec=aac ab=256k"
+        alone(tmp_path, "melt", scene, "-consumer", "avformat:alone.mp4", *settings.split())
+        assert decoded(tmp_path / f"{scene.stem}.mp4") == decoded(tmp_path / "alone.mp4")
+
+    (film / "broken.mlt").write_text(EDIT.format(root=film).replace("avfilter.lut3d", "frei0r.unknown"))
+    failed = farm("ada", "submit", film / "broken.mlt", "--on", "ada", "-o", tmp_path, succeeds=False)
+    assert 'failed to load filter "frei0r.unknown"' in " ".join((failed.stdout + failed.stderr).split())
+
+
+def test_ffmpeg_joins_a_list_of_clips_and_converts_a_movie(farm, film, tmp_path):
+    joined, quoted = film / "joined.ffconcat", str(film).replace("'", r"'\''")
+    joined.write_text(f"ffconcat version 1.0\nfile clips/a.mp4\nfile '{quoted}/clips/a.mp4'\n")
+
+    for node, scene, options in (("grace", joined, ("-safe", "0")), ("ada", film / "clips/a.mp4", ())):
+        farm(node, "engines", "add", "ffmpeg")
+        farm(
+            "ada",
+            "submit",
+            scene,
+            "--engine",
+            "command",
+            "--template",
+            "ffmpeg",
+            "--on",
+            node,
+            "-o",
+            tmp_path,
         )
-        assert done.returncode == ExitCode.DONE, done.stderr
-        # and a movie is made of its frames
-        first = tmp_path / "frames" / "ball.0001.png"
-        done = mesh_command(
-            home,
-            *("submit", str(first), *command, "movie", "--with", "ball.*.png", "--set", "fps=12"),
-            *("-o", str(tmp_path / "ball.mp4")),
-        )
-        assert done.returncode == ExitCode.DONE, done.stderr
-    # then each frame is what the program makes alone
-    for frame in range(1, FRAMES + 1):
-        alone = tmp_path / "alone.png"
-        subprocess.run(
-            ["povray", f"+I{scene}", f"+O{alone}", "+W64", "+H48", f"+K{frame}", f"+L{tmp_path}", "-D"],
-            cwd=tmp_path,
-            capture_output=True,
-            check=True,
-        )
-        assert pixels(tmp_path / "frames" / f"ball.000{frame}.png") == pixels(alone)
-    # and the movie has them all
-    asked = [
-        "ffprobe",
-        "-v",
-        "error",
-        "-count_frames",
-        "-show_streams",
-        "-of",
-        "json",
-        str(tmp_path / "ball.mp4"),
-    ]
-    (stream,) = json.loads(subprocess.run(asked, capture_output=True, check=True).stdout)["streams"]
-    assert (stream["nb_read_frames"], stream["r_frame_rate"]) == (str(FRAMES), "12/1")
+
+        settings = "-threads 1 -crf 18 -b:a 256k -y alone.mp4"
+        alone(tmp_path, "ffmpeg", *options, "-i", scene, *settings.split())
+        assert decoded(tmp_path / f"{scene.stem}.mp4") == decoded(tmp_path / "alone.mp4")

@@ -13,13 +13,13 @@ import pytest
 from mesh.blocks.errors import NameRefused
 from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
-from mesh.engines.blender.scene_view import PathRefused, SceneView
 from mesh.engines.blender.snapshot import in_place_of, with_real_paths
 from mesh.engines.contract import FailedHere, File, NoBuild
 from mesh.engines.file_map import FileMap
 from mesh.engines.jpeg2000 import Jpeg2000
 from mesh.engines.payloads import finished
 from mesh.engines.protocol import Existing
+from mesh.engines.support.scene_view import PathRefused, SceneView
 from mesh.jobs.results.outputs import BadOutput, parse_output
 from mesh.node.storage.volumes.mounts import resolve_inside
 from mesh.services.projects.archives import extract

@@ -17,7 +17,7 @@ from mesh.system import commands
 _REASONS = {
     MissingState.CHECKING: "This machine is checking whether the scene needs it, and uploads it if so.",
     MissingState.UNCONFIRMED: (
-        "The scene did not ask for it on this machine. Upload it only if you know that the scene uses it."
+        "This machine could not confirm that the scene asks for it. Upload it only if you know that the scene uses it."
     ),
     MissingState.OUTSIDE: "It is hidden or outside the project. Every node of the farm can read what you upload.",
     MissingState.FOLDER: "It is a folder that is not uploaded without asking.",

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import time
+from contextlib import suppress
 from functools import partial
 
 import click
@@ -14,18 +16,26 @@ from mesh.config.installs import SOURCES
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.engines.device_check import DeviceReport, check_devices, known_problems
-from mesh.engines.installer import blender_installer
+from mesh.engines.installer import blender_installer, shipped_templates
 from mesh.engines.registry import engine, engines
 from mesh.engines.sandbox.setting import offers_of
-from mesh.errors import ExitCode
+from mesh.errors import ExitCode, MeshError
+from mesh.node.rendering.installed import limit_problem
 from mesh.system import commands
+
+_OFFER_SECONDS = 20.0
+"""A node looks for new renderers every five seconds."""
+
+
+class NoRoomForTemplate(MeshError):
+    """The template {name} was not added. {reason}"""
 
 
 @click.group(name="engines", invoke_without_command=True)
 @json_option
 @click.pass_context
 def engines_command(ctx: click.Context, as_json: bool) -> None:
-    """List the renderers on every node, install one, or test this machine's devices.
+    """List the renderers on every node, install or add one, or test this machine's devices.
 
     The OFFERS column shows what each renderer supports on its machine. For Blender, that is `gpu` and the type of GPU,
     `eevee` if there is a graphics driver, `denoiser` if the build includes one, and `fluids` if smoke and liquids work.
@@ -35,6 +45,7 @@ def engines_command(ctx: click.Context, as_json: bool) -> None:
     Examples:
       mesh engines
       mesh engines install blender 4.5
+      mesh engines add mlt
       mesh engines test
     """
     if ctx.invoked_subcommand is not None:
@@ -43,6 +54,7 @@ def engines_command(ctx: click.Context, as_json: bool) -> None:
     with telling("Testing the installed renderers."):
         for one in engines():
             one.explore(settings.get(one.name, {}))
+    left_out, beyond_limit = limit_problem(settings)
     rows = [
         {
             "node": "this machine",
@@ -52,6 +64,7 @@ def engines_command(ctx: click.Context, as_json: bool) -> None:
         }
         for one in engines()
         for build in one.builds(settings.get(one.name, {}))
+        if not any((one.name, build.name) == (other.name, other.build) for other in left_out)
     ]
     try:
         with connect() as client:
@@ -70,7 +83,7 @@ def engines_command(ctx: click.Context, as_json: bool) -> None:
             ("NODE", "ENGINE", "BUILD", "OFFERS"),
             [(row["node"], row["engine"], row["build"], row["offers"]) for row in rows],
         )
-    for problem in known_problems(settings):
+    for problem in filter(None, (*known_problems(settings), beyond_limit)):
         click.echo(f"Note: {problem}", err=True)
 
 
@@ -100,6 +113,59 @@ def install(name: str, version: str, source: str | None) -> None:
     else:
         raise click.UsageError("--source applies only to blender.")
     click.echo(f"{name} {version} is installed. A node running on this machine will offer it within seconds.")
+
+
+@engines_command.command(cls=MeshCommand)
+@click.argument("name")
+@click.option(
+    "--program", metavar="PATH", help="The program to run. Default: it is looked for in the usual places."
+)
+def add(name: str, program: str | None) -> None:
+    """Let jobs run povray, mlt, synfig or ffmpeg on this machine.
+
+    The template mlt renders Kdenlive and Shotcut projects. The program must be installed, and must render a test frame.
+    A running node offers it without a restart.
+
+    \b
+    Examples:
+      mesh engines add mlt
+      mesh engines add povray --program /opt/povray/bin/povray
+    """
+    settings = load_config(Paths.locate().config_file).engines
+    with telling(f"Rendering a test frame with {name}."):
+        build = shipped_templates().add_template(name, program, settings)
+    left_out, beyond_limit = limit_problem(settings)
+    if any(one.build == build.name for one in left_out):
+        shipped_templates().remove_template(name, settings)
+        raise NoRoomForTemplate(name=name, reason=beyond_limit)
+    click.echo(f"{name} rendered a test frame, and is added.")
+    for note in filter(None, (beyond_limit, _wait_for_offer(build.name))):
+        click.echo(f"Note: {note}", err=True)
+
+
+def _wait_for_offer(build: str) -> str:
+    """Wait until this machine's node offers a template, if one is running. Returns a note if it does not."""
+    deadline = time.monotonic() + _OFFER_SECONDS
+    with suppress(NoNode), connect() as client, telling("Waiting for the node to offer it."):
+        status = client.status()
+        while not any(one[1] == build for node in status.nodes if node.is_me for one in node.builds):
+            if time.monotonic() > deadline:
+                return "The running node does not offer it yet. Run `mesh doctor` to see why."
+            status = client.wait_status(status.revision, 1.0)
+    return ""
+
+
+@engines_command.command(cls=MeshCommand)
+@click.argument("name")
+def remove(name: str) -> None:
+    """Stop offering a template that `mesh engines add` has enabled.
+
+    \b
+    Examples:
+      mesh engines remove mlt
+    """
+    shipped_templates().remove_template(name, load_config(Paths.locate().config_file).engines)
+    click.echo(f"{name} is removed. A node running on this machine will stop offering it within seconds.")
 
 
 @engines_command.command(name="test", cls=MeshCommand)

@@ -16,22 +16,19 @@ from typing import TYPE_CHECKING, Any
 
 from mesh.blocks.split import FRAMES_FILE, is_placeholder
 from mesh.engines.blender.inside.disk import CACHE_EXTENSIONS
-from mesh.engines.blender.scene_view import SceneView, default_map, read_map
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Control, FailedHere, Scene
 from mesh.engines.file_map import BadFileMap, FilesNotUploaded, first_few, matches, normalized
 from mesh.engines.sandbox.launch import cache_folders
+from mesh.engines.support.file_misses import MAX_MISSES, is_available, printable
+from mesh.engines.support.scene_view import SceneView, default_map, read_map
 from mesh.errors import MeshError
-from mesh.model.bounds import cut_to_bytes
 from mesh.system import file_access, files, paths
 
 if TYPE_CHECKING:
     from mesh.system.interface import FileWatch
 
-MAX_MISSES = 1024
-"""The most paths that one failure reports."""
 _MAX_REMEMBERED = 100_000
-_MAX_PATH = 1000
 _MAX_REPORTS = 5
 """Of absent files in one job. Each report names those that are new since the last."""
 
@@ -175,7 +172,7 @@ class FileMonitor:
         if os.path.isfile(place):
             return place
         if original is None and (
-            self._belongs_to_machine(plain, view.map.project) or _is_available(path, opens=opens)
+            self._belongs_to_machine(plain, view.map.project) or is_available(path, opens=opens)
         ):
             return None
         if os.path.isdir(place):
@@ -218,7 +215,7 @@ class FileMonitor:
         elif about == "warning":
             self._warnings[what] = None
         elif about == "refused":
-            self._refusal = self._refusal or _printable(self.with_original_paths(what))
+            self._refusal = self._refusal or printable(self.with_original_paths(what))
         else:
             return False
         return True
@@ -288,7 +285,7 @@ class FileMonitor:
             warnings.append(f"Blender looked for these files and rendered without them: {first_few(absent)}")
         for warning in warnings:
             if warning not in self._reported:
-                warn(_printable(warning))
+                warn(printable(warning))
         self._reported.update(warnings, absent)
 
     def _judge(self, path: str, is_relative: bool) -> None:
@@ -302,7 +299,7 @@ class FileMonitor:
             return
         if not is_relative and self._belongs_to_machine(path, file_map.project):
             return
-        reported = _printable(path)
+        reported = printable(path)
         is_absent = not self._may_wait or file_map.lacks(path) or file_map.lacks(reported)
         (self._absent if is_absent else self._unknown).append(reported)
 
@@ -319,25 +316,8 @@ def _has_placeholders(folder: Path) -> bool:
     return any(is_placeholder(str(file)) for file in folder.rglob("*"))
 
 
-def _is_available(path: str, *, opens: bool) -> bool:
-    """Return whether this machine has the path. The sandbox lets programs examine files that they cannot open."""
-    if not opens or not (os.path.isfile(path) or os.path.isdir(path)):
-        return os.access(path, os.F_OK)
-    try:
-        with os.scandir(path) if os.path.isdir(path) else open(path, "rb"):
-            return True
-    except OSError:
-        return False
-
-
 def _is_probed(path: str, probed: list[str]) -> bool:
     if matches(path, probed):
         return True
     may_be_cache = path.endswith(CACHE_EXTENSIONS) or "." not in os.path.basename(path)
     return may_be_cache and any(path.startswith(f"{folder}/") for folder in probed)
-
-
-def _printable(text: str) -> str:
-    """Return text that is safe in a terminal and fits into a message."""
-    safe = re.sub(r"[\x00-\x1f\x7f-\x9f\ud800-\udfff]", "?", text)
-    return cut_to_bytes(safe, _MAX_PATH)

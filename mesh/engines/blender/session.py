@@ -24,13 +24,13 @@ from mesh.engines.blender.log_warnings import SceneWarnings
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.progress import ProgressEstimator
 from mesh.engines.blender.reuse.backoff import ProbeBackoff
-from mesh.engines.blender.scene_view import SceneView, cache_folder
-from mesh.engines.blender.settings import Device, Options, SamplingMode
+from mesh.engines.blender.settings import Device, Options, SamplingMode, cache_folder
 from mesh.engines.blender.versions import numbers
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
 from mesh.engines.hosting.hang_detection import LOOK_SECONDS, HangDetector
 from mesh.engines.reuse import FindsEarlier
 from mesh.engines.sandbox.gpu_cache import JOB_CACHE
+from mesh.engines.support.scene_view import SceneView
 from mesh.model.previews import UnitPhases
 from mesh.model.units import Unit
 from mesh.scenes.folder import scene_file

@@ -226,3 +226,8 @@ class Options:
             "look": self.look,
             "exposure": self.exposure,
         }
+
+
+def cache_folder(scene: Path) -> Path:
+    """Return the folder in which Blender keeps the disk caches of a .blend."""
+    return scene.with_name(f"blendcache_{scene.stem}")

@@ -16,8 +16,8 @@ from pathlib import Path
 from typing import Any
 
 from mesh.engines.blender.inside.disk import SNAPSHOT_MARK
-from mesh.engines.blender.scene_view import SceneView
 from mesh.engines.file_map import FileMap
+from mesh.engines.support.scene_view import SceneView
 from mesh.errors import MeshError
 from mesh.system import files, paths
 from mesh.system.staging import new_folder, remove_later

@@ -1,103 +1,92 @@
 """Any renderer that is a program: V-Ray Standalone, Corona, POV-Ray, ffmpeg, a studio's own.
 
-What may run on a node stands in that node's mesh.toml, as templates; a job names one and fills in its arguments. So no
-member can make a machine run anything else.
+A node runs only the templates that its owner has written in mesh.toml or enabled. A job names one and fills in its arguments.
+
+    templates, grant_values, options   what a template and a job may specify
+    shipped, enabling                  the templates that come with mesh, and `mesh engines add`
+    builds, installation               which templates this machine offers, and what their programs may read
+    planning, scenes                   the frames and files of a job
+    session, process                   runs the program, and collects its frames
+    scene_files, advice                the files that it misses, and what the sandbox refuses
 """
 
 from __future__ import annotations
 
-import glob
-import os
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from pathlib import Path, PurePath
 
-from mesh.config.node_files import node_file_test
-from mesh.engines.command.options import BadArguments, Options, chosen
-from mesh.engines.command.templates import GIVEN, BadArgument, read_templates, template_of
-from mesh.engines.contract import Build, Engine, Needed, NoBuild, Plan, Scene, Session, Wish
-from mesh.engines.support.folders import left_out_notes, walk_files
-from mesh.errors import ExitCode, MeshError
-from mesh.model.traits import Picture, Traits
-
-_SIZE = (1920, 1080)
-
-
-class NoTemplate(MeshError):
-    """This machine's mesh.toml has no command {name!r}. Available: {known}. Choose one with --template. A command is a table such as [engines.command.povray], which must be the same on every node that has the program."""
-
-    exit_code = ExitCode.USAGE
-
-
-class NothingLikeIt(MeshError):
-    """No file next to {scene} matches {pattern!r}. Set --with to a name or a pattern inside the scene's folder, such as textures or 'maps/*.png'."""
-
-    exit_code = ExitCode.USAGE
+from mesh.engines.command.options import SHIPPED_VERSION, TEMPLATE_FOR, Options, template_name
+from mesh.engines.command.templates import template_of
+from mesh.engines.contract import Build, Engine, NoBuild, Plan, Scene, Session, Wish
+from mesh.model.traits import Traits
 
 
 class Command(Engine[Options]):
     name = "command"
     about = "any file, with a program that the node's owner has allowed"
+    scenes = "POV-Ray, Kdenlive, Shotcut, Synfig or ffmpeg"
+    endings = tuple(TEMPLATE_FOR)
     options = Options
     examples = (
-        "room.pov --engine command --template povray --set quality=11 --with textures --frames 1-240",
+        "edit.kdenlive",
+        "room.pov --set quality=11 --with textures --frames 1-240",
+        "shot.vrscene --engine command --template vray --frames 1-240",
     )
     writes_files = True
     renders_in_child = True
 
     def builds(self, settings: Mapping[str, object]) -> tuple[Build, ...]:
         from mesh.engines.command.builds import usable_builds
+        from mesh.engines.command.shipped import enabled_templates
 
-        return tuple(usable_builds(read_templates(settings)))
+        return tuple(usable_builds(enabled_templates(settings)))
 
     def problems(self, settings: Mapping[str, object]) -> tuple[str, ...]:
         from mesh.engines.command.builds import grant_problems
+        from mesh.engines.command.shipped import enabled_templates
 
-        return grant_problems(read_templates(settings))
+        return grant_problems(enabled_templates(settings))
 
     def uses_gpu(self, build: Build, needs: Sequence[str]) -> bool:  # noqa: ARG002 - the template decides
         return bool(build.place) and template_of(build.place).gpu
 
     def plan(self, wish: Wish[Options]) -> Plan[Options]:
-        options = wish.options
-        templates = read_templates(wish.settings)
-        template = templates.get(options.template)
-        if template is None:
-            known = ", ".join(templates) or "none"
-            raise NoTemplate(name=options.template, known=known)
-        width, height = wish.size or _SIZE
-        problems: list[MeshError] = []
-        try:
-            template.fill_in(dict.fromkeys(GIVEN, 1), chosen(options))
-        except BadArgument as error:
-            problems.append(BadArguments(name=options.template, reason=error))
-        files = {wish.scene.name: Needed(wish.scene.name, wish.scene)}
-        skipped: list[str] = []
-        for pattern in options.extra:
-            try:
-                files |= {one.name: one for one in _like(wish.scene, pattern, skipped)}
-            except MeshError as error:
-                problems.append(error)
-        picture = Picture(width, height, files=(f"*{template.output}",))
-        return Plan(
-            tuple(files.values()),
-            wish.frames or (1,),
-            picture,
-            replace(options, extra=()),
-            notes=tuple(left_out_notes(skipped, [str(one.local) for one in files.values()])),
-            problems=tuple(problems),
-            patterns=tuple(_place(wish.scene, pattern) for pattern in options.extra),
-        )
+        from mesh.engines.command.planning import plan_job
+
+        return plan_job(wish)
+
+    def for_scene(self, options: Options, scene: str) -> Options:
+        return replace(options, template=template_name(options, scene))
+
+    def add_template(
+        self, name: str, program: str | None, settings: Mapping[str, Mapping[str, object]]
+    ) -> Build:
+        from mesh.engines.command.enabling import add_template
+
+        return add_template(name, program, settings)
+
+    def remove_template(self, name: str, settings: Mapping[str, Mapping[str, object]]) -> None:
+        from mesh.engines.command.enabling import remove_template
+
+        remove_template(name, settings)
 
     def choose(self, options: Options, builds: Sequence[str]) -> str:
-        for build in builds:
-            if build.partition(" ")[0] == options.template:
-                return build
+        """The kind of template that the job was planned with comes first: the shipped one, or an owner's."""
+        named = [build for build in builds if build.partition(" ")[0] == options.template]
+        if named:
+            return min(named, key=lambda build: _is_shipped(build) != options.shipped)
         hint = (
-            "A node needs the program and the same table in its mesh.toml. "
+            f"Run `mesh engines add {options.template}` on a node that has the program."
+            if options.shipped
+            else "A node needs the program and the same table in its mesh.toml. "
             "If it has both, run `mesh engines` there to check the template, and restart the node."
         )
         raise NoBuild(engine=self.name, which=f" {options.template}", hint=hint)
+
+    def unexpected(self, options: Options, build: str) -> str:
+        if options.shipped and not _is_shipped(build):
+            return f"the nodes have their own template {options.template}, which is used in place of the shipped one"
+        return ""
 
     def traits(self, options: Options) -> Traits:  # noqa: ARG002 - nothing is known of any
         return Traits()
@@ -108,28 +97,5 @@ class Command(Engine[Options]):
         return CommandSession(scene)
 
 
-def _place(scene: Path, pattern: str) -> str:
-    """See `Plan.patterns`."""
-    folder = os.path.dirname(os.path.abspath(scene))
-    is_folder = os.path.isdir(os.path.join(folder, pattern))
-    return os.path.normpath(os.path.join(glob.escape(folder), glob.escape(pattern) if is_folder else pattern))
-
-
-def _like(scene: Path, pattern: str, skipped: list[str]) -> list[Needed]:
-    """Adds the folders that it leaves out to `skipped`. Raises NothingLikeIt."""
-    folder, inside = scene.absolute().parent, PurePath(pattern)
-    if inside.anchor or ".." in inside.parts or not pattern:
-        raise NothingLikeIt(scene=scene.name, pattern=pattern)
-    if (folder / pattern).is_dir():
-        found, start = (
-            walk_files(str(folder / pattern), skipped.append, hidden=True),
-            os.path.join(folder, ""),
-        )
-        names = sorted(file.removeprefix(start).replace(os.sep, "/") for file in found)
-    else:
-        names = sorted(file.relative_to(folder).as_posix() for file in folder.glob(pattern) if file.is_file())
-    is_node_file = node_file_test(scene)
-    names = [name for name in names if not is_node_file(f"{folder}/{name}")]
-    if not names:
-        raise NothingLikeIt(scene=scene.name, pattern=pattern, wanted=[_place(scene, pattern)])
-    return [Needed(name, folder / name) for name in names]
+def _is_shipped(build: str) -> bool:
+    return build.partition(" ")[2] == SHIPPED_VERSION

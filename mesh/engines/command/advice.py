@@ -1,16 +1,28 @@
 """Names the setting that may cure a sandboxed program's failure.
 
-Only root can read the kernel's log of refusals, so the program's output is the only evidence. Programs word
-their errors freely, so a failure that is not recognised still gets the list of settings.
+Only root can read the kernel's log of refusals, so the evidence is the program's output and the files that it was
+seen to open. Programs word their errors freely, so a failure that is not recognised still gets the list of settings.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Sequence
+
+from mesh.engines.file_map import first_few
+from mesh.model.bounds import cut_to_bytes
 
 _DENIED = r"(permission denied|not permitted|access is denied|EACCES|EPERM)"
+_NO_DISPLAY = (
+    r"(n.?t|unable to|failed to) (open|connect to)( the| an?)? (\w+ )?(display|x ?server|x11)"
+    r"|(requires|needs) an? (X11|X server|display)|\b(X11|X server|xcb|xvfb)\b.*(requir|fail|refus|not )"
+    r"|load the Qt platform plugin|\bDISPLAY\b.*(not set|missing)"
+)
 _SIGNS = (
+    (
+        _NO_DISPLAY,
+        "the program needs a display, so choose its headless mode in `run` or `env`",
+    ),
     (r"read-only file system|EROFS", "add the folder to `write`"),
     (
         r"name resolution|name or service not known|not resolve|getaddrinfo|unknown host",
@@ -27,6 +39,9 @@ _SIGNS = (
     (r"(variable|\$\w+).*(not set|unset|missing|not defined)", "add the variable to `env` or `pass_env`"),
 )
 _MAX_LINE = 500
+_LAST_LINES = 25
+_MAX_REASON_BYTES, _MAX_QUOTE_BYTES = 500, 200
+"""These leave space for the advice within the 1,000 bytes that the ledger keeps of a failure."""
 
 
 def remedy_for(line: str) -> str | None:
@@ -35,10 +50,37 @@ def remedy_for(line: str) -> str | None:
     return next(found, None)
 
 
-def advice(template: str, lines: Iterable[str]) -> str:
-    """Return the advice for a failure. `lines` is the program's output, with the last line first."""
-    table = f"[engines.command.{template}] in that node's mesh.toml"
-    settings = "`read`, `write`, `ports`, `env` or `sandbox = false`"
-    if remedy := next(filter(None, map(remedy_for, lines)), None):
-        return f"The sandbox may be the cause: {remedy}. Grant access with {settings} under {table}."
-    return f"If it works outside the sandbox, set {settings} under {table}."
+def advice(template: str, reason: str, lines: Sequence[str], refused: Sequence[str]) -> str:
+    """Return the message for a failure. `lines` is the program's output, and `refused` the paths that it could not read.
+
+    A refusal that the program has complained about comes first, because `reason` is often only its consequence. An early
+    complaint does not count, because the program has continued after it.
+    """
+    reason, table = cut_to_bytes(reason, _MAX_REASON_BYTES), _table(template)
+    lines = lines[-_LAST_LINES:]
+    output = "\n".join(lines)
+    line = next((line for line in reversed(lines) if remedy_for(line)), "")
+    # Programs continue without many of the system's settings, so an explicit complaint counts for more.
+    named = [path for path in refused if re.search(rf"{re.escape(path)}(?![\w/])", line or output)]
+    if named:
+        cause = f"The sandbox refused to read {_few(named)}: add that to `read`"
+    elif line:
+        quoted = cut_to_bytes(line.strip(), _MAX_QUOTE_BYTES)
+        cause = f'The sandbox probably refused something ("{quoted}"): {remedy_for(line)}'
+    else:
+        seen = f" The sandbox refused to read {_few(refused[::-1])}." if refused else ""
+        settings = "`read`, `write`, `ports`, `env` or `sandbox = false`"
+        return f"{reason}{seen} If it works outside the sandbox, set {settings} under {table}."
+    return f"{cause}, or set `sandbox = false` under {table}. {reason}".rstrip()
+
+
+def refusal_warning(template: str, refused: Sequence[str]) -> str:
+    return f"the sandbox refused to read {_few(refused)}. If the program needs that, add it to `read` under {_table(template)}"
+
+
+def _few(paths: Sequence[str]) -> str:
+    return cut_to_bytes(first_few(paths), _MAX_QUOTE_BYTES)
+
+
+def _table(template: str) -> str:
+    return f"[engines.command.{template}] in that node's mesh.toml"

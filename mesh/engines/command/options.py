@@ -2,10 +2,29 @@
 
 from __future__ import annotations
 
+import os
+import re
+from collections.abc import Sequence
+from pathlib import PurePath
+
 from mesh.engines.command.templates import BadArgument
 from mesh.engines.options import option
 from mesh.errors import ExitCode, MeshError
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.extensible import added
+from mesh.model.features import Feature
+
+TEMPLATE_FOR = {
+    ".pov": "povray",
+    ".kdenlive": "mlt",
+    ".mlt": "mlt",
+    ".sif": "synfig",
+    ".sifz": "synfig",
+    ".ffconcat": "ffmpeg",
+}
+"""The template that a file extension selects."""
+SHIPPED_VERSION = "shipped"
+"""The `version` of shipped templates. It must change when they render differently."""
 
 
 class BadArguments(MeshError):
@@ -14,9 +33,17 @@ class BadArguments(MeshError):
     exit_code = ExitCode.USAGE
 
 
+class BadAnimation(MeshError):
+    """The animation {text!r} is not a range that includes the frames {first} to {last}. Specify its first and last frame, as in --animation 1-240."""
+
+    exit_code = ExitCode.USAGE
+
+
 @dataclass(frozen=True, slots=True)
 class Options:
-    template: str = option("", "Command template from mesh.toml to render with.", metavar="NAME")
+    template: str = option(
+        "", "Command template to render with. Default: chosen by the file extension.", metavar="NAME"
+    )
     arguments: tuple[str, ...] = option(
         (), "Set an argument of the command. Can be repeated.", flag="set", metavar="NAME=VALUE"
     )
@@ -26,6 +53,29 @@ class Options:
         flag="with",
         metavar="PATTERN",
     )
+    animation: str = option(
+        "",
+        "The first and last frame of the whole animation, if you render only a part. Default: those of --frames.",
+        metavar="FIRST-LAST",
+        feature=Feature.SHIPPED_TEMPLATES,
+    )
+    shipped: bool = added(False, Feature.SHIPPED_TEMPLATES)
+    """Whether the job was planned with a template that comes with mesh."""
+    needs_view: bool = added(False, Feature.SHIPPED_TEMPLATES)
+    """Whether the scene finds its files only through the file map. It keeps older nodes from taking the job."""
+
+
+def template_name(options: Options, scene: str | os.PathLike[str]) -> str:
+    return options.template or TEMPLATE_FOR.get(PurePath(scene).suffix.lower(), "")
+
+
+def animation_of(options: Options, frames: Sequence[int]) -> tuple[int, int]:
+    """Return the animation's first and last frame. Raises BadAnimation."""
+    first, last = min(frames), max(frames)
+    found = re.fullmatch(r"([0-9]{1,9})-([0-9]{1,9})", options.animation or f"{first}-{last}")
+    if found is None or not int(found[1]) <= first <= last <= int(found[2]):
+        raise BadAnimation(text=options.animation[:40], first=first, last=last)
+    return int(found[1]), int(found[2])
 
 
 def chosen(options: Options) -> dict[str, str]:

@@ -1,33 +1,27 @@
-"""Runs the command of a job for each of its frames, and gives back what files it wrote."""
+"""Renders the frames of a job with its template's program, and returns the files that it wrote."""
 
 from __future__ import annotations
 
 import re
-import sys
-from collections import deque
+from bisect import bisect_left
+from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
-from mesh.engines.command.advice import advice, remedy_for
-from mesh.engines.command.options import BadArguments, Options, chosen
+from mesh.engines.command.advice import advice, refusal_warning
+from mesh.engines.command.options import BadArguments, Options, animation_of, chosen
+from mesh.engines.command.process import ProgramRun
+from mesh.engines.command.scene_files import STEM, JobPlaces
 from mesh.engines.command.templates import BadArgument, Template, program_name, template_of
-from mesh.engines.contract import Control, FailedHere, File, Files, Scene, Session
+from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
 from mesh.engines.payloads.complete import is_complete
 from mesh.engines.sandbox.launch import is_confined
-from mesh.engines.support.programs import run
-from mesh.model.bounds import cut_to_bytes
 from mesh.model.previews import IMAGE_EXTENSIONS
 from mesh.model.units import Unit
-from mesh.scenes.folder import scene_file
 from mesh.system import files as system_files
 
-_MAX_LOG_LINES = 200
-_MAX_REASON_BYTES = 700
-"""Leaves space for the advice within the 1,000 bytes that the ledger keeps of a failure."""
-_PERCENT = re.compile(r"(\d{1,3}(?:\.\d+)?) ?%")
 _CHECKED = frozenset(IMAGE_EXTENSIONS) - {".rgb"}
 """Raw pixels also have the extension .rgb, and a black frame of them would count as empty."""
-_STEM = "frame"
-"""What a command's output is called, without its ending: all that begins with it is named after the user's frame."""
 
 
 class NothingWritten(FailedHere):
@@ -38,46 +32,97 @@ class ImageCutOff(FailedHere):
     """{program} exited without an error, but its {file} is empty or cut off. Check the free space on that machine."""
 
 
+class OtherOutput(FailedHere):
+    """The template {name} writes {here} on this node, but the job expects {expected}. Use the same template on every machine."""
+
+
 class CommandSession(Session):
     def __init__(self, scene: Scene[Options]) -> None:
-        """Raises BadArguments where this machine's template is not as the job takes it to be."""
+        """Raises BadArguments if this machine's template does not suit the job, and the errors of `JobPlaces`."""
         self._scene = scene
+        self._name = scene.build.name.partition(" ")[0]
         self._template: Template = template_of(scene.build.place)
-        self._command(1, Path())
+        if scene.options.shipped and scene.picture.files != (f"*{self._template.output}",):
+            expected = ", ".join(scene.picture.files)
+            raise OtherOutput(name=self._name, here=f"*{self._template.output}", expected=expected)
+        self._animation = animation_of(scene.options, (scene.frames[0], scene.frames[-1]))
+        self._files = JobPlaces(scene)
+        self._run: ProgramRun | None = None
+        self._next: int | None = None
+        """The frame that the running program finishes next."""
+        self._warned: set[str] = set()
+        self._command(range(1, 2), Path())
 
     def render(self, unit: Unit, control: Control) -> Files:
-        folder = self._scene.work / str(unit.frame)
-        system_files.remove_tree(folder)  # of an attempt that was given up
+        """A failure among several frames may belong to another of them, so the frame is then tried alone."""
+        if unit.frame != self._next:
+            self._start(self._batch(unit.frame))
+        if self._run and len(self._run.frames) > 1:
+            with suppress(FailedHere, GivenUp):
+                return self._collect(unit, control)
+            if control.limit() <= unit.start:
+                raise GivenUp
+            self._start(range(unit.frame, unit.frame + 1))
+        return self._collect(unit, control)
+
+    def _batch(self, frame: int) -> range:
+        """Return the job's consecutive frames from this one on, as many as one process renders."""
+        frames, count = self._scene.frames, 1
+        at = bisect_left(frames, frame)
+        while count < min(self._template.batch, len(frames) - at) and frames[at + count] == frame + count:
+            count += 1
+        return range(frame, frame + count)
+
+    def _start(self, frames: range) -> None:
+        if self._run:
+            self._run.stop()
+            system_files.remove_tree(self._run.folder)
+        folder = self._scene.work / str(frames[0])
+        system_files.remove_tree(folder)
         folder.mkdir()
-        log: deque[str] = deque(maxlen=_MAX_LOG_LINES)
-        name = self._scene.build.name.partition(" ")[0]
-        watching = is_confined()
+        command = self._command(frames, folder)
+        self._run = ProgramRun(self._name, self._template, command, frames, folder, self._files)
 
-        def heard(line: str) -> None:
-            nonlocal watching
-            log.append(line)
-            if watching and remedy_for(line):  # a program that waits for a licence may never exit
-                watching = False
-                sys.stderr.write(f"mesh: {advice(name, [line])}\n")
-            for found in _PERCENT.findall(line)[-1:]:
-                control.progress(min(1.0, float(found) / 100))
-
+    def _collect(self, unit: Unit, control: Control) -> Files:
+        run, self._next = self._run, None
+        assert run is not None
         try:
-            run(self._command(unit.frame, folder), folder, unit, control, heard, self._template.env)
-            return Files(unit, tuple(self._written(folder)), "\n".join(log))
-        except FailedHere as error:
-            if not is_confined():
+            files = self._named(run.wait_for(unit, control), run, unit.frame)
+        except BaseException as error:
+            run.stop()
+            if not (isinstance(error, FailedHere) and is_confined()):
                 raise
-            reason = cut_to_bytes(str(error), _MAX_REASON_BYTES)
-            raise FailedHere(reason=f"{reason} {advice(name, reversed(log.copy()))}") from error
+            reason = advice(self._name, str(error), list(run.log), list(run.observer.refused))
+            raise FailedHere(reason=reason) from error
+        self._next = unit.frame + 1 if unit.frame + 1 in run.frames else None
+        self._warn(run, control)
+        log = [run.log.popleft() for _ in range(len(run.log))]
+        return Files(unit, tuple(files), "\n".join(log))
 
-    def _command(self, frame: int, folder: Path) -> tuple[str, ...]:
+    def _warn(self, run: ProgramRun, control: Control) -> None:
+        warnings = []
+        if refused := run.observer.refused_data():
+            warnings.append(refusal_warning(self._name, refused))
+        if run.watch and run.watch.problem:
+            warnings.append(
+                f"files that were not uploaded go unnoticed on this node, because {run.watch.problem}"
+            )
+        for warning in warnings:
+            if warning not in self._warned and len(self._warned) < 5:
+                self._warned.add(warning)
+                control.warn(warning)
+
+    def _command(self, frames: range, folder: Path) -> tuple[str, ...]:
         scene = self._scene
         given: dict[str, str | int] = {
-            "scene": str(scene_file(scene.folder, scene.entry)),
-            "folder": str(scene.folder),
-            "output": str(folder / f"{_STEM}{self._template.output}"),
-            "frame": frame,
+            "scene": self._files.scene,
+            "folder": self._files.folder,
+            "output": str(folder / f"{STEM}{self._template.output}"),
+            "frame": frames[0],
+            "start": frames[0],
+            "end": frames[-1],
+            "first": self._animation[0],
+            "last": self._animation[1],
             "width": scene.picture.width,
             "height": scene.picture.height,
             "threads": scene.threads,
@@ -87,22 +132,23 @@ class CommandSession(Session):
         except BadArgument as error:
             raise BadArguments(name=scene.options.template, reason=error) from None
 
-    def _written(self, folder: Path) -> list[File]:
-        """What a command wrote. Some number their output by themselves: where there is one of the right kind, it is the
-        frame. Raises NothingWritten, ImageCutOff."""
-        files = sorted(file for file in folder.rglob("*") if file.is_file())
+    def _named(self, files: Sequence[Path], run: ProgramRun, number: int) -> list[File]:
+        """Name a frame's files. If the program has numbered its output, that is the frame. Raises NothingWritten, ImageCutOff."""
         ending = self._template.output
         alike = [file for file in files if file.suffix == ending]
-        frame = folder / f"{_STEM}{ending}"
+        frame = run.folder / f"{STEM}{ending}"
         if frame not in alike:
-            if len(alike) != 1:
+            numbered = [file for file in alike if file.stem.removeprefix(STEM).lstrip("._-").isdecimal()]
+            if len(alike) != 1 and len(numbered) != 1:
                 raise NothingWritten(program=program_name(self._template), ending=ending)
-            (frame,) = alike
+            (frame,) = numbered or alike
         names: dict[str, Path] = {}
-        for file in sorted(files, key=lambda one: (one != frame, not one.name.startswith(_STEM))):
+        for file in sorted(files, key=lambda one: (one != frame, not one.name.startswith(STEM))):
             if file.suffix.lower() in _CHECKED and not is_complete(file):
                 raise ImageCutOff(program=program_name(self._template), file=file.name)
-            name = f"*{ending}" if file == frame else _beside(file, folder)
+            name = f"*{ending}" if file == frame else _beside(file, run.folder)
+            if self._template.batch > 1:  # the name must not depend on how the frames were grouped
+                name = re.sub(rf"[._-]?(?<!\d)0*{number}(?=\D*\.\w+$)", "", name, count=1)
             while name in names:
                 name = f"*.2{name[1:]}"
             names[name] = file
@@ -112,4 +158,4 @@ class CommandSession(Session):
 def _beside(file: Path, folder: Path) -> str:
     """The name of another file, such as a pass: `*.depth.exr`."""
     name = "-".join(file.relative_to(folder).parts)
-    return f"*{name.removeprefix(_STEM)}" if name.startswith(_STEM) else f"*.{name}"
+    return f"*{name.removeprefix(STEM)}" if name.startswith(STEM) else f"*.{name}"

@@ -1,7 +1,7 @@
 """Templates: what the owner of a node lets jobs run on it, and what jobs may fill in.
 
     [engines.command.povray]
-    run = ["povray", "+I{scene}", "+O{output}", "+W{width}", "+H{height}", "+K{frame}", "+Q{quality}", "-D"]
+    run = ["povray", "+I{scene}", "+O{output}", "+W{width}", "+H{height}", "+SF{frame}", "+Q{quality}", "-D"]
     output = ".png"
     [engines.command.povray.arguments]
     quality = { from = 0, to = 11, default = 9 }
@@ -15,12 +15,13 @@ import json
 import re
 import reprlib
 import string
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import asdict, field
 from pathlib import PurePath
 from typing import Any
 
-from mesh.config.values import Reader, flag
+from mesh.config.values import Reader, flag, integer
 from mesh.engines.command import grant_values
 from mesh.engines.grants import NO_GRANTS, Grants
 from mesh.engines.sandbox.setting import KEY as SANDBOX
@@ -35,10 +36,30 @@ _VERSION = re.compile(r"[A-Za-z0-9.+_-]{0,20}")
 _FORMAT = re.compile(r"(0\d{1,2}d)?")
 _TEXT = r"\w[\w .,:+=-]{0,255}"
 """What texts are like where the owner says nothing: none can be taken for an option, or for a path."""
-_KEYS = ("run", "output", "version", "arguments", "gpu", "read", "write", "ports", "env", "pass_env", SANDBOX)
+_KEYS = (
+    "run",
+    "output",
+    "version",
+    "arguments",
+    "gpu",
+    "read",
+    "write",
+    "ports",
+    "env",
+    "pass_env",
+    SANDBOX,
+    "batch",
+    "whole",
+    "scan",
+    "watch",
+    "fails_on",
+    "options_for",
+)
 
-GIVEN = ("scene", "folder", "output", "frame", "width", "height", "threads")
-"""What every command can be told: the scene file, its folder, where to write to ..."""
+_RESERVED = ("scene", "folder", "output", "frame", "width", "height", "threads")
+_FRAMES = ("frame", "start", "end", "first", "last")
+GIVEN = (*_RESERVED, *_FRAMES[1:])
+"""The built-in placeholders. An owner's argument takes precedence over one that is not reserved."""
 
 
 class BadArgument(ValueError):
@@ -90,6 +111,23 @@ class Template:
     """Variables for the program alone. The renderer process that starts it does not use them."""
     pass_env: tuple[str, ...] = ()
     """Variables that the program inherits from the node."""
+    batch: int = 1
+    """The most frames that one process renders."""
+    whole: bool = False
+    """The job is a single movie, and has no frames to choose from."""
+    scan: bool = False
+    """The files that the scene names are uploaded with it."""
+    watch: bool = True
+    """The files that the program misses are noticed."""
+    fails_on: str = ""
+    """A regular expression. A line of output that contains it fails the frame."""
+    options_for: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    """Words that follow the program if the scene has this file extension."""
+
+    def uses(self, placeholder: str) -> bool:
+        """Return whether the command has this built-in placeholder."""
+        names = (name for word in self.run[1:] for _, name, _, _ in string.Formatter().parse(word))
+        return placeholder not in self.arguments and placeholder in names
 
     def fill_in(self, given: Mapping[str, str | int], chosen: Mapping[str, str]) -> tuple[str, ...]:
         """The command. `given` are values for `GIVEN`, `chosen` the job's own. Raises KeyError for an argument that is not
@@ -109,7 +147,8 @@ class Template:
             raise BadArgument(
                 f"it has no argument named {', '.join(sorted(unknown))} (its arguments: {there})"
             )
-        return (self.run[0], *(word.format_map(values) for word in self.run[1:]))
+        options = self.options_for.get(PurePath(str(given.get("scene"))).suffix.lower(), ())
+        return (self.run[0], *options, *(word.format_map(values) for word in self.run[1:]))
 
 
 def read_templates(settings: Mapping[str, object]) -> dict[str, Template]:
@@ -132,9 +171,7 @@ def template_of(text: str) -> Template:
         for name, argument in said["arguments"].items()
     }
     run, grants, inherited = tuple(said["run"]), Grants.from_json(said["grants"]), tuple(said["pass_env"])
-    return Template(
-        run, said["output"], said["version"], arguments, said["gpu"], grants, said["env"], inherited
-    )
+    return Template(**said | {"run": run, "arguments": arguments, "grants": grants, "pass_env": inherited})
 
 
 # --- reading mesh.toml ------------------------------------------------------------------------------------
@@ -192,7 +229,7 @@ def _read_template(name: str, table: object, *, sandboxed: bool) -> Template:
     if "{" in run[0]:
         raise reader.wrong("run", f"its program is {run[0]!r}", "a program name or a full path")
     for word in run[1:]:
-        _check_word(reader, word, (*GIVEN, *read))
+        _check_word(reader, word, tuple(read))
     output = reader.text("output", _ENDING, "the file extension of the output, such as .png")
     version = reader.text("version", _VERSION, "up to 20 letters, digits, dots and dashes", "")
     grants = Grants(
@@ -207,11 +244,40 @@ def _read_template(name: str, table: object, *, sandboxed: bool) -> Template:
     env = reader.value("env", grant_values.variables, {})
     inherited = reader.value("pass_env", grant_values.names, [])
     gpu = reader.value("gpu", flag, default=False)
-    return Template(tuple(run), output, version, read, gpu, grants, env, inherited)
+    template = Template(
+        *(tuple(run), output, version, read, gpu, grants, env, inherited),
+        batch=reader.value("batch", integer(1, 10_000), 1),
+        whole=reader.value("whole", flag, default=False),
+        scan=reader.value("scan", flag, default=False),
+        # A watched program cannot gain rights, which an AppImage or sudo needs outside the sandbox.
+        watch=reader.value("watch", flag, grants.sandbox),
+        fails_on=reader.value("fails_on", _expression, ""),
+        options_for=reader.value("options_for", _words_by_extension, {}),
+    )
+    if template.batch > 1 and not template.uses("end"):
+        raise reader.wrong("batch", "`run` has no {end}", "a command that renders from {start} to {end}")
+    return template
 
 
-def _check_word(reader: _Reader, word: str, names: tuple[str, ...]) -> None:
-    """That nothing is filled in but what there is, and numbers of frames in so many digits."""
+def _expression(value: object) -> str:
+    with suppress(re.error):
+        if isinstance(value, str):
+            return re.compile(value).pattern
+    raise ValueError("a regular expression, such as 'ERROR|cannot load'")
+
+
+def _words_by_extension(value: object) -> dict[str, list[str]]:
+    if isinstance(value, dict) and all(
+        _ENDING.fullmatch(key) and isinstance(words, list) and all(isinstance(word, str) for word in words)
+        for key, words in value.items()
+    ):
+        return {key.lower(): words for key, words in value.items()}
+    raise ValueError('a list of words for each file extension, such as { ".txt" = ["-f", "concat"] }')
+
+
+def _check_word(reader: _Reader, word: str, arguments: tuple[str, ...]) -> None:
+    """Check that every placeholder exists, and that only frame numbers have a format."""
+    names = tuple(dict.fromkeys((*GIVEN, *arguments)))
     allowed = ", ".join(f"{{{name}}}" for name in names) + ", {frame:04d}; write {{ for a brace"
     try:
         parts = list(string.Formatter().parse(word))
@@ -220,7 +286,7 @@ def _check_word(reader: _Reader, word: str, names: tuple[str, ...]) -> None:
     for _, name, form, conversion in parts:
         if name is None:
             continue
-        formed = form and (name != "frame" or _FORMAT.fullmatch(form) is None)
+        formed = form and (name not in _FRAMES or name in arguments or _FORMAT.fullmatch(form) is None)
         if name not in names or formed or conversion:
             raise reader.wrong("run", f"{word!r} contains an unknown placeholder or format", allowed)
 
@@ -228,7 +294,7 @@ def _check_word(reader: _Reader, word: str, names: tuple[str, ...]) -> None:
 def _read_argument(reader: _Reader, name: str, table: object) -> Argument:
     path = f"arguments.{name}"
     kinds = "{ from = 0, to = 11 }, { choices = [...] } or { text = 'a regular expression' }, and a default"
-    if _ARGUMENT.fullmatch(name) is None or name in GIVEN:
+    if _ARGUMENT.fullmatch(name) is None or name in _RESERVED:
         raise reader.wrong(
             path,
             "its name cannot be used",

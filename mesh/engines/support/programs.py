@@ -12,7 +12,9 @@ import subprocess
 import sys
 import threading
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import nullcontext
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import psutil
 
@@ -21,6 +23,11 @@ from mesh.engines.support.exit_status import describe_exit
 from mesh.model.units import Unit
 from mesh.system import commands, processes
 
+if TYPE_CHECKING:
+    from mesh.system.interface import FileWatch
+
+_AFTER_PREFIX = "MESH_PROGRAM_"
+"""See `FileWatch.starting`."""
 _LOOK_SECONDS = 0.1
 """Between two looks whether the unit is still wanted."""
 _LAST_WORDS_SECONDS = 5.0
@@ -49,22 +56,30 @@ def run(
     control: Control,
     heard: Callable[[str], None],
     variables: Mapping[str, str] | None = None,
+    watch: FileWatch | None = None,
+    is_over: Callable[[], bool] = lambda: False,
 ) -> None:
     """Run `command` in `folder` until it ends. `heard` gets each line that it writes, which go to the log as well.
-    `variables` are added to its environment.
+    `variables` are added to its environment, and `watch` follows its file access. Once `is_over` returns True, the program is ended, but
+    never this process with it.
 
     Raises GivenUp, ProgramMissing, and ProgramFailed where it says that it failed.
     """
     name = Path(command[0]).name
     try:
-        process = processes.start(
-            commands.runnable(command),
-            cwd=folder,
-            env={**os.environ, **variables} if variables else None,
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT,
-        )
+        # Behind the watch's prefix, a program that does not exist would be mistaken for one that crashed.
+        starting = watch.starting() if watch and os.path.exists(command[0]) else nullcontext(((), ()))
+        with starting as (prefix, inherited):
+            own = {(_AFTER_PREFIX if prefix else "") + key: value for key, value in (variables or {}).items()}
+            process = processes.start(
+                (*prefix, *commands.runnable(command)),
+                cwd=folder,
+                env={**os.environ, **own} if own else None,
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+                inherit=inherited,
+            )
     except OSError as error:
         raise ProgramMissing(program=name, reason=error.strerror or error) from error
     said: list[str] = [""]
@@ -77,14 +92,14 @@ def run(
     reader.start()
     try:
         while process.poll() is None:
-            if control.limit() <= unit.start:
+            if control.limit() <= unit.start or is_over():
                 raise GivenUp
             try:
                 process.wait(_LOOK_SECONDS)
             except subprocess.TimeoutExpired:
                 continue
     finally:
-        _end(process)
+        _end(process, may_end_all=control.limit() <= unit.start or not is_over())
         reader.join(_LAST_WORDS_SECONDS)
     status = process.returncode
     if status:
@@ -92,7 +107,7 @@ def run(
         raise ProgramFailed(program=name, how=describe_exit(status), words=words)
 
 
-def _end(process: subprocess.Popen[bytes]) -> None:
+def _end(process: subprocess.Popen[bytes], *, may_end_all: bool) -> None:
     """It and all that it started: many a renderer is a script that starts another. A confined process is not told whom that
     started; then all of them end with it, and the next unit gets a new one."""
     if process.poll() is None:
@@ -101,7 +116,10 @@ def _end(process: subprocess.Popen[bytes]) -> None:
         except psutil.NoSuchProcess:
             family = []
         except PermissionError:
-            processes.kill_own_group()
+            if may_end_all:
+                processes.kill_own_group()
+            processes.kill(process)
+            family = []
         for one in family:
             try:
                 one.kill()

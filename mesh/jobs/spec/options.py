@@ -14,6 +14,7 @@ from mesh.api.plain_options import check_resolution, options_from
 from mesh.engines.contract import Engine
 from mesh.engines.registry import engine, engines
 from mesh.errors import Mistakes
+from mesh.jobs.files.restrictions import runs_template
 from mesh.jobs.spec import values
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec, is_built_in_config
 from mesh.jobs.spec.keys import Key, PathBase, declared_keys, engine_keys
@@ -86,8 +87,9 @@ def guess_engine(name: str | None, files: Iterable[str | Path]) -> Engine[Any]:
         if engine(name).internal:
             raise BadSpec(reason=f"{name} renders no scenes; see `mesh encode --help`")
         return engine(name)
-    suffixes = (Path(file).suffix.lower() for file in files)
-    return next((one for suffix in suffixes for one in engines() if suffix in one.endings), engines()[0])
+    # A template's file may be the value of an option, as in `--with room.pov shot.blend`.
+    found = (one for file in files for one in engines() if Path(file).suffix.lower() in one.endings)
+    return min(found, key=lambda one: runs_template(one.name), default=engines()[0])
 
 
 def is_container(file: str | Path, extension: str, engine_name: str | None) -> bool:

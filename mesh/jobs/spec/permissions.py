@@ -41,7 +41,10 @@ def permission_needs(
         if one.permission is Permission.SCRIPTS and value:
             yield PermissionNeed(one.flag, one.permission, "allow scripts")
         elif one.permission is Permission.TEMPLATE:
-            yield PermissionNeed(one.flag, one.permission, f"run the command template {value!r}", value)
+            for name in dict.fromkeys(
+                renderer.for_scene(options, file).template for file in spec.files or ("",)
+            ):
+                yield PermissionNeed(one.flag, one.permission, f"run the command template {name!r}", name)
     for name, one in FIELDS.items():
         value = getattr(spec, name)
         # The caller sets `folder`, and the options were examined above.

@@ -24,7 +24,7 @@ from mesh.model.alerts import SendResult
 from mesh.model.doctor import CheckResult, failed, from_error, passed, warned
 from mesh.model.words import listed, size
 from mesh.node.membership.local_member import saved_standing
-from mesh.node.rendering.installed import withheld
+from mesh.node.rendering.installed import limit_problem, withheld
 from mesh.node.storage.disk_space import disk_spaces, nearest_existing
 from mesh.system import commands, diagnostics, sandbox
 from mesh.system import paths as system_paths
@@ -191,6 +191,9 @@ def check_engines(paths: Paths, config: NodeConfig, builds: Sequence[EngineBuild
                 f"[engines.{engine.name}] is set, but no working {engine.name} renderer was found.",
                 f"Correct the programs in that table of {paths.config_file} and {RESTART}. {engine.how_to_install('')}".strip(),
             )
+    if problem := limit_problem(config.engines)[1]:
+        message, _, fix = problem.rpartition(". ")
+        yield warned("engines", f"{message}.", fix)
     names = [one.build if one.build.startswith(one.name) else f"{one.name} {one.build}" for one in builds]
     limits = (
         " It runs from the Blender extension, which renders no glTF scenes and encodes no movies."

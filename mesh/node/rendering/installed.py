@@ -16,6 +16,7 @@ from mesh.engines.sandbox.setting import exempt_builds, offers_of, unsandboxed
 from mesh.errors import BadConfig
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.needs import is_for_addons
+from mesh.model.words import listed
 from mesh.system import sandbox
 from mesh.wire.codec import encode_record
 from mesh.wire.gossip import MOST_BUILDS, EngineBuild
@@ -25,6 +26,8 @@ logger = logging.getLogger(__name__)
 _ROOM = 400
 """Bytes available for all builds in the node's metadata, which must fit into one datagram."""
 _MAX_OFFERS, _MAX_MORE_OFFERS = 8, 32
+_RANKS, _OTHERS = {"builtin": 0, "movie": 0, "jpeg2000": 0, "blender": 1, "command": 3}, 2
+"""The order in which engines get that room."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,23 +80,43 @@ def installed_engines(
                 hint=f"Available engines: {', '.join(known)}.",
             )
         _warn_once(f"[engines.{name}] in mesh.toml is ignored, because that engine is not installed here")
-    found: list[Installed] = []
-    room = _ROOM
+    found, left_out = _within_limit(settings, without)
+    if left_out:
+        _warn_once(_beyond_limit(left_out))
+    return tuple(_with_more_offers(found))
+
+
+def limit_problem(settings: Mapping[str, Mapping[str, object]]) -> tuple[list[EngineBuild], str]:
+    """Return the builds that this machine cannot announce, and a message about them if there are any. Raises BadConfig."""
+    _, left_out = _within_limit(settings, ())
+    return left_out, _beyond_limit(left_out) if left_out else ""
+
+
+def _beyond_limit(left_out: list[EngineBuild]) -> str:
+    return (
+        f"This machine does not offer {listed([f'{one.name} {one.build}' for one in left_out])}, because a node announces "
+        f"at most {MOST_BUILDS} renderers, and fewer if their names are long. Remove unused templates or versions."
+    )
+
+
+def _within_limit(
+    settings: Mapping[str, Mapping[str, object]], without: Collection[str]
+) -> tuple[list[Installed], list[EngineBuild]]:
+    """Return the builds that fit into the announcement, and the others."""
+    every: list[Installed] = []
     for engine in engines():
         table = settings.get(engine.name, {})
         for build in exempt_builds(engine, table) if engine.name in without else engine.builds(table):
             offers = offers_of(engine.name, build, table)
             basic = tuple(one for one in offers if not is_for_addons(one))[: _MAX_OFFERS + _MAX_MORE_OFFERS]
             told = EngineBuild(engine.name, build.name, basic[:_MAX_OFFERS], basic[_MAX_OFFERS:])
-            one = Installed(told, build)
-            room -= len(encode_record(one.told))
-            if room >= 0 and len(found) < MOST_BUILDS:
-                found.append(one)
-            else:
-                _warn_once(
-                    f"{engine.name} {build.name} is not offered: this node can announce only {len(found)} renderers"
-                )
-    return tuple(_with_more_offers(found))
+            every.append(Installed(told, build))
+    room, kept = _ROOM, list[Installed]()
+    for one in sorted(every, key=lambda one: _RANKS.get(one.told.name, _OTHERS)):
+        if (size := len(encode_record(one.told))) <= room and len(kept) < MOST_BUILDS:
+            room -= size
+            kept.append(one)
+    return [one for one in every if one in kept], [one.told for one in every if one not in kept]
 
 
 def _with_more_offers(found: list[Installed]) -> Iterator[Installed]:

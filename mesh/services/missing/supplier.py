@@ -23,6 +23,7 @@ from mesh.api.bodies.missing import (
 from mesh.engines.file_map import first_few
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.files.lookup import LocalMatch, look_up
+from mesh.jobs.files.restrictions import runs_template
 from mesh.model.features import Feature
 from mesh.model.frames import format_frames
 from mesh.model.ids import Digest, JobId, NodeId, short
@@ -187,7 +188,9 @@ class Supplier:
         # The first report of a path is about the frame that looked for it. A renderer repeats it for later frames.
         frames = {path: one.frame for one in reversed(current) for path in one.paths if path not in states}
         if frames and (source := self._source(view)):
-            own = {path for one in current if one.node == self._node.me for path in one.paths}
+            # A template's program may be anything, so only the user can confirm what it asks for.
+            trusted = () if runs_template(view.manifest.engine) else current
+            own = {path for one in trusted if one.node == self._node.me for path in one.paths}
             if await self._answer(view, source, frames, own):
                 return
         if len(current) < len(view.missing):
@@ -288,13 +291,14 @@ class Supplier:
         members = (
             (share.node, self._node.members.view(share.node)) for share in view.shares if share.buckets
         )
-        older = {
-            node for node, member in members if member and not member.meta.features & Feature.ADDED_FILES
-        }
+        is_template = runs_template(view.manifest.engine)
+        feature = Feature.SHIPPED_TEMPLATES if is_template else Feature.ADDED_FILES
+        releases = "releases before 0.4.0" if is_template else "release 0.1.0"
+        older = {node for node, member in members if member and not member.meta.features & feature}
         _, results = self._views.results(view.job, 0, view.buckets_total * 2) if older else (0, ())
         if frames := sorted({result.unit.frame for result in results if result.renderer in older}):
             text = (
-                "nodes of release 0.1.0 do not notice missing files, so some frames may lack a file that was added later. "
+                f"nodes of {releases} do not notice missing files, so some frames may lack a file that was added later. "
                 f"Render them again with `mesh rerender {short(view.job)} --frames {format_frames(frames)}`"
             )
             self._node.feed(sched.ReportWarning(view.job, text))

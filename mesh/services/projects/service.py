@@ -18,8 +18,9 @@ from mesh.api.bodies.plans import PlanSummary
 from mesh.api.bodies.projects import ProjectJob, ProjectJobRequest, UploadedProject
 from mesh.api.errors import BadRequest
 from mesh.api.plain_options import check_resolution
-from mesh.engines.registry import renderers
+from mesh.engines.registry import engine_for, renderers
 from mesh.identity.roles import Right
+from mesh.jobs.files.restrictions import runs_template
 from mesh.jobs.inputs.archives.layout import CHECKSUMS, DESCRIPTION
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.parts import with_terms
@@ -319,6 +320,8 @@ def _survey(key: str, project: _Project) -> UploadedProject:
         tuple(one.as_posix() for one in visible if one.suffix.lower() in extensions)
         for extensions in (_endings(), SOUND_EXTENSIONS, SUBTITLE_EXTENSIONS)
     )
+    # The edit or the POV-Ray files in a Blender project are no reason to ask which scene is meant.
+    scenes = tuple(one for one in scenes if not runs_template(engine_for(Path(one)).name)) or scenes
     return UploadedProject(
         key, scenes, len(sizes), sum(sizes.values()), sounds, archive, subtitles, _addons(visible)
     )

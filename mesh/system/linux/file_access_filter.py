@@ -38,6 +38,7 @@ CALLS = {
 """The reported calls, by their x86-64 numbers."""
 AT_EMPTY_PATH = 0x1000
 
+_FOR_PROGRAM = "MESH_PROGRAM_"
 _X86_64 = 0xC000003E
 _SECCOMP, _SET_MODE_FILTER, _SET_NO_NEW_PRIVS = 317, 1, 38
 _NEW_LISTENER, _WAIT_KILLABLE = 1 << 3, 1 << 5
@@ -84,6 +85,8 @@ def main(descriptor: str, *command: str) -> None:
             os.close(listener)
     for number in (signal.SIGPIPE, signal.SIGXFSZ):  # Python ignores them, and the command would inherit that
         signal.signal(number, signal.SIG_DFL)
+    for name in [name for name in os.environ if name.startswith(_FOR_PROGRAM)]:
+        os.environ[name.removeprefix(_FOR_PROGRAM)] = os.environ.pop(name)
     try:
         os.execvp(command[0], command)
     except OSError as error:

@@ -12,9 +12,8 @@ from mesh.engines.blender.baking import archive
 from mesh.engines.blender.file_monitor import FileMonitor
 from mesh.engines.blender.frame_log import LogSplitter
 from mesh.engines.blender.program import BlenderDied, BlenderFailed
-from mesh.engines.blender.scene_view import cache_folder
 from mesh.engines.blender.session import FrameFailed, HangWatch, start_blender
-from mesh.engines.blender.settings import BakeOptions, Options
+from mesh.engines.blender.settings import BakeOptions, Options, cache_folder
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
 from mesh.model.frames import FrameSet
 from mesh.model.lineage import STATE_BYTES

@@ -12,9 +12,8 @@ from pathlib import Path
 from mesh.engines.bakes import CACHE_FILE
 from mesh.engines.blender.baking import archive
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
-from mesh.engines.blender.scene_view import cache_folder
 from mesh.engines.blender.session import BlenderSession, FrameFailed, HangWatch
-from mesh.engines.blender.settings import BakeOptions, Options
+from mesh.engines.blender.settings import BakeOptions, Options, cache_folder
 from mesh.engines.contract import Control, FailedHere, Files, InputFrame, Scene
 from mesh.model.units import Unit
 from mesh.system import files

@@ -10,7 +10,7 @@ from typing import Any
 from mesh.engines.bakes import BakeJob
 from mesh.engines.blender.baking.archive import BadCache, extract
 from mesh.engines.blender.program import Program
-from mesh.engines.blender.scene_view import cache_folder
+from mesh.engines.blender.settings import cache_folder
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.lineage import continues
 from mesh.system.staging import staging_folder

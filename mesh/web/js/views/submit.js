@@ -18,7 +18,7 @@ import { bakeRequest, drawFields, inWordsOfTheForm, isBlend, jobSpec, submitter 
 const TITLE = "Submit a job";
 /** The page shows the job's current machines, with buttons, in place of this note. */
 const MACHINES_NOTE = /^\d+ of \d+ machines? can render it/;
-const EXTENSIONS = [".blend", ".glb", ".gltf", ".zip"];
+const EXTENSIONS = [".blend", ".glb", ".gltf", ".kdenlive", ".mlt", ".pov", ".sif", ".sifz", ".ffconcat", ".zip"];
 
 /** @param {AbortSignal} signal */
 export function open(signal) {
@@ -87,7 +87,7 @@ class SubmitView {
         const project = await uploadProject(upload.file, onprogress, upload.stop.signal);
         if (project?.scenes.length === 0 && !project.archive) {
           discardProject(project);
-          throw new ApiError(`${upload.file.name} contains no .blend, .glb or .gltf file.`, 400);
+          throw new ApiError(`${upload.file.name} contains no .blend or other scene file.`, 400);
         }
         Object.assign(upload, { project });
       } catch (error) {
@@ -214,7 +214,7 @@ function onlyScene(files) {
   const [file] = files;
   if (files.length > 1) throw new ApiError("Drop one file. If the scene needs several, zip its folder first.", 400);
   if (EXTENSIONS.some((extension) => file.name.toLowerCase().endsWith(extension))) return file;
-  throw new ApiError(`${file.name} is not a .blend, .glb, .gltf or .zip file. If it is a folder, zip it first.`, 400);
+  throw new ApiError(`${file.name} is not a ${EXTENSIONS.join(", ")} file. If it is a folder, zip it first.`, 400);
 }
 
 /** @param {Api.PlanSummary} plan */

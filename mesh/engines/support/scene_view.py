@@ -1,7 +1,7 @@
 """A folder of links that shows a job's files under the paths that they have on the submitter's machine.
 
-Blender opens the scene in this view, so every relative path resolves as it does at home. A folder is a single link to the
-unpacked scene, unless it leads to the .blend or to a file that has another name in the job's tree.
+A renderer opens the scene in this view, so every relative path resolves as it does at home. A folder is a single link to the
+unpacked scene, unless it leads to the scene file or to a file that has another name in the job's tree.
 """
 
 from __future__ import annotations
@@ -14,7 +14,6 @@ import posixpath
 from contextlib import suppress
 from pathlib import Path
 
-from mesh.engines.blender.inside.volumes import MAPPED_SUFFIX
 from mesh.engines.contract import FailedHere
 from mesh.engines.file_map import (
     MAP_FILE,
@@ -30,6 +29,9 @@ from mesh.scenes.folder import scene_file
 from mesh.system import files as system_files
 from mesh.system import paths
 from mesh.system.staging import new_folder
+
+_MAPPED_SUFFIX = ".json"
+"""Blender reads `FileMap.mapped` from the file that is named like the view's root, with this suffix."""
 
 
 class PathRefused(FailedHere):
@@ -54,11 +56,6 @@ def default_map(home: str, entry: str) -> FileMap:
     return FileMap(home, normalized(f"{home}/{entry}"), home)
 
 
-def cache_folder(scene: Path) -> Path:
-    """Return the folder in which Blender keeps the disk caches of a .blend."""
-    return scene.with_name(f"blendcache_{scene.stem}")
-
-
 class SceneView:
     def __init__(self, folder: Path, file_map: FileMap, work: Path) -> None:
         """Create a view of the scene unpacked in `folder`, in a new folder below `work`. Raises BadFileMap, NoRoomForView, NotOfScene, PathRefused."""
@@ -67,7 +64,7 @@ class SceneView:
         self.root = os.path.join(os.path.realpath(new_folder(work)), "disk")
         """The folder that stands for the root of the submitter's file system."""
         try:
-            Path(self.root + MAPPED_SUFFIX).write_text(json.dumps(file_map.mapped))
+            Path(self.root + _MAPPED_SUFFIX).write_text(json.dumps(file_map.mapped))
             self._check_longest_path()
             self._link(file_map.home, self.folder)
             self._expand(posixpath.dirname(file_map.scene))

@@ -1,0 +1,174 @@
+"""Plans a template's job: its template, its frames and the files that are uploaded."""
+
+from __future__ import annotations
+
+import glob
+import json
+import os
+import posixpath
+from dataclasses import replace
+from pathlib import Path, PurePath
+
+from mesh.config.node_files import node_file_test
+from mesh.engines.command.options import BadArguments, Options, animation_of, chosen, template_name
+from mesh.engines.command.scenes import scan_scene
+from mesh.engines.command.scenes.scan import COPIES_FILE, SceneScan
+from mesh.engines.command.shipped import is_replaced, known_templates
+from mesh.engines.command.templates import GIVEN, BadArgument, Template
+from mesh.engines.contract import Needed, Plan, Wish
+from mesh.engines.file_map import FileMap, TreeNames, take_inventory
+from mesh.engines.support.folders import left_out_notes, walk_files
+from mesh.errors import ExitCode, MeshError
+from mesh.model.traits import Picture
+from mesh.scenes.pack import counted, listed
+from mesh.scenes.project import is_inside, project_of
+from mesh.system import paths
+
+_SIZE = (1920, 1080)
+_ABOVE = 2
+"""How many folders above the scene's own belong to its project, as for Blender."""
+
+
+class NoTemplate(MeshError):
+    """This machine's mesh.toml has no command {name!r}. Available: {known}. Choose one with --template. A command is a table such as [engines.command.vray], which must be the same on every node that has the program."""
+
+    exit_code = ExitCode.USAGE
+
+
+class NothingLikeIt(MeshError):
+    """No file next to {scene} matches {pattern!r}. Set --with to a name or a pattern inside the scene's folder, such as textures or 'maps/*.png'."""
+
+    exit_code = ExitCode.USAGE
+
+
+class NotForTemplate(MeshError):
+    """{option} cannot be used here, because {reason}."""
+
+    exit_code = ExitCode.USAGE
+
+
+class ClipsMissing(MeshError):
+    """{scene} uses {count} that cannot be found: {names}. Restore or relink them, or use --allow-missing to render without them."""
+
+
+def plan_job(wish: Wish[Options]) -> Plan[Options]:
+    name, templates = template_name(wish.options, wish.scene), known_templates(wish.settings)
+    template = templates.get(name)
+    if template is None:
+        raise NoTemplate(name=name, known=", ".join(templates))
+    scene = Path(os.path.abspath(wish.scene))
+    scan = scan_scene(scene, wish) if template.scan else SceneScan(wish)
+    frames = (1,) if template.whole else wish.frames or scan.frames or (1,)
+    options = replace(
+        wish.options,
+        template=name,
+        extra=(),
+        animation=wish.options.animation or _animation(template, frames),
+        shipped=not is_replaced(name, wish.settings),
+    )
+    problems = _check(wish, options, template, frames)
+    skipped: list[str] = []
+    by_hand: dict[str, None] = {}
+    for pattern in wish.options.extra:
+        try:
+            by_hand |= dict.fromkeys(_like(scene, pattern, skipped))
+        except MeshError as error:
+            problems.append(error)
+    notes, missing = left_out_notes(skipped, list(by_hand)), list(scan.missing)
+    if missing and wish.allow_missing:
+        notes = [*notes, f"rendering without these missing files: {listed(list(scan.missing.values()))}"]
+    elif missing:
+        names, wanted = listed(list(scan.missing.values())), list(map(glob.escape, missing))
+        problems.append(
+            ClipsMissing(scene=scene.name, count=counted(missing, "file"), names=names, wanted=wanted)
+        )
+    sent = dict.fromkeys((str(scene), *by_hand, *scan.files, *(() if wish.allow_missing else missing)))
+    home = posixpath.commonpath({posixpath.dirname(paths.portable(file)) for file in sent})
+    tree, project = TreeNames(home, (COPIES_FILE,)), project_of(scene, _ABOVE)
+    files = tuple(
+        Needed(
+            tree.add(paths.portable(file)),
+            Path(file),
+            optional=file in scan.missing,
+            as_written=scan.missing.get(file, ""),
+        )
+        for file in sent
+    )
+    folders = dict.fromkeys(map(os.path.dirname, (str(scene), *scan.files)))
+    return Plan(
+        files,
+        frames,
+        Picture(*(wish.size or scan.size or _SIZE), files=(f"*{template.output}",)),
+        replace(options, needs_view=bool(tree.stored or scan.copies)),
+        project=project,
+        notes=tuple(notes),
+        problems=tuple(problems),
+        name=f"{scene.stem[:90]}{template.output}" if template.whole else "",
+        file_map=FileMap(
+            home,
+            paths.portable(str(scene)),
+            paths.portable(str(project)),
+            stored=tree.stored,
+            absent=list(map(paths.portable, missing)),
+            inventory=take_inventory(one for one in folders if is_inside(project, one)),
+        ),
+        generated={COPIES_FILE: json.dumps(scan.copies).encode()} if scan.copies else {},
+        patterns=(*(_place(scene, pattern) for pattern in wish.options.extra), *scan.patterns),
+    )
+
+
+def _animation(template: Template, frames: tuple[int, ...]) -> str:
+    """The job keeps this range when only some of its frames are rendered again.
+
+    A single frame ends an animation that begins at 1, because programs divide by the animation's length.
+    """
+    if not (template.uses("first") or template.uses("last")):
+        return ""
+    first, last = min(frames), max(frames)
+    return f"{first if first < last else min(first, 1)}-{last}"
+
+
+def _check(
+    wish: Wish[Options], options: Options, template: Template, frames: tuple[int, ...]
+) -> list[MeshError]:
+    problems: list[MeshError] = []
+    try:
+        template.fill_in(dict.fromkeys(GIVEN, 1), chosen(options))
+    except BadArgument as error:
+        problems.append(BadArguments(name=options.template, reason=error))
+    try:
+        animation_of(options, frames)
+    except MeshError as error:
+        problems.append(error)
+    whole = f"the template {options.template} renders the whole file as one movie, at its own size"
+    if template.whole and wish.frames not in (None, (1,)):
+        problems.append(NotForTemplate(option="--frames", reason=whole))
+    if template.whole and wish.size and not template.uses("width"):
+        problems.append(NotForTemplate(option="--resolution", reason=whole))
+    if wish.options.animation and not _animation(template, frames):
+        reason = f"the template {options.template} has neither {{first}} nor {{last}}"
+        problems.append(NotForTemplate(option="--animation", reason=reason))
+    return problems
+
+
+def _place(scene: Path, pattern: str) -> str:
+    """See `Plan.patterns`."""
+    folder = str(scene.parent)
+    is_folder = os.path.isdir(os.path.join(folder, pattern))
+    return os.path.normpath(os.path.join(glob.escape(folder), glob.escape(pattern) if is_folder else pattern))
+
+
+def _like(scene: Path, pattern: str, skipped: list[str]) -> list[str]:
+    """Return the files that a pattern of --with names. Adds the folders that it leaves out to `skipped`. Raises NothingLikeIt."""
+    folder, inside = scene.parent, PurePath(pattern)
+    if inside.anchor or ".." in inside.parts or not pattern:
+        raise NothingLikeIt(scene=scene.name, pattern=pattern)
+    if (folder / pattern).is_dir():
+        found = sorted(walk_files(str(folder / pattern), skipped.append, hidden=True))
+    else:
+        found = sorted(str(file) for file in folder.glob(pattern) if file.is_file())
+    is_node_file = node_file_test(scene)
+    found = [file for file in found if not is_node_file(file)]
+    if not found:
+        raise NothingLikeIt(scene=scene.name, pattern=pattern, wanted=[_place(scene, pattern)])
+    return found

@@ -1,0 +1,132 @@
+"""Shows a template's program the files of its job, and notices those that it misses or that the sandbox refuses.
+
+Programs probe for many files that need not exist, so a miss counts only if the path leads into the submitter's project,
+and the file map does not know it to be absent. docs/design/missing-files.md has the rest.
+"""
+
+from __future__ import annotations
+
+import gzip
+import json
+import os
+import posixpath
+import re
+from pathlib import Path
+
+from mesh.engines.command.options import Options
+from mesh.engines.command.scenes.scan import COPIES_FILE, DISK
+from mesh.engines.contract import Scene
+from mesh.engines.file_map import BadFileMap, FilesNotUploaded, normalized
+from mesh.engines.sandbox.launch import is_confined
+from mesh.engines.support.file_misses import MAX_MISSES, is_available, printable
+from mesh.engines.support.scene_view import PathRefused, SceneView, read_map
+from mesh.scenes.folder import scene_file
+from mesh.system import file_access, files
+
+STEM = "frame"
+"""The name of a command's output, without its extension. Files that begin with it are named after the user's frame."""
+_PROBES = re.compile(r"/(__pycache__|glibc-hwcaps)(/|$)")
+_MAX_REFUSED = 100
+
+
+class JobPlaces:
+    """The places of a job's files on this node. It has a view only if the tree's own paths are not enough."""
+
+    def __init__(self, scene: Scene[Options]) -> None:
+        """Raises BadFileMap, NotOfScene and the errors of `SceneView`."""
+        self.map = read_map(scene.folder)
+        self.scene = str(scene_file(scene.folder, scene.entry))
+        self.folder = str(scene.folder)
+        self._trees = (self.folder, os.path.realpath(self.folder))
+        self._view: SceneView | None = None
+        if self.map is None:
+            return
+        has_copies = (scene.folder / COPIES_FILE).exists()
+        if has_copies or self.map.stored:
+            self._view = SceneView(scene.folder, self.map, scene.work)
+            self.scene = self._view.place(self.map.scene)
+            if has_copies:
+                _write_copies(scene_file(scene.folder, COPIES_FILE), self._view)
+        self.folder = os.path.dirname(self.scene)
+
+    def original(self, path: str) -> str | None:
+        """Return the submitter's path for a path that starts in the view or the tree, and None for any other."""
+        if self._view and (found := self._view.original(path)):
+            return found
+        tree = next((tree for tree in self._trees if f"{path}/".startswith(f"{tree}/")), None)
+        return normalized(self.map.home + path[len(tree) :]) if tree and self.map else None
+
+    def place(self, original: str) -> str:
+        """Return where a file of the submitter is if it was uploaded. It is empty if it cannot be here."""
+        if self._view:
+            return self._view.place(original)
+        home = self.map.home.rstrip("/") if self.map else None
+        is_below = home is not None and f"{original}/".startswith(f"{home}/")
+        return self._trees[0] + original.removeprefix(home or "") if is_below else ""
+
+
+def _write_copies(file: Path, view: SceneView) -> None:
+    """Replace documents in the view by their copies, which another node has written."""
+    root = view.root.replace(os.sep, "/")
+    if re.search("[&<>\"']", root):  # each format escapes these in its own way
+        raise PathRefused(path=root, reason="the path of the node's data folder contains one of & < > \" '")
+    try:
+        for path, text in json.loads(file.read_bytes()).items():
+            if path != normalized(path) or not os.path.isfile(view.place(path)):
+                raise ValueError(f"{printable(path)} is not one of its files")
+            place = view.writable(posixpath.dirname(path)) / posixpath.basename(path)
+            data = text.replace(DISK, root).encode(errors="surrogateescape")
+            files.remove(place)
+            place.write_bytes(gzip.compress(data, 1) if path.lower().endswith(".sifz") else data)
+    except (ValueError, AttributeError, TypeError, RecursionError) as error:
+        raise BadFileMap(reason=error) from error
+
+
+class ProgramObserver:
+    """The `FileObserver` of one process, which works in `folder`."""
+
+    def __init__(self, scene: JobPlaces, folder: Path) -> None:
+        self._scene = scene
+        self._folder = f"{os.path.realpath(folder)}/"
+        self._scratch = (f"{Path.cwd()}/",) if is_confined() else (self._folder,)
+        self._missed: dict[str, None] = {}
+        self.refused: dict[str, None] = {}
+        """Files and folders of this machine that the sandbox has kept the program from reading."""
+
+    def accessed(self, path: str, *, named: str, opens: bool) -> str | None:
+        if is_available(path, opens=opens):
+            return None
+        scene, plain = self._scene, normalized(path)
+        original, counts = scene.original(path), True
+        if scene.map and original is None:
+            if path == self._folder + named and not named.startswith(STEM):
+                # People run a program in the scene's folder. It also checks for its own output here, without opening it.
+                original, counts = normalized(f"{posixpath.dirname(scene.map.scene)}/{named}"), opens
+            elif not plain.startswith(self._scratch) and (
+                plain.startswith(f"{scene.map.project}/") or os.path.isfile(scene.place(plain))
+            ):
+                original = plain
+        if original is None or scene.map is None:
+            if len(self.refused) < _MAX_REFUSED and os.access(path, os.F_OK):
+                self.refused[printable(plain)] = None
+            return None
+        if os.path.exists(place := scene.place(original)):
+            return place
+        name = printable(original)
+        is_absent = _PROBES.search(name) or scene.map.lacks(original) or scene.map.lacks(name)
+        if counts and not is_absent and len(self._missed) < MAX_MISSES:
+            self._missed[name] = None
+        return None
+
+    def may_serve(self, real_path: str) -> bool:
+        return self._scene.original(real_path) is not None
+
+    def check(self) -> None:
+        """Raises FilesNotUploaded."""
+        if self._missed:
+            raise FilesNotUploaded(list(self._missed))
+
+    def refused_data(self) -> list[str]:
+        """Return the refused files that are no settings of the system or the user, and so may belong to the picture."""
+        others = (path for path in list(self.refused) if not path.startswith(file_access.SYSTEM_PREFIXES))
+        return [path for path in others if "/." not in path and os.path.isfile(path)]

@@ -1,0 +1,158 @@
+"""Collects the files that a scene names, and copies of its documents that name them by their place on a node."""
+
+from __future__ import annotations
+
+import glob
+import gzip
+import os
+import re
+import zlib
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+from xml.etree import ElementTree
+
+from mesh.config.volumes import local_path
+from mesh.engines.contract import Wish
+from mesh.errors import MeshError
+from mesh.scenes.pack import on_disk
+from mesh.scenes.project import is_inside
+from mesh.system import paths
+
+COPIES_FILE = ".mesh-copies.json"
+"""The file in a job's tree that holds `SceneScan.copies`."""
+DISK = "/@mesh-disk@"
+"""In a copy, this stands for the root of the submitter's file system. A node replaces it by the root of its view."""
+MAX_DOCUMENT_BYTES = 64 << 20
+_FULL_PATH = re.compile(r"[/\\]|[A-Za-z]:[/\\]")
+_URL = re.compile(r"[A-Za-z][A-Za-z0-9+.-]+://")
+_NUMBER = re.compile(r"%\d*[diu]")
+
+
+class UnreadableEdit(MeshError):
+    """{file} cannot be rendered: {reason}. Open it in its editor, correct it and save it again."""
+
+
+class SceneScan:
+    """Paths are absolute paths on this machine."""
+
+    def __init__(self, wish: Wish[Any]) -> None:
+        self._wish = wish
+        self.files: dict[str, None] = {}
+        self.missing: dict[str, str] = {}
+        """Each with its path as the scene has it."""
+        self.patterns: dict[str, None] = {}
+        """As in `Plan.patterns`."""
+        self.copies: dict[str, str] = {}
+        """The text that replaces a document on a node, by the document's portable path."""
+        self.size: tuple[int, int] | None = None
+        self.frames: tuple[int, ...] = ()
+
+    def follow(self, file: str, reader: Callable[[SceneScan, str], str]) -> None:
+        """Read a document once. `reader` returns its copy."""
+        key = paths.portable(file)
+        if key not in self.copies:
+            self.copies[key] = ""
+            self.copies[key] = reader(self, file)
+
+    def add(
+        self,
+        written: str,
+        document: str,
+        root: str = "",
+        reader: Callable[[SceneScan, str], str] | None = None,
+    ) -> str | None:
+        """Record a file or an image sequence, and return its path for the copy, or None if it is missing.
+
+        A relative path starts at `root`. The document's own folder stands in for that if the project has been moved.
+        Raises UnreadableEdit.
+        """
+        if _URL.match(written):
+            reason = f"it uses {written[:200]}, but only files can be uploaded"
+            raise UnreadableEdit(file=os.path.basename(document), reason=reason)
+        places = self.places(written, document, root)
+        for place in places:
+            if files := self._files_at(place):
+                self.files |= dict.fromkeys(files)
+                if reader and files == [place] and self._may_read(place):
+                    self.follow(place, reader)
+                return DISK + paths.portable(place)
+            self.patterns[glob.escape(place)] = None
+        self.missing[places[-1]] = written
+        return None
+
+    def places(self, written: str, document: str, root: str = "") -> list[str]:
+        """Return where a path may lead, best first."""
+        folder, volumes = os.path.dirname(document), self._wish.volumes
+        plain, start = written.replace("\\", "/"), root.replace("\\", "/").rstrip("/")
+        if start and plain.startswith(f"{start}/"):
+            written = plain = plain[len(start) + 1 :]
+        if _FULL_PATH.match(written):
+            named = [local_path(written, volumes)]
+        else:
+            named = [os.path.join(local_path(start, volumes), written), written, plain]
+        found = dict.fromkeys(self._spelled(os.path.abspath(os.path.join(folder, one))) for one in named)
+        return [place for place in found if self._may_read(place)] or list(found)
+
+    def _spelled(self, place: str) -> str:
+        anchor = Path(place).anchor
+        try:
+            return str(on_disk(Path(anchor), place[len(anchor) :].replace(os.sep, "/")))
+        except OSError:
+            return place
+
+    def _may_read(self, place: str) -> bool:
+        access = self._wish.access
+        folders = (access.confined_to or "", *map(os.path.expanduser, access.libraries))
+        return access.confined_to is None or any(is_inside(Path(one), place) for one in folders if one)
+
+    def _files_at(self, place: str) -> list[str]:
+        """A sequence is written as `shot%04d.png`, or as `.all.png` for a whole folder."""
+        if os.path.isfile(place):
+            return [place]
+        folder, name = os.path.split(place)
+        if name.startswith(".all."):
+            parts, between = ["", name.removeprefix(".all")], "[^.].*"
+        else:
+            parts, between = _NUMBER.split(name, 1), r" *\d+"
+        if len(parts) == 1:
+            return []
+        self.patterns[pattern := os.path.join(glob.escape(folder), "*".join(map(glob.escape, parts)))] = None
+        exact = re.compile(between.join(map(re.escape, parts)))
+        found = (file for file in glob.glob(pattern) if exact.fullmatch(os.path.basename(file)))
+        return sorted(filter(os.path.isfile, found))
+
+
+def read_document(file: str) -> bytes:
+    """Raises UnreadableEdit."""
+    try:
+        with gzip.open(file) if file.lower().endswith(".sifz") else open(file, "rb") as opened:
+            data = opened.read(MAX_DOCUMENT_BYTES + 1)
+    except (OSError, EOFError, zlib.error) as error:
+        raise UnreadableEdit(file=os.path.basename(file), reason=f"it cannot be read ({error})") from None
+    if len(data) > MAX_DOCUMENT_BYTES:
+        raise UnreadableEdit(file=os.path.basename(file), reason="it is larger than 64 MiB")
+    return data
+
+
+class _TreeWithoutEntities(ElementTree.TreeBuilder):
+    def doctype(self, *_declaration: str | None) -> None:
+        raise ValueError("a DOCTYPE is not allowed")
+
+
+def parse_xml(data: bytes | str, file: str, tag: str) -> ElementTree.Element:
+    """Return the root element, which must be a `tag`. Raises UnreadableEdit."""
+    try:
+        root = ElementTree.fromstring(data, ElementTree.XMLParser(target=_TreeWithoutEntities()))
+    except (ElementTree.ParseError, ValueError, LookupError) as error:
+        raise UnreadableEdit(file=os.path.basename(file), reason=f"it is not valid XML ({error})") from None
+    if root.tag != tag:
+        raise UnreadableEdit(file=os.path.basename(file), reason=f"its XML does not begin with <{tag}>")
+    return root
+
+
+def size_of(element: ElementTree.Element | None) -> tuple[int, int] | None:
+    sides = [element.get(key, "") for key in ("width", "height")] if element is not None else [""]
+    if all(re.fullmatch(r"[1-9][0-9]{0,4}", side) and int(side) <= 1 << 16 for side in sides):
+        return int(sides[0]), int(sides[1])
+    return None

@@ -1,0 +1,269 @@
+"""The shipped templates without their programs: how they are chosen, and which files their scenes upload."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+
+from mesh.config.volumes import Volume
+from mesh.engines.command import Command, Options
+from mesh.engines.command.options import TEMPLATE_FOR
+from mesh.engines.command.scenes.scan import COPIES_FILE, DISK
+from mesh.engines.command.shipped import enabled_templates, known_templates, record_of, shipped
+from mesh.engines.contract import Wish
+from mesh.engines.options import pack
+from mesh.errors import MeshError
+from mesh.jobs.spec.options import guess_engine
+from mesh.jobs.submission import JobWish, prepare
+from mesh.model.extensible import features_of
+from mesh.model.features import Feature
+
+OWN = {"run": ["sh", "{scene}"], "output": ".png"}
+
+
+@pytest.fixture(autouse=True)
+def film(tmp_path, monkeypatch):
+    monkeypatch.setenv("MESH_HOME", str(tmp_path / "home"))
+    folder = tmp_path / "a/b/c/Küche"
+    folder.mkdir(parents=True)
+    monkeypatch.chdir(folder)
+    return folder
+
+
+def touch(*names):
+    for name in names:
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
+        Path(name).write_text("data")
+
+
+def service(tag, values, more=""):
+    inner = "".join(f'<property name="{key}">{value}</property>' for key, value in values.items())
+    return f"<{tag} {more}>{inner}</{tag}>"
+
+
+def edit(clip, effect=None, head="", before=""):
+    effects = service("filter", effect) if effect else ""
+    timeline = f'<tractor><track producer="clip"/>{effects}</tractor>'
+    clips = before + service("producer", clip, 'id="clip"')
+    Path("cut.kdenlive").write_text(
+        f'<mlt {head}><profile width="96" height="54"/>{clips}{timeline}</mlt>', "utf-8"
+    )
+
+
+def prepared(scene="cut.kdenlive", options=None, confined_to=None, allow_outside=False, **wish):
+    asked = Wish(Path(scene), options or Options(), **wish)
+    return prepare(JobWish(Command(), asked, confined_to=confined_to, allow_outside=allow_outside))
+
+
+def uploaded(job):
+    return [file.name for file in job.plan.files[1:]]
+
+
+def copied(job):
+    """Return the properties of the scene's copy, with `@` for the scene's folder."""
+    text = json.loads(job.plan.generated[COPIES_FILE])[job.plan.file_map.scene]
+    found = ElementTree.fromstring(text.replace(f"{DISK}{Path.cwd()}", "@")).iter("property")
+    return {one.get("name"): one.text for one in found}
+
+
+# --- choosing -----------------------------------------------------------------------------------------------
+
+
+def test_a_shipped_template_is_offered_only_once_it_is_enabled():
+    assert set(TEMPLATE_FOR.values()) == set(shipped()) == set(known_templates({}))
+    assert not enabled_templates({"mlt": {"env": {"A": "b"}}})
+
+    record_of("mlt").parent.mkdir(parents=True)
+    record_of("mlt").write_text("/bin/sh")
+
+    assert [build.name for build in Command().builds({})] == ["mlt shipped"]
+    extended = enabled_templates({"mlt": {"env": {"A": "b"}, "read": "/mnt"}})["mlt"]
+    assert (extended.run[0], extended.env["A"], extended.grants.read) == ("/bin/sh", "b", ("/mnt",))
+    assert [build.name for build in Command().builds({"mlt": OWN})] == ["mlt"]
+
+
+def test_a_job_prefers_the_kind_of_template_that_it_was_planned_with():
+    touch("ball.pov")
+    plain, own = (prepared("ball.pov", settings=table).plan.options for table in ({}, {"povray": OWN}))
+
+    assert Command().choose(plain, ["povray", "povray shipped"]) == "povray shipped"
+    assert Command().choose(own, ["povray shipped", "povray"]) == "povray"
+    assert "their own template" in Command().unexpected(plain, Command().choose(plain, ["povray"]))
+    assert features_of(plain) & Feature.SHIPPED_TEMPLATES
+    assert not features_of(own) and pack(own) == pack(Options("povray"))
+
+
+def test_a_templates_file_among_the_options_does_not_choose_the_engine():
+    assert guess_engine(None, ["room.pov", "shot.blend"]).name == "blender"
+    assert guess_engine(None, ["CUT.KDENLIVE"]).name == "command"
+
+
+@pytest.mark.parametrize(
+    ("frames", "typed", "animation"), [((3, 9), "", "3-9"), ((5,), "", "1-5"), ((5,), "0-9", "0-9")]
+)
+def test_the_animation_is_part_of_the_job(frames, typed, animation):
+    touch("ball.pov")
+    assert prepared("ball.pov", Options(animation=typed), frames=frames).plan.options.animation == animation
+
+
+@pytest.mark.parametrize(
+    ("scene", "asked", "words"),
+    [
+        ("cut.kdenlive", {"frames": (1, 2)}, "--frames cannot be used"),
+        ("cut.kdenlive", {"size": (8, 8)}, "--resolution cannot be used"),
+        ("cut.kdenlive", {"options": Options(animation="1-2")}, "--animation cannot be used"),
+        ("ball.pov", {"options": Options(animation="2-9")}, "includes the frames 1 to 1"),
+        ("ball.pov", {"options": Options(animation="all")}, "as in --animation 1-240"),
+    ],
+)
+def test_an_option_without_an_effect_is_refused(scene, asked, words):
+    touch("ball.pov")
+    edit({"mlt_service": "color", "resource": "red"})
+    with pytest.raises(MeshError, match=words):
+        prepared(scene, **asked)
+
+
+# --- edits --------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ("root", "resource", "files", "relocated"),
+    [
+        ("{here}", "clips/a.mp4", ["clips/a.mp4"], "@/clips/a.mp4"),
+        ("", "{here}/clips/a.mp4", ["clips/a.mp4"], "@/clips/a.mp4"),
+        ("{here}/clips", "a.mp4", ["clips/a.mp4"], "@/clips/a.mp4"),
+        ("/moved/away", "/moved/away/clips/a.mp4", ["clips/a.mp4"], "@/clips/a.mp4"),
+        ("C:/Users/Ann", "C:\\Users\\Ann\\Clips\\A.MP4", ["clips/a.mp4"], "@/clips/a.mp4"),
+        ("", "P:/clips/a.mp4", ["clips/a.mp4"], "@/clips/a.mp4"),
+        ("", "-0,5:clips/a.mp4", ["clips/a.mp4"], "-0.5:@/clips/a.mp4"),
+        ("", "clips/a.mp4?0.5", ["clips/a.mp4"], "@/clips/a.mp4?0.5"),
+        ("", "s/x%02d.png?begin=1", ["s/x01.png", "s/x02.png"], "@/s/x%02d.png?begin=1"),
+        ("", "s/.all.png", ["s/x01.png", "s/x02.png", "s/xy.png"], "@/s/.all.png"),
+    ],
+)
+def test_a_clip_is_found_however_the_project_names_it(film, root, resource, files, relocated):
+    touch("clips/a.mp4", "s/x01.png", "s/x02.png", "s/xy.png")
+    edit({"resource": resource.format(here=film)}, head=f'root="{root.format(here=film)}"')
+
+    job = prepared(volumes=(Volume("p", linux=(str(film),), windows=("P:",)),))
+
+    assert (uploaded(job), copied(job)["resource"]) == (files, relocated)
+    assert (job.name, job.frames, job.plan.picture.width) == ("cut.mp4", (1,), 96)
+
+
+@pytest.mark.parametrize(
+    "key", ["av.file", "av.filename", "luma", "filter.resource", "filename", "unheard_of"]
+)
+def test_the_files_of_effects_are_uploaded_and_captions_stay_text(film, key):
+    touch("look.cube", "words.txt")
+    effect = {key: film / "look.cube", "argument": film / "words.txt", "composite.luma": "%luma01.pgm"}
+    edit({"mlt_service": "color", "resource": "black"}, effect)
+
+    job = prepared()
+
+    assert uploaded(job) == ["look.cube"]
+    assert copied(job).items() >= {(key, "@/look.cube"), ("argument", str(film / "words.txt"))}
+
+
+def test_originals_replace_proxies_and_unused_files_are_left_out():
+    touch("a.mp4", "proxy/1.mkv", "spare.mp4")
+    proxied = {"resource": "proxy/1.mkv", "kdenlive:proxy": "proxy/1.mkv", "kdenlive:originalurl": "a.mp4"}
+    unused = (proxied, {"resource": "spare.mp4"}, {"resource": "gone.mp4"})
+    clip = {"resource": "2:proxy/1.mkv", "warp_resource": "proxy/1.mkv", "meta.media.width": 640}
+    edit(
+        clip, {"av.file": "gone.cube", "disable": 1}, before="".join(service("chain", one) for one in unused)
+    )
+
+    job = prepared()
+
+    assert uploaded(job) == ["a.mp4"]
+    assert copied(job) == {"resource": "2:@/a.mp4", "warp_resource": "@/a.mp4"}
+
+
+def test_nested_projects_and_title_images_are_followed():
+    touch("parts/logo.png")
+    title = '<![CDATA[<kdenlivetitle><item><content url="logo.png"/></item></kdenlivetitle>]]>'
+    inner = service("producer", {"mlt_service": "kdenlivetitle", "xmldata": title})
+    Path("parts/title.mlt").write_text(f"<mlt>{inner}</mlt>")
+    edit({"resource": "parts/title.mlt"})
+
+    assert uploaded(prepared()) == ["parts/title.mlt", "parts/logo.png"]
+
+
+def test_decimal_commas_need_no_locale_on_the_node():
+    effect = {"level": "00:00:01,500=0,5;50=1", "argument": "1,5"}
+    edit({"mlt_service": "color"}, effect, head='LC_NUMERIC="de_DE.UTF-8"')
+
+    assert copied(prepared()).items() >= {("level", "00:00:01.500=0.5;50=1"), ("argument", "1,5")}
+
+
+def test_a_missing_clip_stops_the_job_unless_that_is_allowed(film):
+    edit({"resource": "gone.mp4"})
+    with pytest.raises(MeshError, match=r"cannot be found: gone\.mp4"):
+        prepared()
+
+    job = prepared(allow_missing=True)
+
+    assert "gone.mp4" in job.warnings[0] and str(film / "gone.mp4") in job.patterns
+    assert copied(job)["mlt_service"] == "color"
+
+
+def test_a_clip_outside_the_project_needs_permission(tmp_path, film):
+    touch(tmp_path / "private.mp4", "private.mp4")
+    edit({"resource": "private.mp4"}, head=f'root="{tmp_path}"')
+    with pytest.raises(MeshError, match="--allow-outside"):
+        prepared()
+
+    assert prepared(allow_outside=True).files[1].local == tmp_path / "private.mp4"
+    assert prepared(confined_to=film).files[1].local == film / "private.mp4"
+
+
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        ("", "not valid XML"),
+        ('<?xml version="1.0" encoding="unheard-of"?><mlt/>', "not valid XML"),
+        ('<!DOCTYPE mlt [<!ENTITY a SYSTEM "secret.txt">]><mlt>&a;</mlt>', "DOCTYPE is not allowed"),
+        ("<html/>", "does not begin with <mlt>"),
+        ("<mlt/>", "no timeline"),
+        ('<mlt><producer resource="https://example.org/a.mp4"/></mlt>', "only files can be uploaded"),
+        (f"<mlt>{'<tractor>' * 2000}{'</tractor>' * 2000}</mlt>", "nested too deeply"),
+    ],
+    ids=range(7),
+)
+def test_a_project_that_cannot_be_rendered_is_refused(text, words):
+    Path("cut.kdenlive").write_text(text)
+    with pytest.raises(MeshError, match=words):
+        prepared()
+
+
+# --- other scenes -------------------------------------------------------------------------------------------
+
+
+def test_a_synfig_canvas_has_its_frames_size_and_imports():
+    touch("logo.png")
+    layer = '<layer active="{}"><param name="filename"><string>{}</string></param></layer>'
+    Path("part.sif").write_text(
+        f"<canvas>{layer.format('true', 'logo.png')}{layer.format('false', 'gone.png')}</canvas>"
+    )
+    Path("a.sif").write_text(
+        '<canvas width="48" height="27" fps="25.000" begin-time="24f" end-time="1s 1f"><param use="part.sif#"/></canvas>'
+    )
+
+    job = prepared("a.sif")
+
+    assert (job.frames, job.plan.picture.height, uploaded(job)) == (
+        (24, 25, 26),
+        27,
+        ["part.sif", "logo.png"],
+    )
+
+
+def test_a_list_for_ffmpeg_is_read_with_its_quoting():
+    touch("a b.mp4", "it's.mp4")
+    Path("a.ffconcat").write_text("\ufeff# file no.mp4\r\nfile a\\ b.mp4\r\nfile 'it'\\''s.mp4'\r\n", "utf-8")
+
+    assert uploaded(prepared("a.ffconcat")) == ["a b.mp4", "it's.mp4"]

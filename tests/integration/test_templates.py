@@ -1,0 +1,179 @@
+"""Templates on a real node: shipped ones by every route, missing files, several frames in a process, and refusals.
+
+A shell script stands in for melt. It writes the content of the project's first clip.
+"""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from mesh.api.bodies.missing import MissingState
+from mesh.config.watch import WatchConfig
+from mesh.jobs.inputs.job_files.reading import parse_job_file
+from mesh.jobs.spec.job_spec import JobSpec
+from mesh.model.status import JobState
+from mesh.services.watching.restrictions import refusals
+from mesh.system import sandbox
+from tests.integration.test_commands import mesh_command
+from tests.support.fake_service import free_port
+from tests.support.real_nodes import job_in, wait_for
+from tests.support.web_requests import WebUser, zipped
+from tools.harness.processes import running_mesh
+
+pytestmark = pytest.mark.skipif(
+    not sandbox.confinement().whole, reason="this system cannot confine renderers"
+)
+
+MELT = r"""#!/bin/sh
+clip=$(sed -n 's/.*name="resource">\([^<]*\)<.*/\1/p' "${2#xml:}")
+cat "${clip:-/proc/version}" >"${4#avformat:}"
+"""
+SETTINGS = """
+[engines.command.sh]
+run = ["sh", "{scene}", "{output}", "{folder}"]
+output = ".txt"
+env = { GREETING = "hello" }
+[engines.command.batch]
+run = ["sh", "{scene}", "{start}", "{end}", "{first}", "{last}"]
+output = ".txt"
+batch = 3
+arguments = { last = { default = "mine" } }
+"""
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    root = tmp_path_factory.mktemp("templates")
+    (root / "ada").mkdir()
+    (root / "ada/mesh.toml").write_text(f'[web]\nlisten = "{free_port()}"\nallow = ["commands"]\n{SETTINGS}')
+    with running_mesh(root, ("ada",)) as nodes:
+        yield root / "ada", nodes["ada"]
+
+
+@pytest.fixture
+def mesh(node, tmp_path, monkeypatch):
+    (tmp_path / "a/b/film").mkdir(parents=True)
+    monkeypatch.chdir(tmp_path / "a/b/film")
+
+    def run(line, succeeds=True):
+        done = mesh_command(node[0], *line.split())
+        assert (done.returncode == 0) == succeeds, done.stdout + done.stderr
+        return " ".join((done.stdout + done.stderr).split())
+
+    return run
+
+
+def test_an_edit_is_rendered_and_kept_up_to_date_once_its_template_is_added(mesh, node, tmp_path):
+    melt = tmp_path / "bin/melt"
+    melt.parent.mkdir()
+    melt.write_text("#!/bin/sh\nexit 3")
+    melt.chmod(0o755)
+    Path("a.mov").write_text("first take")
+    Path("cut.mlt").write_text(
+        f'<mlt root="{Path.cwd()}"><producer><property name="resource">a.mov</property></producer></mlt>'
+    )
+    Path("film.toml").write_text('file = "cut.mlt"\noutput = "out"\nupdate = true\n')
+    assert "was not found" in mesh("engines add mlt --program no-such-melt", succeeds=False)
+    assert "Its test frame failed" in mesh(f"engines add mlt --program {melt}", succeeds=False)
+    assert "`mesh engines add mlt`" in mesh("submit cut.mlt", succeeds=False)
+    melt.write_text(MELT)
+
+    mesh(f"engines add mlt --program {melt}")
+    mesh("submit cut.mlt -o out")
+
+    assert Path("out/cut.mp4").read_text() == "first take"
+    assert "submitted" not in mesh("submit film.toml")
+    Path("a.mov").write_text("second take")
+    assert "a.mov" in mesh("submit film.toml")
+    assert Path("out/cut.mp4").read_text() == "second take"
+    with node[1].connect() as client:
+        user, files = (
+            WebUser.of(client, "artist"),
+            {"cut.mlt": Path("cut.mlt").read_bytes(), "a.mov": b"uploaded take"},
+        )
+        project = user.post("/v1/projects?name=film.zip", zipped(files)).json
+        plan = user.post(
+            f"/v1/projects/{project['id']}/submissions",
+            {"files": project["scenes"], "name": "page"},
+        ).json
+        job = plan["jobs"][0]["job"]
+        wait_for(client, lambda status: job_in(status, job).state is JobState.DONE)
+    mesh("collect page -o page.mp4")
+    assert Path("page.mp4").read_text() == "uploaded take"
+    mesh("engines remove mlt")
+    assert "mlt" not in mesh("engines")
+
+
+@pytest.mark.parametrize(("allowed", "errors"), [((), 1), (("povray",), 1), (("mlt",), 0)])
+def test_a_watched_folder_must_allow_the_template_that_an_extension_selects(tmp_path, allowed, errors):
+    (entry,) = parse_job_file(tmp_path / "job.toml", b'file = "cut.mlt"', print)
+    spec = JobSpec((str(tmp_path / "cut.mlt"),), str(tmp_path))
+
+    found = list(refusals(entry, spec, WatchConfig(str(tmp_path), allow_templates=allowed)))
+
+    assert ["template 'mlt'" in str(error) for error in found] == [True] * errors
+
+
+def test_files_of_the_project_wait_for_the_user_and_probes_stay_quiet(mesh, node):
+    wanted = [Path.cwd() / name for name in ("beside.txt", "absolute.txt", "current.txt")] + [
+        Path.cwd().parent / "above.txt"
+    ]
+    for file in wanted:
+        file.write_text(f"{file.stem} ")
+    probes = '"$2/optional.cfg" "$2/../optional.cfg" /nowhere/optional.cfg optional.cfg'
+    Path("shot.sh").write_text(
+        f'cat "$2/beside.txt" {wanted[1]} current.txt "$2/../above.txt" {probes} >"$1"; echo $GREETING >>"$1"'
+    )
+
+    mesh("submit shot.sh --engine command --template sh --deliver --detach -o out")
+    with node[1].connect() as client:
+        (job,) = (job.job for job in client.jobs() if job.name == "shot")
+
+        def waiting(_mesh):
+            files = client.missing_files(job)
+            return {(file.path, file.state) for file in files} == {
+                (str(file), MissingState.UNCONFIRMED) for file in wanted
+            }
+
+        wait_for(client, waiting)
+        mesh(f"files shot --upload {Path.cwd().parent}")
+        wait_for(client, lambda _mesh: Path("out/shot.0001.txt").exists())
+
+    assert Path("out/shot.0001.txt").read_text() == "beside absolute current above hello\n"
+    assert json.loads(mesh("show shot --json"))["status"]["warnings"] == []
+
+
+def test_one_process_renders_several_frames_and_a_failure_costs_only_its_own(mesh):
+    Path("many.sh").write_text(
+        'for n in $(seq $1 $2); do [ $n = 8 ] && exit 1; echo "$*" >frame.000$n.txt; echo far >depth_$n.txt; done; true'
+    )
+
+    assert "frame 8 " in mesh(
+        "submit many.sh --engine command --template batch --frames 1-4,7-9 -o out", succeeds=False
+    )
+
+    frames = {int(file.name[5:9]): file.read_text().strip() for file in Path("out").glob("many.????.txt")}
+    assert frames == {
+        1: "1 3 1 mine",
+        2: "1 3 1 mine",
+        3: "1 3 1 mine",
+        4: "4 4 1 mine",
+        7: "7 7 1 mine",
+        9: "9 9 1 mine",
+    }
+    assert len(list(Path("out").glob("many.????.depth.txt"))) == 6
+
+
+def test_a_refused_file_is_named_first_or_in_a_warning(mesh, tmp_path):
+    (settings := tmp_path / "modules.cfg").write_text("png")
+    Path("fails.sh").write_text(f"cat {settings} 2>/dev/null || echo 'No modules in {settings}'")
+    Path("goes-on.sh").write_text(f'cat {settings} >"$1" 2>/dev/null; true')
+
+    failed = mesh("submit fails.sh --engine command --template sh", succeeds=False)
+    warned = mesh("submit goes-on.sh --engine command --template sh") + mesh("show goes-on")
+
+    assert f"on ada: The sandbox refused to read {settings}: add that to `read`" in failed
+    assert f"the sandbox refused to read {settings}" in warned
