@@ -168,6 +168,15 @@ def test_the_files_of_effects_are_uploaded_and_captions_stay_text(film, key):
     assert copied(job).items() >= {(key, "@/look.cube"), ("argument", str(film / "words.txt"))}
 
 
+@pytest.mark.parametrize(
+    "value", ["0x00aaff96", "0k=0.5;9=1", "color:#7f7f7f", "luma01.pgm", "<producer>", ""]
+)
+def test_a_value_that_is_no_path_is_not_a_missing_file(value):
+    edit({"mlt_service": "color"}, {"resource": f"<![CDATA[{value}]]>"})
+
+    assert (copied(prepared())["resource"] or "") == value
+
+
 def test_originals_replace_proxies_and_unused_files_are_left_out():
     touch("a.mp4", "proxy/1.mkv", "spare.mp4")
     proxied = {"resource": "proxy/1.mkv", "kdenlive:proxy": "proxy/1.mkv", "kdenlive:originalurl": "a.mp4"}

@@ -74,9 +74,9 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
             by_hand |= dict.fromkeys(_like(scene, pattern, skipped))
         except MeshError as error:
             problems.append(error)
-    notes, missing = left_out_notes(skipped, list(by_hand)), list(scan.missing)
+    notes, missing = list(left_out_notes(skipped, list(by_hand))), list(scan.missing)
     if missing and wish.allow_missing:
-        notes = [*notes, f"rendering without these missing files: {listed(list(scan.missing.values()))}"]
+        notes.append(f"rendering without these missing files: {listed(list(scan.missing.values()))}")
     elif missing:
         names, wanted = listed(list(scan.missing.values())), list(map(glob.escape, missing))
         problems.append(

@@ -29,8 +29,8 @@ _TEXT_KEYS = re.compile(r"argument|text|markup|html|av\.text|xmldata|.*:.*|meta\
 _GENERATORS = re.compile(
     r"colou?r|noise|tone|count|blipflash|blank|xml-string|kdenlivetitle|(frei0r|ladspa)\..*"
 )
-_NO_FILE = re.compile(r"<\w+>|colou?r:.*|%[^/\\]*|luma\d\d\.pgm|\+.*\.txt|blank|[\d.]*")
-"""MLT's placeholders, colours, built-in wipes and inline text."""
+_NO_FILE = re.compile(r"[^./\\]*|[^A-Za-z]*|[-\d:.]+\D?=.*|%[^/\\]*\.pgm|luma\d\d\.pgm|\+.*\.txt")
+"""Words such as colours, keyframes, built-in wipes and inline text. They count as paths only if there is such a file."""
 _RESOURCE = re.compile(
     r"(?P<before>(?:(?:-?[\d.,]+|plain|consumer|xml|avformat|qimage|pixbuf):(?!//))*)"
     r"(?P<path>.*?)(?P<after>\\?\?(?:[\d.,-]+|\w+[=:][^/\\]*))?",
