@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -81,7 +82,7 @@ def test_a_shipped_template_is_offered_only_once_it_is_enabled():
 
     assert [build.name for build in Command().builds({})] == ["mlt shipped"]
     extended = enabled_templates({"mlt": {"env": {"A": "b"}, "read": "/mnt"}})["mlt"]
-    assert (extended.run[0], extended.env["A"], extended.grants.read) == ("/bin/sh", "b", ("/mnt",))
+    assert (extended.run[0], extended.env["A"], extended.grants.read[-1]) == ("/bin/sh", "b", "/mnt")
     assert [build.name for build in Command().builds({"mlt": OWN})] == ["mlt"]
 
 
@@ -175,6 +176,12 @@ def test_a_value_that_is_no_path_is_not_a_missing_file(value):
     edit({"mlt_service": "color"}, {"resource": f"<![CDATA[{value}]]>"})
 
     assert (copied(prepared())["resource"] or "") == value
+
+
+@pytest.mark.parametrize(("code", "fails"), [(-22, True), (-541478725, False)])
+def test_the_end_of_a_stream_is_no_error_of_melt(code, fails):
+    line = f"[consumer avformat] error with audio encode: {code} (frame 40)"
+    assert bool(re.search(known_templates({})["mlt"].fails_on, line)) == fails
 
 
 def test_originals_replace_proxies_and_unused_files_are_left_out():
