@@ -16,6 +16,7 @@ from trio.testing import MockClock
 
 from mesh.api.bodies.core import LONG_WAIT, JobAction, SceneFile, SubmitRequest
 from mesh.api.errors import (
+    BadRequest,
     ControlPortInUse,
     DownloadBroken,
     NodeEnded,
@@ -231,6 +232,16 @@ def test_another_user_is_told_whose_node_it_is(node: Paths, monkeypatch: pytest.
     monkeypatch.setattr("os.open", refuse)
     with pytest.raises(SomebodyElses, match="Run the command as the user who runs the node"):
         Client.connect(node)
+
+
+def test_a_node_that_refuses_to_leave_out_the_jobs_is_asked_for_its_whole_status(
+    service, client, monkeypatch
+):
+    refusal = Mock(side_effect=BadRequest(reason="there is no parameter jobs"))
+    monkeypatch.setattr(service, "farm_status", refusal)
+
+    assert client.farm_status() == client.status()
+    refusal.assert_called_once()
 
 
 def test_a_data_folder_may_have_a_long_name(service: FakeService, tmp_path: Path) -> None:

@@ -101,7 +101,12 @@ class ApiClient(
 
     def farm_status(self) -> MeshStatus:
         """The status without its jobs, which is quick however many there are. An older node includes them."""
-        return self._get(MeshStatus, "/v1/status", jobs=0)
+        try:
+            return self._get(MeshStatus, "/v1/status", jobs=0)
+        except errors.RefusedByNode as error:
+            if error.details["kind"] != "BadRequest":
+                raise
+        return self.status()  # a node of 0.3.0 or earlier does not know the parameter
 
     def wait_status(self, revision: int, seconds: float) -> MeshStatus:
         """The status as soon as its revision differs from `revision`, or after `seconds`."""
