@@ -22,6 +22,7 @@ files. Equal content gives equal blocks, so an edited scene transfers only what 
     disk_cache, retention              blocks on disk, with pins and eviction
     index, block_files                 blocks that are stored separately
     whole_files, file_index            blocks that are stored inside the files of scenes
+    delivered                          blocks of evicted results that can be read from the user's files
     compaction                         removes second copies of blocks
     syncs, disk                        durability, and the file operations
     records                            the scheduler's durable records

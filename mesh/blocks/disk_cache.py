@@ -12,6 +12,7 @@ concurrently outside it.
 
 from __future__ import annotations
 
+import math
 import threading
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
@@ -72,6 +73,9 @@ class DiskCache:
         """
         self.folder = folder
         self.capacity = capacity
+        self.ceiling = capacity
+        """The size above which blocks are evicted. It is less than `capacity` while the disk is needed for something else."""
+        self.pin_changes = 0
         self._disk = disk or Disk()
         self._lock = threading.RLock()
         self.complete: set[Digest] = set()
@@ -266,15 +270,24 @@ class DiskCache:
         """Apply pins in order. A root of None unpins everything for that owner."""
         with self._lock:
             self.with_room(partial(self._index.pin_all, pins), 1)
+            self._retention.pinned(root for _, root in pins if root)
+            self.pin_changes += 1
             if any(root is None for _, root in pins):
                 self._crowded_until = 0
 
-    def expire(self, owner: bytes, root: Digest) -> None:
-        """Unpin one blob that will not be read again, so that it is evicted before anything else. Raises DiskFault."""
-        blocks = present_blocks(self, [root])
+    def await_pin(self, root: Digest) -> None:
+        """Keep a blob until it is pinned, or for a minute."""
+        with self._lock:
+            self._retention.await_pin(root)
+
+    def unpin_blob(self, owner: bytes, root: Digest, *, expires: bool) -> None:
+        """A blob that `expires` is evicted before anything else. Raises DiskFault."""
+        blocks = present_blocks(self, [root]) if expires else set()
         with self._lock:
             self.with_room(partial(self._index.expire, owner, root, blocks), 1)
-            self._crowded_until = 0
+            self.pin_changes += 1
+            # Freeing one frame is not worth a walk over thousands that are still pinned.
+            self._crowded_until -= len(blocks) * BLOCK_MAX
 
     def hold(self, holder: object, roots: Collection[Digest]) -> None:
         """Keep these blobs, and those that are added to `roots` later, until `release(holder)` or a restart."""
@@ -311,16 +324,20 @@ class DiskCache:
         with self._lock:
             return sum(victim.size for victim in self._retention.victims())
 
-    def give_back(self, wanted: int) -> int:
-        """Evict unpinned blocks to free up to `wanted` bytes, and return the bytes freed."""
-        return self._evict(wanted)
+    def give_back(self, wanted: int, used_before: float = math.inf) -> int:
+        """Evict unpinned blocks to free up to `wanted` bytes, and return the bytes freed. `used_before` comes from `tick`."""
+        return self._evict(wanted, used_before)
+
+    def tick(self) -> int:
+        """Return the next number in the order in which blocks are used."""
+        return self._index.tick()
 
     def make_room(self, needed: int) -> None:
         """Evict blocks before `needed` bytes are added. Frees an extra 5% of the capacity, so that the
         walk over pinned blobs is rare. If those exceed the capacity, the next walk waits until the cache has grown by 5%."""
-        slack = self.capacity // 20
+        slack = self.ceiling // 20
         with self._lock:
-            above = self._total + needed - self.capacity
+            above = self._total + needed - self.ceiling
             if above > 0 and self._total >= self._crowded_until:
                 freed = self._evict(above + slack)
                 self._crowded_until = self._total + max(slack, self._total // 20) if freed < above else 0
@@ -364,13 +381,13 @@ class DiskCache:
     def _total(self) -> int:
         return self._index.total + self.files.total
 
-    def _evict(self, wanted: int) -> int:
+    def _evict(self, wanted: int, used_before: float = math.inf) -> int:
         """Evict what is not pinned, least recently used first, until `wanted` bytes are free. Returns the bytes freed."""
         with self._lock:
             victims = []
             freed = 0
             for victim in self._retention.victims():
-                if freed >= wanted:
+                if freed >= wanted or victim.used >= used_before:
                     break
                 victims.append(victim)
                 freed += victim.size

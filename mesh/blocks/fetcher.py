@@ -209,13 +209,15 @@ class Fetcher:
             if part.digest not in blob.held:
                 self._swarm.add(blob, part)
 
-    def _fail(self, roots: Iterable[Digest], reason: str) -> Iterator[FetcherEffect]:
+    def _fail(
+        self, roots: Iterable[Digest], reason: str, lacking: tuple[NodeId, ...] = ()
+    ) -> Iterator[FetcherEffect]:
         for root in list(roots):
             blob = self._swarm.blobs.get(root)
             if blob is not None:
                 yield from self._pull_through.refuse([self._swarm.wants[digest] for digest in blob.open])
                 if blob.wanted:
-                    yield Notify(BlobFailed(root, reason))
+                    yield Notify(BlobFailed(root, reason, lacking))
                 self._swarm.forget(root)
 
     def _give_up(self) -> Iterator[FetcherEffect]:
@@ -233,7 +235,7 @@ class Fetcher:
                     if blob.holders
                     else "no reachable node is known to have it"
                 )
-                yield from self._fail([root], reason)
+                yield from self._fail([root], reason, (self._me, *sorted(want.lacking)))
 
     # --- blocks ---------------------------------------------------------------------------------------
 

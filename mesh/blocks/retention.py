@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import time
 from collections import Counter
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from heapq import merge
 from itertools import chain
 from operator import attrgetter
@@ -15,6 +16,8 @@ from mesh.blocks.walk import BlockSource, present_blocks
 from mesh.blocks.whole_files import WholeFiles
 from mesh.model.ids import Digest
 from mesh.wire.blocks import BlockForm
+
+_PIN_SECONDS = 60.0
 
 
 class Evictable(NamedTuple):
@@ -39,6 +42,17 @@ class Retention:
         """Blocks and files that are being written."""
         self.held: dict[object, Collection[Digest]] = {}
         """The roots of blobs that no job has pinned yet, by holder. Other threads may add to the collections."""
+        self._unpinned: dict[Digest, float] = {}
+        """New results, and until when they wait for their pins."""
+
+    def await_pin(self, root: Digest) -> None:
+        now = time.monotonic()
+        self._unpinned = {one: until for one, until in self._unpinned.items() if until > now}
+        self._unpinned[root] = now + _PIN_SECONDS
+
+    def pinned(self, roots: Iterable[Digest]) -> None:
+        for root in roots:
+            self._unpinned.pop(root, None)
 
     def guard(self, digests: Collection[Digest]) -> None:
         self._guarded.update(digests)
@@ -58,7 +72,8 @@ class Retention:
         self._files.write_touches()
         with self._files.index() as index:
             files = index.all_files()
-        roots = chain(self._index.pinned(), *map(tuple, self.held.values()))
+        awaited = (root for root, until in self._unpinned.items() if until > time.monotonic())
+        roots = chain(self._index.pinned(), awaited, *map(tuple, self.held.values()))
         kept = present_blocks(self._source, roots, {file.root for file in files if file.whole})
         kept.update(self._guarded)
         blocks = (Evictable(*row) for row in self._index.uses() if row[1] not in kept)

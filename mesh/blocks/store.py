@@ -15,6 +15,7 @@ from pathlib import Path
 from mesh.blocks.blend_file import ZSTD
 from mesh.blocks.chunking import cut
 from mesh.blocks.compaction import Compactor
+from mesh.blocks.delivered import DeliveredIndex
 from mesh.blocks.disk import Disk, fault
 from mesh.blocks.disk_cache import DiskCache
 from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, DiskFault, WrongBytes
@@ -74,6 +75,7 @@ class BlockStore(DiskCache):
     ) -> None:
         self._unsynced_marks: dict[bytes, Stored] = {}
         super().__init__(folder, capacity, disk, damaged)
+        self.delivered = DeliveredIndex(folder / "index-delivered.sqlite", damaged)
         self._compactor = Compactor(self)
         self._last_tree: tuple[Digest, tuple[TreeEntry, ...]] | None = None
         """A scene's table is needed several times in a row, and a large one is slow to decode."""
@@ -85,6 +87,10 @@ class BlockStore(DiskCache):
                 self._recover(root, size)
         except OSError as error:
             raise fault(folder, error) from error
+
+    def close(self) -> None:
+        super().close()
+        self.delivered.close()
 
     def _recover(self, root: Digest, size: int) -> None:
         """Index a whole file that has lost its rows, or delete it if none of it is usable."""
@@ -132,15 +138,17 @@ class BlockStore(DiskCache):
         return self._add_pieces(cut(whole, (REST,) if kind is BlobKind.TREE else None), kind)
 
     def put_pieces(self, pieces: Iterable[bytes]) -> Stored:
-        """Like `put_blob`, for bytes that the caller has cut into blocks. There must be at least one."""
-        stored = self._add_pieces(pieces, BlobKind.BYTES)
+        """Like `put_blob`, for a result that the caller has cut into at least one block. It is kept until its pin arrives."""
+        stored = self._add_pieces(pieces, BlobKind.BYTES, awaits_pin=True)
         self.flush()
         return stored
 
-    def _add_pieces(self, pieces: Iterable[bytes], kind: BlobKind) -> Stored:
+    def _add_pieces(self, pieces: Iterable[bytes], kind: BlobKind, *, awaits_pin: bool = False) -> Stored:
         with self.adding() as (add, _write):
             leaves = [RecipeEntry(add(piece), len(piece)) for piece in pieces]
             *_, root = map(add, build_recipes(leaves, kind))
+            if awaits_pin:
+                self.await_pin(root)
         return root, sum(leaf.length for leaf in leaves)
 
     def put_tree(self, entries: Iterable[TreeEntry]) -> Digest:

@@ -215,6 +215,7 @@ class NodeService:
             failures(self._node, view),
             flagged=self.previews.flagged(job),
             movies=movies,
+            single_copy=format_frames(views.single_copies(job)),
         )
 
     def frames(self, job: JobId, after: int) -> FramePage:

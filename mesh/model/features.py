@@ -97,6 +97,8 @@ class Feature(IntEnum):
     """The node obeys `--no-persistent-data`."""
     SCRIPTED_OUTPUT = 1 << 39
     """The node delivers the files that a Blender script moves or writes, and reads their names in a result."""
+    EVICTION = 1 << 40
+    """The node tells holders which results of its jobs they may evict (docs/design/eviction.md). No job needs this."""
     SIGHTINGS = 1 << 42
     """The node records members in the journal, and alerts to absent ones (docs/design/monitoring.md). No job needs this."""
     DORMANT_JOBS = 1 << 43

@@ -47,6 +47,14 @@ class Inputs(Extensible):
             return frames[frames.before(unit - self.window) : frames.before(unit + self.window + 1)]
         return self.frames[(unit - 1) * self.group : unit * self.group] if unit > 0 else ()
 
+    def units_reading(self, frame: int) -> Sequence[int]:
+        """The inverse of `frames_of`. With a `window`, the job need not have all of these units."""
+        if frame not in self.frames:
+            return ()
+        if self.window is not None:
+            return self.frames_of(frame)
+        return (FrameSet.of(self.frames).before(frame) // self.group + 1,)
+
     def fits(self, units: Sequence[int]) -> bool:
         """Return whether a job with these frames can read these inputs."""
         if self.window is None:

@@ -85,8 +85,8 @@ class EffectDispatcher:
                 self._disk.store_blob(effect)
             case Pin(job=job, root=root):
                 self._disk.blob_writer.pin(job, root)
-            case Unpin(job=job, root=only):
-                self._disk.blob_writer.unpin(job, only)
+            case Unpin():
+                self._disk.unpin(effect)
             case blocks.AskLocal():
                 self._disk.ask_local(effect)
             case blocks.SaveBlock():

@@ -12,6 +12,7 @@ from functools import partial
 import trio
 from cryptography import x509
 
+from mesh.blocks.errors import DiskFault
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
 from mesh.engines.sandbox.launch import node_environment
@@ -227,6 +228,7 @@ class NodeParts(ABC):
         )
         self.disk = self._stores.disk
         self.disk.survived = self.survived
+        self._stores.room.headroom = self.core.scheduler.headroom
         warn = partial(self.event_log.warn, "volume")
         self.disk.volumes = VolumeReader(
             self.disk.store, self.disk.transfers, self.config.paths, self.me, self.core.fetcher.wants, warn
@@ -366,6 +368,10 @@ class NodeParts(ABC):
     def hold(self) -> HoldChanged:
         """Why this machine does not render at the moment, if it does not."""
         return self.core.orders.hold
+
+    @property
+    def disk_fault(self) -> DiskFault | None:
+        return self._stores.room.fault
 
     @property
     def announcer(self) -> Announcer:

@@ -69,6 +69,7 @@ class Node(NodeParts):
             nursery.start_soon(self._timers.run)
             nursery.start_soon(self._stores.run)
             self._begin()
+            self.disk.start(self.disk.delivered.keep_only, set(self.jobs.jobs()))
             nursery.start_soon(self.prober.run)
             task_status.started()
 
@@ -200,6 +201,7 @@ class Node(NodeParts):
                 self.revision.bump()
             if second % SCENES_SECONDS == 0:
                 self.rendering.keep_scenes(self.core.scheduler.views.open_scenes())
+                self.disk.leases.expire()
                 resources.give_memory_back()
             if second % 3600 == 0:
                 self.feed(roster.Today(time.time_ns() // 1_000_000))

@@ -22,6 +22,7 @@ settled (`settling.py`), always in the same order, since each step builds on tho
 - `running/runner.py` renders it, and `storage/copies.py` has its pixels copied to a second node.
 - `sync/recorder.py` enters the result into the ledger. Nobody else writes there, and what is missing of a job is never set
   by hand: `ledger/facts.py` works it out from the entries, and from what people have forgiven (retry, include).
+- `storage/eviction.py` unpins it once the submitter has its files, and `storage/room.py` stops new units until then if the disk is full.
 - `consequences.py` sees to what this node does about the entry. Once nothing is missing and all pixels are in reach,
   `lifecycle.py` ends the job, and keepers tell the other nodes.
 

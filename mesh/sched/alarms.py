@@ -81,6 +81,8 @@ class Alarms:
                 self._components.availability.review(job)
             case (Alarm.UNCOPIED, _):
                 self._components.copies.look_for_late(job)
+            case (Alarm.EVICT, _):
+                self._components.eviction.ask(job)
             case (Alarm.PUBLISH, _):
                 self._components.copies.publish_restored(job)
             case (Alarm.SCENE | Alarm.DURABLE | Alarm.INPUTS | Alarm.SUMS | Alarm.CONTROLS, _):

@@ -40,6 +40,7 @@ class Answers:
         elif isinstance(event, RenderPreparing):
             self._components.runner.on_preparing(job, event)
         elif isinstance(event, RenderEnded):
+            self._components.room.expect(job, event.size)
             self._components.runner.on_ended(job, event)
         elif isinstance(event, RenderDone):
             self._components.runner.on_done(job, event)
@@ -53,9 +54,10 @@ class Answers:
             self._components.thief.look_again()
         for job in self._components.parts.on_blob(root, here=here):
             self._components.scenes.confirm_copies(job)
-        self._components.availability.on_blob(root, here=here)
+        lacking = event.lacking if isinstance(event, BlobFailed) else ()
+        self._components.availability.on_blob(root, lacking)
         self._components.copies.on_blob(root, here=here)
-        for job, position, teller in self._components.gathering.on_blob(root, here=here):
+        for job, position, teller in self._components.gathering.on_blob(root, lacking, here=here):
             self._components.last_steps.give_back(job, position, teller)
         self._components.merger.on_blob(root, here=here)
         self._components.audits.on_blob(root, here=here)

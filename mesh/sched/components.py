@@ -33,8 +33,10 @@ from mesh.sched.stealing.victim import Victim
 from mesh.sched.stealing.work_hints import WorkHints
 from mesh.sched.storage.availability import Availability
 from mesh.sched.storage.copies import Copies
+from mesh.sched.storage.eviction import Eviction
 from mesh.sched.storage.part_copies import PartCopies
 from mesh.sched.storage.parts import PartFetcher
+from mesh.sched.storage.room import ResultRoom
 from mesh.sched.storage.scenes import Scenes
 from mesh.sched.storage.scrub import Scrub
 from mesh.sched.sync.claims import Claims
@@ -57,7 +59,8 @@ class Components:
         self.parts = PartFetcher(core, self.recorder, self.replication.watch)
         self.part_copies = PartCopies(core, self.parts, self.replication.watch)
         self.scenes = Scenes(core, self.recorder, self.parts, self.replication.watch)
-        self.copies = Copies(core, self.recorder)
+        self.room = ResultRoom(core, self.recorder)
+        self.copies = Copies(core, self.recorder, self.room)
         self.reuse = ReuseAdvisor(core, self.copies.unpublished, self.replication.watch)
         self.audits = Audits(core, self.recorder, self.convictions, rights)
         self.scrub = Scrub(core, self.recorder, self.copies)
@@ -69,10 +72,11 @@ class Components:
         self.failing = Failing(core, self.recorder)
         self.runner = Runner(core, self.slots, self.failing, self.ranking, self.parts, self.copies.on_stored)
         self.recorder.listener = Consequences(core, self.copies, self.availability, self.audits, self.runner)
-        self.gathering = Gathering(core)
+        self.gathering = Gathering(core, self.availability)
         self.sources = SourceTracker(
             core, self.recorder, self.replication, self.dissemination, self.availability
         )
+        self.eviction = Eviction(core, self.copies, self.scenes, self.room, self.sources.readers)
         self.dispatch = InputDispatch(core, self.recorder, self.ranking, self.gathering, self.sources.want)
         self.last_steps = LastSteps(core, self.gathering)
         self.limits = StillLimits(core, self.dissemination)
@@ -82,6 +86,7 @@ class Components:
         self.victim = Victim(core, self.adoption, self.ranking, self.speculation, self.runner)
         self.requests = Requests(core, self.victim, self.work_hints, self.speculation)
         self.thief = Thief(core, self.slots, self.runner, self.work_hints)
+        self.room.on_freed = self.thief.look_again
         self.gates = Gates(core, self.replication.watch, self.thief.look_again)
         self.seats = Seats(core, self.thief.look_again)
         self.rescue = Rescue(core, self.adoption)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 from dataclasses import field
 
 from mesh.lazy.dataclasses import dataclass
@@ -196,7 +197,7 @@ class ReplaceScene:
 
 @dataclass(frozen=True, slots=True)
 class ReportThumbnail:
-    """Add a thumbnail that is on this disk to the job's ledger, and keep it as long as the job."""
+    """Add a thumbnail that is on this disk to the job's ledger. It is made again if it gets evicted."""
 
     job: JobId
     fact: ThumbnailFact
@@ -208,6 +209,23 @@ class ReportWarning:
 
     job: JobId
     text: str
+
+
+@dataclass(frozen=True, slots=True)
+class ResultsDelivered:
+    """This node has submitted the job, and has synced and hashed the files of these results."""
+
+    job: JobId
+    roots: tuple[Digest, ...]
+    written: Container[int]
+    """All frames that count as written. Several may have the same pixels."""
+
+
+@dataclass(frozen=True, slots=True)
+class DiskRoom:
+    """How many more bytes the block store could pin."""
+
+    free: int
 
 
 @dataclass(frozen=True, slots=True)

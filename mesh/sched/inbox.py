@@ -11,7 +11,15 @@ from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.wire.base import Message
-from mesh.wire.copies import CopyParts, CopyPixels, CopyScene, PixelsCopied, SceneCopied
+from mesh.wire.copies import (
+    CopyParts,
+    CopyPixels,
+    CopyScene,
+    EvictionAllowed,
+    EvictionRequest,
+    PixelsCopied,
+    SceneCopied,
+)
 from mesh.wire.jobs import JobEdits, JobForgotten, JobOffer, JobsChecksum, JobsKnown, JobWanted
 from mesh.wire.ledger import JobSummary, LedgerDelta, LedgerPulse, LedgerVector
 from mesh.wire.stealing import (
@@ -82,6 +90,8 @@ class Inbox:
                 | CopyScene()
                 | CopyParts()
                 | SceneCopied()
+                | EvictionRequest()
+                | EvictionAllowed()
             ):
                 job = self._known(sender, message.job)
                 if job is not None:
@@ -126,6 +136,10 @@ class Inbox:
                 self._components.copies.on_copy_wanted(job, sender, message)
             case PixelsCopied():
                 self._components.copies.on_copied(job, sender, message)
+            case EvictionRequest():
+                self._components.eviction.on_request(job, sender, message)
+            case EvictionAllowed():
+                self._components.eviction.on_allowed(job, sender, message.roots)
             case CopyScene():
                 self._components.scenes.on_copy_wanted(job, sender)
             case CopyParts():

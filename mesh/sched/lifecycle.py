@@ -149,7 +149,9 @@ class Lifecycle:
         hearing = core.woke_at + _HEARING_SECONDS - core.now if core.knows_others else 0.0
         if job.end.state is EndState.COMPLETE and job.delivered().summary().state in UNDER_WAY:
             hearing = max(hearing, _UNDELIVERED_SECONDS - since)
-        if self._sources.is_needed(job) or (job.edits.get(EditName.SUCCESSOR) and dependents(core, job.id)):
+        # A second bake could differ, so the shots that were rendered from this one keep it for their retakes.
+        is_read = self._sources.readers(job) if job.manifest.traits.chained else self._sources.is_needed(job)
+        if is_read or (job.edits.get(EditName.SUCCESSOR) and dependents(core, job.id)):
             hearing = max(hearing, _NEEDED_SECONDS)
         return max(core.config.retain_seconds - since, hearing)
 

@@ -85,6 +85,8 @@ SchedEvent = (
     | ev.WantFrames
     | ev.Watch
     | ev.DiskDamaged
+    | ev.DiskRoom
+    | ev.ResultsDelivered
     | ev.Leave
     | ev.Woke
     | ev.ClockReading
@@ -225,6 +227,10 @@ class Scheduler:
         """Return the results that a frame with this key may be copied from. It changes nothing."""
         return self._components.reuse.advise(job, frame, key)
 
+    def headroom(self) -> int:
+        """Return the disk space that running units may need outside the block store."""
+        return self._components.room.headroom()
+
     def check(self) -> None:
         """The invariants; raises AssertionError. For tests and simulations: it is not cheap."""
         for job in self._core.jobs.values():
@@ -314,10 +320,13 @@ class Scheduler:
                 | ev.ReplaceScene()
                 | ev.ReportWarning()
                 | ev.ReportThumbnail()
+                | ev.ResultsDelivered()
             ):
                 self._wishes.hear(event)
             case ev.DiskDamaged():
                 core.wake((Alarm.SCRUB,), core.now + core.config.settle_seconds)
+            case ev.DiskRoom(free):
+                self._components.room.measured(free)
             case ev.Leave():
                 self._presence.leave()
             case ev.ClockReading(unix_ms):

@@ -27,6 +27,7 @@ class Settling:
                 if job is not None:
                     self._settle_job(job)
                     settled[job_id] = None
+        self._components.gathering.unpin_unread()
         if not core.jobs:
             return
         self._components.audits.start(self._components.slots.room_for_one, self._components.parts.fetch_frame)
@@ -50,6 +51,7 @@ class Settling:
     def _settle_job(self, job: Job) -> None:
         core = self._core
         self._components.recorder.add_up_sums(job)
+        self._components.room.update(job)
         self._components.sources.update(job)
         self._components.gates.update(job)
         self._components.seats.update(job)
@@ -58,6 +60,7 @@ class Settling:
         self._components.ranking.note_change(job)
         self._components.replication.take_role(job)
         self._components.audits.choose(job)
+        self._components.eviction.update(job)
         if job.sums is not None:
             self._settle_still(job, job.sums)
         if job.ended:

@@ -86,10 +86,13 @@ class SourceTracker:
             if not self._readers.get(inputs.job):
                 self._readers.pop(inputs.job, None)
 
+    def readers(self, source: Job) -> list[Job]:
+        """Return the jobs that read the results of this one."""
+        return list(filter(None, map(self._core.jobs.get, self._readers.get(source.id, ()))))
+
     def is_needed(self, source: Job) -> bool:
         """Return whether an unfinished job reads the results of this one."""
-        jobs = self._core.jobs
-        return any(one in jobs and not jobs[one].ended for one in self._readers.get(source.id, ()))
+        return any(not reader.ended for reader in self.readers(source))
 
     def want(self, source: Job, frame: int) -> None:
         """Have a delivered frame rendered again if no online node has it, as for a client that collects it."""

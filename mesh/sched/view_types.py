@@ -158,6 +158,8 @@ class WaitView:
     forgotten: bool = False
     """It was over while this node was away, and the others have forgotten it."""
     behind: QueueView = QueueView()
+    full: tuple[NodeId, ...] = ()
+    """Those of the `obstacles` that only lack disk space."""
     away: tuple[NodeId, ...] = ()
     """Nodes that are not here and hold alone what is needed of `away_frames` frames."""
     away_frames: int = 0

@@ -42,6 +42,7 @@ from mesh.sched.state.dependencies import dependencies, dependents
 from mesh.sched.state.estimates import seconds_to_end
 from mesh.sched.state.job import Job
 from mesh.sched.state.stored import SceneState
+from mesh.sched.storage.copy_views import final_results, single_copies, unconfirmed_frames
 from mesh.sched.storage.part_copies import lost_parts, uncopied_parts
 from mesh.sched.sync.durations import ended_ms
 from mesh.sched.view_types import (
@@ -282,6 +283,25 @@ class Views:
         job = self._core.jobs.get(job_id)
         return None if job is None else job.facts.result_of(pixels)
 
+    def lacking(self, job_id: JobId, pixels: Digest) -> tuple[NodeId, ...]:
+        """The nodes that lacked a result when it was last fetched."""
+        job = self._core.jobs.get(job_id)
+        return () if job is None else job.stored.unobtainable.get(pixels, ())
+
+    def unconfirmed(self, job_id: JobId, after: int) -> tuple[int, set[int]]:
+        """The next cursor, and the frames with a result after this one that `ResultsDelivered` has not named."""
+        job = self._core.jobs.get(job_id)
+        return (after, set()) if job is None else (len(job.facts.results), unconfirmed_frames(job, after))
+
+    def final_results(self, job_id: JobId, frame: int) -> list[JobResult]:
+        """The results that a frame's files can be made of."""
+        job = self._core.jobs.get(job_id)
+        return [] if job is None else final_results(job, frame)
+
+    def single_copies(self, job_id: JobId) -> FrameSet:
+        """The finished frames that are not delivered, and that only one machine has."""
+        return single_copies(self._core, self._core.jobs[job_id])
+
     def newest_end_of(self, job_id: JobId, frame: int) -> JobResult | None:
         """The newest result with the last bucket of one of the job's frames: where a renderer writes files, they are in it."""
         job = self._core.jobs.get(job_id)
@@ -505,6 +525,9 @@ class Views:
             early=job.gate.is_early,
             held=tuple(one.node for one in nodes if obstacle(job, one) is Obstacle.HELD)
             if Obstacle.HELD in kept_out
+            else (),
+            full=tuple(one.node for one in nodes if one.engines and obstacle(job, one) is Obstacle.FULL)
+            if Obstacle.FULL in kept_out
             else (),
             source=inputs.job if inputs and not self._is_readable(inputs.job) else None,
             behind=self._before(job) if free else QueueView(),

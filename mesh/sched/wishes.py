@@ -25,6 +25,7 @@ Wish = (
     | ev.ReplaceScene
     | ev.ReportThumbnail
     | ev.ReportWarning
+    | ev.ResultsDelivered
 )
 """About a job that there is."""
 
@@ -75,8 +76,9 @@ class Wishes:
         elif isinstance(event, ev.ReportWarning):
             self._warn(job, event.text)
         elif isinstance(event, ev.ReportThumbnail):
-            self._core.out.append(Pin(job.id, event.fact.image))
             self._components.recorder.append(job, Entry(thumbnail=event.fact))
+        elif isinstance(event, ev.ResultsDelivered):
+            self._components.eviction.on_delivered(job, event.roots, event.written)
         elif isinstance(event, ev.DeleteJob):
             self._components.dissemination.delete(job)
         else:

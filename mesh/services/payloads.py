@@ -20,10 +20,12 @@ from mesh.node.errors import BlobOnItsWay, BlobUnavailable, BlobWaitsForHours, L
 from mesh.node.runtime import Node
 from mesh.node.status.report import reasons
 from mesh.sched.events import WantFrames
+from mesh.sched.notifications import JobResult
 from mesh.sched.view_types import JobView
 from mesh.services.frame_files import FrameNotRendered, FramesArePixels, file_in
 
 _GENERATED = (PLAYBACK_FILE, VIEW_TABLE, FRAMES_FILE, VOLUMES_FILE)
+_GONE = "no online machine has it in its cache or as an unchanged file"
 
 
 class Payloads:
@@ -62,35 +64,55 @@ class Payloads:
             what=what,
             names=listed(map(self._node.directory.node_name, there or others)) or "this machine's disk",
         )
-        reason: str | None = None
+        leases, reason = self._node.disk.leases, None
+        if not leases.take(root, result.size if result else 0) and not await self._node.disk.whole(root):
+            raise on_its_way
         with trio.move_on_after(seconds) as patience:
             reason = await self._node.blob_waiters.fetch(root, others)
-        if patience.cancelled_caught and others and not there and not await self._node.disk.whole(root):
+        if patience.cancelled_caught and others and not there and not await self._is_here(root):
             # This fetch fails only after seconds, and a client that polls may miss that moment every time.
             reason = "no node that has it is online"
         elif patience.cancelled_caught or (off_hours and reason is not None):
             raise on_its_way
-        if reason is not None and result is None:
-            raise LogUnavailable(
-                names=" or ".join(map(self._node.directory.node_name, holders)), reason=reason
-            )
-        if reason is not None and result is not None:
-            self._node.feed(WantFrames(view.job, result.unit.frame))
-            retry = reasons(self._node).command(view, "retry")
-            hint = f"Bring a node that has it back online, or render it again with: {retry}"
-            if view.state is JobState.CANCELLED:  # it cannot be retried
-                hint = "Bring a node that has it back online."
-            raise BlobUnavailable(what, self._where(others) or reason, hint)
         begun = False
         try:
+            if reason is not None and result is None:
+                raise LogUnavailable(
+                    names=" or ".join(map(self._node.directory.node_name, holders)), reason=reason
+                )
+            if reason is not None and result is not None:
+                raise self._unavailable(view, result, others, reason)
             async for chunk in self._node.disk.read_blob(root):
                 begun = True
+                leases.renew(root)
                 yield chunk
         except (BlockAbsent, BlockCorrupt) as error:
             if begun:
                 raise
             # The disk has found out just now that it lost them. Whoever asks again has them fetched, or hears that they are gone.
             raise on_its_way from error
+        finally:
+            leases.end(root)
+
+    async def _is_here(self, root: Digest) -> bool:
+        disk = self._node.disk
+        return await disk.whole(root) or bool(await disk.delivered.known((root,)))
+
+    def _unavailable(
+        self, view: JobView, result: JobResult, others: tuple[NodeId, ...], reason: str
+    ) -> BlobUnavailable:
+        """Have the frame rendered again if it is gone for good, and explain why it cannot be read."""
+        node, what = self._node, f"Frame {result.unit.frame}"
+        if node.disk_fault is not None and not node.jobs.lacking(view.job, result.pixels):
+            return BlobUnavailable(what, "this machine's disk cannot store it", str(node.disk_fault))
+        node.feed(WantFrames(view.job, result.unit.frame))
+        if view.state is JobState.CANCELLED:  # it cannot be retried
+            hint = "Bring a node that has it back online."
+        elif (left := node.jobs.result_of(view.job, result.pixels)) and not left.holders:
+            return BlobUnavailable(what, _GONE, "It is being rendered again.")
+        else:
+            hint = f"Bring a node that has it back online, or render it again with: {reasons(node).command(view, 'retry')}"
+        return BlobUnavailable(what, self._where(others) or reason, hint)
 
     async def file(self, view: JobView, frame: int, name: str, seconds: float) -> AsyncIterator[bytes]:
         """One of the files of a frame. Raises FrameNotRendered, FramesArePixels, UnknownFile, and what `read` does."""

@@ -1,4 +1,4 @@
-"""How second copies of pixels and scenes come to be: copy this, and it is copied."""
+"""The messages by which second copies of pixels and scenes are made, and released."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from mesh.wire.fields import PartMask, Size
 
 MAX_BLOCK = 8192
 """Bytes of a block that travels with the request to copy it."""
+MAX_ROOTS = 2048
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,3 +61,19 @@ class CopyParts(Message):
 class SceneCopied(Message):
     job: JobId
     copied: bool
+
+
+@dataclass(frozen=True, slots=True)
+class EvictionRequest(Message):
+    """Asks a job's submitter which of these results, or its scene, the sender may evict. Answered by EvictionAllowed."""
+
+    job: JobId
+    roots: Annotated[tuple[Digest, ...], AtMost(MAX_ROOTS)]
+    shortage: Size
+    """The bytes that the sender lacks for new results."""
+
+
+@dataclass(frozen=True, slots=True)
+class EvictionAllowed(Message):
+    job: JobId
+    roots: Annotated[tuple[Digest, ...], AtMost(MAX_ROOTS)]

@@ -171,6 +171,8 @@ class BlobFailed:
 
     root: Digest
     reason: str
+    lacking: tuple[NodeId, ...] = field(default=(), compare=False)
+    """This node, and those that have answered that they lack a block of it. Empty if this node's disk is the cause."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -387,10 +389,12 @@ class Pin:
 
 @dataclass(frozen=True, slots=True)
 class Unpin:
-    """Remove all pins of `job`, or only the one of `root`. That blob is then the first to be evicted."""
+    """Remove all pins of `job`, or only the one of `root`."""
 
     job: JobId
     root: Digest | None = None
+    expires: bool = True
+    """Whether `root` is then the first blob to be evicted."""
 
 
 @dataclass(frozen=True, slots=True)

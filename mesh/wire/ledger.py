@@ -216,6 +216,8 @@ class Entry:
     """A renderer's warning about frames that it rendered all the same."""
     thumbnail: ThumbnailFact | None = added(None)
     worker: WorkerFact | None = added(None)
+    has_room: bool | None = added(None)
+    """The author has no disk space for more results of this job, or has some again."""
 
 
 @dataclass(frozen=True, slots=True)

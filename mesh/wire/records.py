@@ -103,6 +103,9 @@ class CopyRecord:
     pixels: Digest
     size: Size
     holders: Annotated[tuple[NodeId, ...], AtMost(8)]
+    is_evictable: bool = added(False)
+    is_delivered: bool = added(False)
+    """These two are as in `mesh/sched/state/stored.py`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,7 +6,15 @@ The messages are in `jobs.py`, `ledger.py`, `stealing.py`, `copies.py` and `trus
 from __future__ import annotations
 
 from mesh.wire.base import Message
-from mesh.wire.copies import CopyParts, CopyPixels, CopyScene, PixelsCopied, SceneCopied
+from mesh.wire.copies import (
+    CopyParts,
+    CopyPixels,
+    CopyScene,
+    EvictionAllowed,
+    EvictionRequest,
+    PixelsCopied,
+    SceneCopied,
+)
 from mesh.wire.jobs import JobEdits, JobForgotten, JobOffer, JobsChecksum, JobsKnown, JobWanted
 from mesh.wire.ledger import JobSummary, LedgerDelta, LedgerPulse, LedgerVector
 from mesh.wire.stealing import (
@@ -47,6 +55,8 @@ SCHED_MESSAGES: dict[int, type[Message]] = {
     63: FinishFrame,
     64: CopyParts,
     65: AssignSeat,
+    66: EvictionRequest,
+    67: EvictionAllowed,
     72: JobsChecksum,
 }
 """Type numbers, never reused: 40 to 79 are the scheduler's. 58 told a convicted node alone, 59 shared samples."""

@@ -146,7 +146,7 @@ def test_an_expired_blob_is_evicted_before_older_ones_and_other_pins_stay(tmp_pa
     with BlockStore(tmp_path, 450_000, HastyDisk()) as store:
         old, pinned, expired = (store.put_blob([noise(130_000, seed)])[0] for seed in range(3))
         store.pin_all([(b"job", pinned), (b"job", expired)])
-        store.expire(b"job", expired)
+        store.unpin_blob(b"job", expired, expires=True)
         store.put_blob([noise(100_000, 9)])
         assert [bool(store.missing(root)) for root in (old, pinned, expired)] == [False, False, True]
         assert store.owners() == (b"job",)

@@ -126,3 +126,22 @@ def test_the_cache_is_not_evicted_for_a_full_disk_that_it_is_not_on(
     monkeypatch.setattr(shutil, "disk_usage", lambda path: Usage(100 * GB, 0, free[path]))
     assert isinstance(trio.run(bench.room.look), DiskFull)
     assert bench.store.missing(spare) == ()
+
+
+def test_the_cache_makes_way_for_the_renderers_and_the_rest_counts_as_room(bench: Bench) -> None:
+    rooms: list[int] = []
+    pinned, _ = bench.store.put_blob([noise(MB)])
+    bench.store.pin(b"job", pinned)
+    bench.store.put_blob([noise(6 * MB, 1)])
+    bench.free, bench.room.measured, bench.room.headroom = 520 * MB, rooms.append, lambda: 4 * MB
+    trio.run(bench.room.measure)
+    assert 3 * MB <= bench.store.usage().bytes <= 4 * MB
+    assert rooms == [pytest.approx(7 * MB, rel=0.01)]
+
+
+def test_above_its_limit_the_cache_drops_delivered_results_but_not_a_fresh_upload(bench: Bench) -> None:
+    delivered, upload = (bench.store.put_blob([noise(MB, seed)])[0] for seed in (0, 1))
+    bench.store.unpin_blob(b"job", delivered, expires=True)
+    bench.store.capacity = 0
+    trio.run(bench.room.measure)
+    assert (bool(bench.store.missing(delivered)), bool(bench.store.missing(upload))) == (True, False)

@@ -98,7 +98,7 @@ def test_damage_is_told_to_people_once_and_has_the_machines_look(tmp_path: Path)
             stores._damaged("blocks rot")
 
     said, fed = living(tmp_path, rot)
-    assert fed == [DiskDamaged(), DiskDamaged()]
+    assert fed.count(DiskDamaged()) == 2
     assert "records.sqlite was damaged" in said[0]
     assert said[1:] == ["blocks rot"]
 

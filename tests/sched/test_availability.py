@@ -313,7 +313,7 @@ def test_retry_renders_again_what_somebody_here_is_said_to_hold_and_does_not_sen
     job = bench.submit(OF)
     bench.hear(A, LedgerDelta(job, (log_run(A, Boot(1), 1, (Entry(result=WHOLE),)),), ()))
     assert state(bench, job) is JobState.DONE
-    bench.tell(BlobFailed(PIXELS, "nobody sends it"))
+    bench.tell(BlobFailed(PIXELS, "nobody sends it", (ME,)))
     bench.tell(RetryJob(job))
     assert state(bench, job) is not JobState.DONE
 

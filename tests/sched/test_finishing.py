@@ -9,6 +9,7 @@ import pytest
 from mesh.model.ids import Boot, NodeId
 from mesh.model.units import Unit
 from mesh.sched.events import PeerDown, SetCapacity
+from mesh.sched.state.stored import READING
 from mesh.wire.effects import (
     BlobFailed,
     BlobReady,
@@ -137,7 +138,7 @@ def test_a_last_step_begins_when_the_last_piece_is_here() -> None:
 def test_pieces_of_a_last_step_are_not_evicted_while_others_are_on_their_way() -> None:
     bench = Finisher()
     kept = [one for one in bench.told if isinstance(one, Pin | Fetch)]
-    assert kept == [Pin(bench.job, FRONT), Fetch(FRONT, (A,)), Pin(bench.job, BACK), Fetch(BACK, (B,))]
+    assert kept == [Pin(READING, FRONT), Fetch(FRONT, (A,)), Pin(READING, BACK), Fetch(BACK, (B,))]
 
 
 def test_a_slot_is_kept_for_a_last_step_while_its_pieces_come_and_not_for_ever() -> None:

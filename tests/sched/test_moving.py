@@ -13,6 +13,7 @@ from mesh.model.units import Unit
 from mesh.sched.events import ActOnJob, Restore, RestoredRecord, Start
 from mesh.sched.recovery.migration import JobUnverified, Origin
 from mesh.sched.rights import AllowAll
+from mesh.sched.state.stored import COPYING, READING
 from mesh.wire.effects import BlobReady, Effect, Persist, Render, Unpin
 from mesh.wire.jobs import Edit, EditName, JobOffer
 from mesh.wire.ledger import Entry, LedgerDelta, ResultFact
@@ -163,7 +164,11 @@ def test_a_failed_signature_is_reported_and_deletes_nothing(origin: Origin) -> N
     second.wait(30.0)
     assert second.machine.views.jobs() == ()
     assert [(news.job, news.name) for news in told(second.effects, JobUnverified)] == [(job, OF.name)]
-    assert not [effect for effect in second.effects if isinstance(effect, Persist | Unpin)]
+    assert not [
+        effect
+        for effect in second.effects
+        if isinstance(effect, Persist | Unpin) and effect.job not in (READING, COPYING)
+    ]
     # and when the signature verifies again, the job is back
     third = home_again(first.effects + second.effects)
     assert third.machine.views.jobs() == (job,)
@@ -182,7 +187,11 @@ def test_an_own_job_is_signed_again_only_if_the_node_may_have_moved() -> None:
     assert elsewhere(first, Origin.UNKNOWN).machine.views.jobs() == (job,)
     stayed = elsewhere(first, Origin.THIS_MESH)
     assert stayed.machine.views.jobs() == ()
-    assert not [effect for effect in stayed.effects if isinstance(effect, Persist | Unpin)]
+    assert not [
+        effect
+        for effect in stayed.effects
+        if isinstance(effect, Persist | Unpin) and effect.job not in (READING, COPYING)
+    ]
 
 
 def test_records_of_another_release_move_with_their_job() -> None:

@@ -45,7 +45,7 @@ def test_a_job_waits_for_room_on_the_disk_and_goes_on_by_itself(tmp_path: Path) 
             assert "Free 1 MiB there" in said
             waiting = job_in(status, job)
             assert waiting is not None
-            assert "no eligible node has free disk space; the job continues" in waiting.waiting
+            assert "has no disk space for more frames; free some there" in waiting.waiting
             # and once there is room it is done, and nobody has failed
             make_room(ada.process.pid)
             done = job_in(wait_for(client, is_done(job)), job)

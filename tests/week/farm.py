@@ -14,6 +14,7 @@ from mesh.api.bodies.machines import MachineRequest
 from mesh.control.client import Client
 from tests.support.fake_service import free_port
 from tests.support.one_process import one_process
+from tests.support.one_process.disks import evicting_at_once
 from tests.support.real_nodes import wait_for
 from tests.week import painter, passes_engine
 from tests.week.model import DESK, RACK
@@ -116,6 +117,7 @@ class VirtualFarm(Farm):
 def virtual_farm(root: Path) -> Iterator[Farm]:
     with (
         one_process(passes_engine.WithPasses, scripts={painter.__file__: painter.main}),
+        evicting_at_once(),
         running_farm(root, VirtualFarm) as farm,
     ):
         yield farm

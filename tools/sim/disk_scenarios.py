@@ -1,4 +1,4 @@
-"""Stories of disks that lose what was on them while the node's records stay."""
+"""Stories of disks that are small, or that lose what was on them while the node's records stay."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from mesh.sched.notifications import PixelsLost
 from tools.sim.farm import LIMIT, farm, manifest, settle
 from tools.sim.farm_scenarios import Figures
 from tools.sim.log import Log
+from tools.sim.small_disks import small
 
 
 def lost(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
@@ -34,5 +35,8 @@ def lost(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     return {"redone": made.world.rendered / (192 * nodes) - 1}
 
 
-STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] = {"disk-lost": (6, lost)}
+STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] = {
+    "disk-lost": (6, lost),
+    "disk-small": (4, small),
+}
 """By name: the number of nodes by default, and the story."""

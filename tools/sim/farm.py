@@ -38,7 +38,8 @@ from mesh.sched.state.peers import Peers
 from mesh.wire.base import Message
 from mesh.wire.gossip import EngineBuild
 from tools.sim.connections import REFUSED
-from tools.sim.farm_world import Disk, FarmWorld
+from tools.sim.disks import Disk
+from tools.sim.farm_world import FarmWorld
 from tools.sim.host import Birth, Host, Place, place
 from tools.sim.log import Log
 from tools.sim.shared_peers import SharedPeers
@@ -273,9 +274,12 @@ class Farm:
         _, results = self.scheduler(index).views.results(job, 0, 10**9)
         running = [self.world.disk(host) for host in self.hosts if host.running]
         copies: dict[tuple[int, int], int] = {}
+        ledger = self.scheduler(index).views.frame_ledger(job)
+        assert ledger is not None
         for result in results:
             held = sum(result.pixels in disk.blobs for disk in running)
-            for bucket in range(result.unit.start, result.unit.stop):
+            is_finished = ledger.layout.is_last_step(result.unit.stop - 1)
+            for bucket in range(0 if is_finished else result.unit.start, result.unit.stop):
                 place = result.unit.frame, bucket
                 copies[place] = max(held, copies.get(place, 0))
         return list(copies.values())

@@ -39,6 +39,7 @@ from mesh.wire.effects import (
     StoreBlob,
     Unpin,
 )
+from tools.sim.disks import Disk
 from tools.sim.host import Host
 from tools.sim.pixels import HashedPictures, Pictures, is_small
 from tools.sim.rendering import Rendering
@@ -56,15 +57,6 @@ _ROUNDING = 1e-6
 STORE_SECONDS = 0.005
 """From the end of rendering until the pixels are durable."""
 _MERGE_SECONDS = 0.1
-
-
-@dataclass(slots=True)
-class Disk:
-    """What survives a kill."""
-
-    records: dict[tuple[JobId, tuple[str, ...]], object] = field(default_factory=dict)
-    blobs: dict[Digest, None] = field(default_factory=dict)
-    full: bool = False
 
 
 @dataclass(slots=True)
@@ -93,10 +85,14 @@ class FarmWorld:
     """Probability that a kill tears off the last few records."""
     lacking: int = 0
     """Last steps that were to begin where a piece was not on the disk, as happens only where that loses things."""
+    result_bytes: Callable[[JobId, Unit], int] = lambda _job, _unit: 0
+    """The size of a result, if it matters."""
     rendered: int = 0
     """Buckets, whether they were needed or not."""
     pictures: Pictures = field(default_factory=HashedPictures)
     sums: SimulatedSums = field(default_factory=SimulatedSums)
+    sizes: dict[Digest, int] = field(default_factory=dict)
+    """Of the blobs that take space on a finite disk."""
     started: list[tuple[float, int, Unit]] = field(default_factory=list)
     disks: dict[int, Disk] = field(default_factory=dict)
     busy: dict[int, float] = field(default_factory=dict)
@@ -159,10 +155,10 @@ class FarmWorld:
                 simulation.deliver(host, found)
             case MergeSums():
                 simulation.deliver(host, self.sums.merge(effect, disk.blobs), _MERGE_SECONDS)
-            case Unpin(_, root) if root is not None:
-                disk.blobs.pop(root, None)
-            case Pin() | Unpin():
-                pass
+            case Pin(job, root):
+                disk.pins.setdefault(root, {})[job] = None
+            case Unpin():
+                disk.unpin(effect)
             case _:
                 raise TypeError(f"{effect} is not of this world")
 
@@ -182,7 +178,7 @@ class FarmWorld:
 
     def _fetch(self, simulation: Simulation, host: Host, effect: Fetch) -> None:
         disk = self.disk(host)
-        if effect.root in disk.blobs:
+        if effect.root in disk.blobs or (effect.root in disk.files and self._store(disk, effect.root)):
             simulation.deliver(host, BlobReady(effect.root, self.parts(host, effect.root)))
             return
         life = host.life
@@ -190,14 +186,16 @@ class FarmWorld:
         def arrive() -> None:
             if host.life != life or not host.running:
                 return
-            source = self._source(simulation, host, effect)
+            asked = self._reachable(simulation, host, effect)
             if disk.full:
                 simulation.deliver(host, BlobFailed(effect.root, "the disk is full"))
-            elif source:
-                disk.blobs[effect.root] = None
+            elif not any(self.disk(other).serves(effect.root) for other in asked):
+                lacking = tuple(other.place.node for other in (host, *asked))
+                simulation.deliver(host, BlobFailed(effect.root, "nobody has it", lacking))
+            elif self._store(disk, effect.root):
                 simulation.deliver(host, BlobReady(effect.root, self.parts(host, effect.root)))
             else:
-                simulation.deliver(host, BlobFailed(effect.root, "nobody has it"))
+                simulation.deliver(host, BlobFailed(effect.root, "the disk is full"))
 
         simulation.at(
             simulation.now + self.fetch_seconds,
@@ -215,14 +213,17 @@ class FarmWorld:
         blobs, keys = self.disk(host).blobs, enumerate(self.part_keys(scene))
         return SceneParts(self.split[scene], sum(1 << number for number, key in keys if key in blobs))
 
-    def _source(self, simulation: Simulation, host: Host, effect: Fetch) -> bool:
-        """Whether a live holder can be reached that has it."""
-        for node in effect.holders:
-            other = simulation.host_of(node)
-            reachable = simulation.network.connectable(host.place.index, other.place.index)
-            if other.running and reachable and effect.root in self.disk(other).blobs:
-                return True
-        return False
+    def _reachable(self, simulation: Simulation, host: Host, effect: Fetch) -> list[Host]:
+        """The live holders that can be reached."""
+        others = (simulation.host_of(node) for node in effect.holders)
+        return [
+            one
+            for one in others
+            if one.running and simulation.network.connectable(host.place.index, one.place.index)
+        ]
+
+    def _store(self, disk: Disk, root: Digest) -> bool:
+        return disk.store(root, self.sizes.get(root, 0))
 
     @property
     def rendering(self) -> list[int]:
@@ -327,17 +328,22 @@ class FarmWorld:
     def _finish(self, simulation: Simulation, host: Host, rendering: Rendering) -> None:
         effect = rendering.effect
         unit = Unit(effect.unit.frame, effect.unit.start, effect.unit.start + rendering.done)
+        full = RenderFailed(effect.job, unit, effect.attempt, "the disk is full", unstored=True)
         if self.disk(host).full:
-            failed = RenderFailed(effect.job, unit, effect.attempt, "the disk is full", unstored=True)
-            self._end(simulation, host, rendering, failed)
+            self._end(simulation, host, rendering, full)
             return
         render = self.sums.render if effect.manifest.is_progressive else self.pictures.render
         pixels = render(effect, unit, false=self.lies(host.place.index, unit))
         size, block = (SMALL_BYTES, b"root") if is_small(pixels) else (PIXEL_BYTES, b"")
+        if large := self.result_bytes(effect.job, unit):
+            size, block, self.sizes[pixels] = large, b"", large
+        if not self._store(self.disk(host), pixels):
+            self._end(simulation, host, rendering, full)
+            return
         seconds = simulation.now - rendering.began
         measured = seconds if effect.manifest.is_progressive else 0.0
         simulation.deliver(host, RenderEnded(effect.job, unit, effect.attempt, size, measured))
-        self.disk(host).blobs[pixels] = None
+        self.disk(host).fresh = pixels
         lineage = self.lineage(host.place.index, effect)
         done = RenderDone(effect.job, unit, effect.attempt, pixels, size, seconds, block, lineage=lineage)
         self._leave(simulation, host, effect.attempt)

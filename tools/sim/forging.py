@@ -18,7 +18,7 @@ from mesh.sched.rights import Rights
 from mesh.wire.codec import encode_record
 from mesh.wire.effects import Effect, MessageReceived, Send
 from mesh.wire.ledger import Entry, FailureFact, HolderFact, LedgerDelta, LogHead, LogRun
-from tools.sim.farm_world import Disk
+from tools.sim.disks import Disk
 from tools.sim.whole import WholeNode
 
 _REMEMBERED = 200

@@ -38,7 +38,7 @@ from mesh.wire.ledger import AuditFact, Entry, LedgerDelta, LogHead, LogRun
 from mesh.wire.messages import MESSAGES, decode, encode
 from mesh.wire.records import EditsRecord
 from mesh.wire.trust import Finding
-from tools.sim.farm_world import Disk
+from tools.sim.disks import Disk
 from tools.sim.forger import Forger
 from tools.sim.gossip import SimKeys
 from tools.sim.members import SimMember

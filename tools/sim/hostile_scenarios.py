@@ -14,8 +14,8 @@ from mesh.sched.notifications import EntryRefused, FrameGivenUp, LogContradicted
 from mesh.sched.rights import AllowAll
 from mesh.wire.codec import job_id
 from mesh.wire.jobs import EditName
+from tools.sim.disks import Disk
 from tools.sim.farm import manifest
-from tools.sim.farm_world import Disk
 from tools.sim.forging import ForgingNode
 from tools.sim.host import Host, Place
 from tools.sim.hostile import HostileNode, Mischief, Reached, Witness

@@ -39,8 +39,8 @@ from mesh.wire.effects import (
 )
 from mesh.wire.gossip import Meta
 from mesh.wire.live import LIVE_MESSAGES, LiveId, PictureRole
+from tools.sim.disks import Disk
 from tools.sim.farm import ENGINE
-from tools.sim.farm_world import Disk
 from tools.sim.host import Place
 from tools.sim.whole import WholeNode
 

@@ -22,8 +22,8 @@ from mesh.orders.machine import Orders
 from mesh.sched import events as sched
 from mesh.wire.effects import Effect, MessageReceived, Notify, SetTimer, StopRender, TimerFired
 from mesh.wire.orders import MAX_BATCH, MachineOrder, OrderKind, OrdersNews, SavedOrders
+from tools.sim.disks import Disk
 from tools.sim.farm import ENGINE, manifest
-from tools.sim.farm_world import Disk
 from tools.sim.host import Host, Place, place
 from tools.sim.log import Log
 from tools.sim.order_world import SimAuthority

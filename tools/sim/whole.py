@@ -35,8 +35,9 @@ from mesh.wire.base import Message
 from mesh.wire.blocks import BlockData, BlockForm, BlockMissing, BlockRequest
 from mesh.wire.effects import Effect, MessageReceived, Send
 from mesh.wire.gossip import MeshKeyNews, Meta
+from tools.sim.disks import Disk
 from tools.sim.farm import ENGINE, check_pixels, job_id
-from tools.sim.farm_world import Disk, FarmWorld
+from tools.sim.farm_world import FarmWorld
 from tools.sim.gossip import Memory, SimKeys, answer_greetings
 from tools.sim.host import Birth, Host, Place, place
 from tools.sim.log import Log

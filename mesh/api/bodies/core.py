@@ -236,6 +236,8 @@ class JobDetail:
     """The frames that look wrong, as a frame set."""
     movies: tuple[JobStatus, ...] = ()
     """The movies of its frames, oldest first."""
+    single_copy: str = ""
+    """The frames that are not delivered and that only one machine has, as a frame set."""
 
 
 @dataclass(frozen=True, slots=True)

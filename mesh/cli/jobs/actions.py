@@ -104,6 +104,13 @@ def _frame_row(frame: FrameStatus, doing: list[tuple[str, ActivityStatus]]) -> t
     return number, state, percent(min(0.99, frame.fraction + under_way)), listed(names)
 
 
+def _copies(detail: JobDetail) -> str:
+    scene = f"the scene is {'on other nodes too' if detail.status.durable else 'not yet on other nodes'}"
+    if not detail.single_copy:
+        return scene
+    return f"{scene}; there is only one copy of {frames_in_words(parse_frames(detail.single_copy))}"
+
+
 def _print_job(
     detail: JobDetail, nodes: Sequence[NodeStatus], delivery: DeliveryDetail, disk: FilesOnDisk
 ) -> None:
@@ -122,7 +129,7 @@ def _print_job(
         "failed": detail.failed or "none",
         "time": f"{duration(job.elapsed_seconds)}, {_left(job)}",
         "policy": treatment(job),
-        "copies": "on other nodes too" if job.durable else "not yet on other nodes",
+        "copies": _copies(detail),
     }
     if movie := job.movie:
         facts["frames"] = f"{movie.frames} ({movie.frames_encoded} of {movie.frames_total} encoded)"

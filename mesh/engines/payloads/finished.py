@@ -11,6 +11,7 @@ import re
 import struct
 from collections.abc import Generator, Iterator, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path, PurePosixPath
 from typing import BinaryIO
 
@@ -127,14 +128,23 @@ def parse_table(total: int) -> Generator[int, bytes, tuple[Packed, ...]]:
 
 def read_table(payload: BinaryIO) -> tuple[Packed, ...]:
     """What is in a payload on disk. Raises BadFiles."""
-    table = parse_table(os.fstat(payload.fileno()).st_size)
+    return read_head(iter(partial(payload.read, 4096), b""), os.fstat(payload.fileno()).st_size)[1]
+
+
+def read_head(chunks: Iterator[bytes], total: int) -> tuple[bytes, tuple[Packed, ...]]:
+    """Return the bytes before the first file of a payload of `total` bytes, and what they list. Raises BadFiles."""
+    table, data, at = parse_table(total), bytearray(), 0
     wanted = next(table)
     while True:
+        while len(data) < at + wanted:
+            if not (chunk := next(chunks, b"")):
+                raise BadFiles(reason="it is truncated")
+            data += chunk
+        at += wanted
         try:
-            wanted = table.send(_read(payload, wanted))
+            wanted = table.send(bytes(data[at - wanted : at]))
         except StopIteration as end:
-            found: tuple[Packed, ...] = end.value
-            return found
+            return bytes(data[:at]), end.value
 
 
 def extra_files(payloads: Sequence[Path]) -> list[str]:

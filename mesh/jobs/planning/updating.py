@@ -67,7 +67,8 @@ class Updater:
         source = next((one for one in identical if self._offers(one).issuperset(job.scene.frames)), None)
         parts = [output for output in job.parts if self._needs_part(work, shot, output)]
         has_all = source is not None or work.needed == set(job.scene.frames)
-        if parts and not has_all and (reason := _why_not_from_files(job, parts, work.states)):
+        reason = _why_not_from_files(job, parts, work.states) if parts and not has_all else ""
+        if reason := reason or _why_not_in_part(job, work):
             work.reasons.append(reason)
             work.needed, work.continued = (
                 set(job.scene.frames),
@@ -335,6 +336,16 @@ def _why_not_from_files(job: PlannedJob, parts: Sequence[Path], states: Iterable
     if is_package or not has_pictures or any(one.state is State.PROTECTED for one in states):
         return f"{parts[-1].name} needs a job with all frames"
     return ""
+
+
+def _why_not_in_part(job: PlannedJob, work: _Work) -> str:
+    """A new job may bake the simulations again, and two bakes can differ."""
+    engine, prepared = job.scene.engine, job.scene.prepared
+    if prepared is None or not work.needed or work.needed | work.blocked >= set(job.scene.frames):
+        return ""
+    options = prepared.plan.options
+    simulates = engine.without_bake(options) != options or engine.traits(options).in_order
+    return "all frames must come from one simulation" if simulates else ""
 
 
 def _left(

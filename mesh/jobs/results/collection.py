@@ -148,6 +148,10 @@ class Collector:
         return len(self._results.used)
 
     @property
+    def has_ready(self) -> bool:
+        return bool(self._results.ready)
+
+    @property
     def outstanding(self) -> Outstanding:
         return self._results.outstanding
 

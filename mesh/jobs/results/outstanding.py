@@ -23,6 +23,8 @@ class Outstanding:
     """Where each waits for the hours of a link, which may be all day: it takes no other's turn."""
     held: dict[int, MeshError] = field(default_factory=dict)
     """Why each could not be had when it was last asked for."""
+    lost: dict[int, None] = field(default_factory=dict)
+    """Those that could not be had, and that no longer count as rendered."""
     _put_off: dict[int, int] = field(default_factory=dict)
     """When each that is held or waits was asked for, by the count of `_asked`."""
     _asked: int = 0
@@ -57,12 +59,21 @@ class Outstanding:
         self._asked += 1
         self._put_off[frame] = self._asked
 
+    def withdraw(self, frame: int) -> None:
+        """The frame has no complete results any more."""
+        was_missed = frame in self.held or frame in self.lost
+        self.forget(frame)
+        if was_missed:
+            self.lost[frame] = None
+
     def forget(self, frame: int) -> None:
-        for frames in (self.coming, self.off_hours, self.held, self._put_off):
+        for frames in (self.coming, self.off_hours, self.held, self.lost, self._put_off):
             frames.pop(frame, None)
 
     def words(self, left: float | None) -> str:
         """What is waited for, and from whom; empty where nothing is. `left`: seconds after which it is given up."""
+        if self.lost:
+            return f"No online machine has {frames_in_words(self.lost)} in its cache or as unchanged files, so that is rendered again."
         if not self.held:
             waiting = self.off_hours[min(self.off_hours)] if self.off_hours else ""
             return str(next(iter(self.coming.values()), waiting))

@@ -92,7 +92,7 @@ class ResultReader:
                 self.ready[frame] = whole
             else:
                 self.ready.pop(frame, None)
-                self.outstanding.forget(frame)
+                self.outstanding.withdraw(frame)
         return page
 
     def _drop_invalid(self, page: ResultPage) -> None:

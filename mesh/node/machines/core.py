@@ -145,6 +145,8 @@ _MACHINE_OF_EVENT: dict[type[object], MachineKind] = {
             sched.PeerVanished,
             sched.Removed,
             sched.DiskDamaged,
+            sched.DiskRoom,
+            sched.ResultsDelivered,
             sched.Leave,
             sched.Woke,
             sched.ClockReading,

@@ -169,7 +169,9 @@ class FrameImages:
         """Keep a thumbnail, and enter its statistics in the ledger."""
         with suppress(MeshError):  # the image can be shown even if the disk is full
             async with self._recording:
-                if self._sheet(job).thumbnail(frame) is not None:
+                if known := self._sheet(job).thumbnail(frame):
+                    if known[0] == self._node.me and not await self._node.disk.whole(known[1].image):
+                        await self._node.disk.put_bytes(data)  # it was evicted
                     return
                 image, statistics = (await self._node.disk.put_bytes(data))[0], _decoded(data).statistics
                 fact = ThumbnailFact(frame.frame, frame.epoch, frame.version, image, statistics)
@@ -185,9 +187,10 @@ class FrameImages:
                     continue
                 holders = [one for one in piece.holders if one != node.me and may_send(one)]
                 reachable = [one for one in holders if self._peers.network(one) is not None]
-                if not reachable:
+                is_in_files = bool(await node.disk.delivered.known((piece.pixels,)))
+                if not (reachable or is_in_files):
                     raise PreviewFailed(reason="the machines that store it are offline")
-                if all(map(node.routing.is_closed, reachable)):
+                if not is_in_files and all(map(node.routing.is_closed, reachable)):
                     raise PreviewFailed(reason="it is behind a link that is outside its transfer hours")
                 if reason := await node.blob_waiters.fetch(piece.pixels, reachable):
                     raise PreviewFailed(reason=reason)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import trio
 
+from mesh.blocks.chunking import cut_bytes
 from mesh.blocks.errors import BadRecipe, BlockAbsent, BlockCorrupt
 from mesh.blocks.store import BlockStore
 from mesh.model.ids import Digest
@@ -65,7 +66,12 @@ def _merge(store: BlockStore, effect: MergeSums) -> SumsMerged | MergeFailed:
             except BadSums as error:
                 return failed(str(error.details["reason"]), one.pixels)
         assert total is not None, "a merge has inputs"
-        return SumsMerged(effect.job, effect.attempt, *store.put_blob([encode_sums(total)]), noise_of(total))
+        return SumsMerged(
+            effect.job,
+            effect.attempt,
+            *store.put_pieces(cut_bytes(encode_sums(total))),
+            noise_of(total),
+        )
     except (BlockAbsent, BlockCorrupt):
         return failed()
     except MemoryError:

@@ -11,6 +11,7 @@ from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.features import Feature, feature_names
 from mesh.model.frames import frames_in_words
 from mesh.model.ids import JobId, NodeId, short
+from mesh.model.kinds import Kind, kind_of
 from mesh.model.sites import is_in
 from mesh.model.status import JobState
 from mesh.model.words import duration, listed, percent, plural
@@ -78,6 +79,8 @@ class WaitReasons:
                     f"or skip the review with: {self.command(view, 'edit', '--scout none')}"
                 )
             return f"only frames {view.limit} may be rendered for now; render the rest with: {edit}"
+        if waits.full:
+            return "" if view.activities else self._full(view)
         if waits.held:
             return "" if view.activities else self._held(waits.held)
         if waits.obstacles and view.policy.site and (lost := self._within(view, self.out_of_reach())):
@@ -106,8 +109,6 @@ class WaitReasons:
                 f"it needs {_features(view)}, which no render node has; upgrade one to the release "
                 f"that {newer} runs (`mesh nodes` shows the releases)"
             )
-        if {one for one, _ in waits.obstacles} == {Obstacle.FULL}:
-            return "no eligible node has free disk space; the job continues when one does"
         if waits.obstacles:
             return f"no online node can render it: {self._obstacles(view)}; start one that can{self._let_in(view)}"
         if waits.scene_lost:
@@ -140,6 +141,19 @@ class WaitReasons:
             restart = self.command(source, "rerender", "--frames all")
             return f"{needs}, which come from two runs that differ; start it again with: {restart}"
         return needs
+
+    def _full(self, view: JobView) -> str:
+        """Explain that every node that could render the job lacks disk space. Frames are kept there until they are delivered."""
+        nodes, job = view.waits.full, short(view.job)
+        text = f"{self.subject(nodes)} {'has' if len(nodes) == 1 else 'have'} no disk space for more frames"
+        is_intermediate = kind_of(view.manifest) is not Kind.RENDER
+        if is_intermediate or view.delivery.frames >= view.frames_done:
+            return f"{text}; free some there, or collect or delete finished jobs (see `mesh jobs`)"
+        if view.delivery.state in UNDER_WAY:
+            return "; ".join(
+                filter(None, (f"{text} until the finished ones are delivered", self.why_undelivered(view)))
+            )
+        return f"{text}; free some there, or have {self.node_name(view.submitter)} write the finished ones, by running there: mesh collect {job} --deliver -o FOLDER"
 
     def _held(self, nodes: tuple[NodeId, ...]) -> str:
         """Explain that every node that could render the job is on hold."""

@@ -57,6 +57,7 @@ class _Pin:
     owner: JobId
     root: Digest | None
     is_removal: bool = False
+    expires: bool = False
 
 
 class BlobWriter:
@@ -89,8 +90,8 @@ class BlobWriter:
     def pin(self, owner: JobId, root: Digest) -> None:
         self._add(_Pin(owner, root))
 
-    def unpin(self, owner: JobId, root: Digest | None = None) -> None:
-        self._add(_Pin(owner, root, is_removal=root is not None))
+    def unpin(self, owner: JobId, root: Digest | None = None, *, expires: bool = True) -> None:
+        self._add(_Pin(owner, root, root is not None, expires))
 
     def _add(self, wish: _Put | _Pin) -> None:
         self._waiting.append(wish)
@@ -129,7 +130,7 @@ class BlobWriter:
         self._store.put_pinned(blocks, [(pin.owner, pin.root) for pin in pins if not pin.is_removal])
         for pin in {(pin.owner, pin.root): pin for pin in pins}.values():
             if pin.root is not None and pin.is_removal:  # and no later request has pinned it again
-                self._store.expire(pin.owner, pin.root)
+                self._store.unpin_blob(pin.owner, pin.root, expires=pin.expires)
         return outcomes
 
 

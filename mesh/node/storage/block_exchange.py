@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import aclosing, suppress
 from dataclasses import replace
 from itertools import compress
 
@@ -21,6 +21,7 @@ from mesh.blocks.events import BlockRejected, BlockStored, BlockUnusable, NotHer
 from mesh.blocks.memory_cache import MemoryCache
 from mesh.blocks.store import BlockStore, Saved
 from mesh.model.ids import Digest, NodeId
+from mesh.node.storage.delivered_blocks import DeliveredBlocks
 from mesh.wire.blocks import BlockData, BlockForm, BlockMissing, BlockRequest
 from mesh.wire.effects import Together
 
@@ -53,6 +54,7 @@ class BlockExchange:
         self._written = written
         self._store = store
         self._limiter = limiter
+        self.delivered = DeliveredBlocks(store, limiter)
         self._answer = answer
         self._refused = refused
         self._unsaved: list[SaveBlock] = []
@@ -134,6 +136,11 @@ class BlockExchange:
                 for block in blocks:
                     await send(block)
                     sent.add(block.digest)
+            async with aclosing(self.delivered.read([one for one in unread if one not in sent])) as batches:
+                async for blocks in batches:
+                    for block in blocks:
+                        await send(block if fast else await trio.to_thread.run_sync(compressed, block))
+                        sent.add(block.digest)
         finally:
             self._serving[peer] -= 1
             self._serving += Counter()

@@ -19,6 +19,7 @@ import trio
 from mesh.blocks import events as blocks
 from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, DiskFault
 from mesh.blocks.file_index import Stored
+from mesh.blocks.recipe import LEVELS_MAX
 from mesh.blocks.records import RecordStore
 from mesh.blocks.store import BlockStore
 from mesh.blocks.survey import Survey, survey
@@ -31,12 +32,13 @@ from mesh.node.loading import InstallationChanged, load_module
 from mesh.node.monitoring.internal_errors import STRICT, origin_of
 from mesh.node.storage.blob_writer import AGAIN_SECONDS, BlobNotStored, BlobWriter, Outcome
 from mesh.node.storage.block_exchange import BlockExchange
+from mesh.node.storage.leases import ReadLeases
 from mesh.node.storage.result_blocks import cut_result
 from mesh.node.storage.transfers import Transfers
 from mesh.node.storage.upkeep import Upkeep
 from mesh.node.storage.volumes.reader import VolumeReader
 from mesh.wire.codec import Unencodable, encode_record
-from mesh.wire.effects import BlobFailed, BlobReady, Compare, Compared, Persist, StoreBlob
+from mesh.wire.effects import BlobFailed, BlobReady, Compare, Compared, Persist, StoreBlob, Unpin
 
 logger = logging.getLogger(__name__)
 
@@ -82,6 +84,10 @@ class NodeDisk:
         self._nursery: trio.Nursery | None = None
         self.blob_writer = BlobWriter(store, self._limiter, answer, refused)
         self.exchange = BlockExchange(store, self._limiter, answer, refused, self.upkeep.sync_soon)
+        self.delivered = self.exchange.delivered
+        self.leases = ReadLeases(store)
+        self._restoring: list[Digest] = []
+        store.hold(self, self._restoring)
         self._to_write: dict[tuple[JobId, tuple[str, ...]], object | None] = {}
         """Pending records by key, in arrival order. Only the latest record for a key is written."""
         self.writing_records = trio.Lock()
@@ -166,6 +172,11 @@ class NodeDisk:
 
         self.blob_writer.keep(effect.job, effect.root, effect.block, event)
 
+    def unpin(self, effect: Unpin) -> None:
+        self.blob_writer.unpin(effect.job, effect.root, expires=effect.expires)
+        if effect.root is None and self.store.delivered.exists:
+            self.start(self.delivered.forget, effect.job)
+
     def start(self, task: Callable[..., Awaitable[object]], *args: object) -> None:
         """Run a background task for as long as the disk is in use."""
         assert self._nursery is not None
@@ -181,6 +192,8 @@ class NodeDisk:
             lacking = found.files if found.missing else ()
             if lacking and effect.selection and await self.volumes.read(effect.selection, lacking):
                 found = await self.survey(effect.root, effect.selection)
+            elif found.missing and await self.delivered.known((effect.root,)):
+                found = await self._restore(effect.root, found)
         except (BadRecipe, BadTree, BlockAbsent, BlockCorrupt, DiskFault) as error:
             if isinstance(error, DiskFault):
                 self.refused(error)
@@ -190,6 +203,18 @@ class NodeDisk:
             raise
         else:
             self._answer(blocks.LocalAnswer(effect.root, found.missing, found.parts))
+
+    async def _restore(self, root: Digest, found: Survey) -> Survey:
+        """Read an evicted result from its files. Each round reveals the next level of its tree."""
+        self._restoring.append(root)
+        try:
+            for _ in range(LEVELS_MAX + 1):
+                if not await self.delivered.restore(found.missing):
+                    break
+                found = await self.survey(root)
+        finally:
+            self._restoring.remove(root)
+        return found
 
     async def survey(self, root: Digest, selection: FileSelection | None = None) -> Survey:
         """Run `survey` in a thread."""

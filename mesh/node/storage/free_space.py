@@ -1,13 +1,17 @@
 """Monitors free disk space. The node starts no new units while one of its disks is full.
 
 Running units still need to store their results, so the node stops before the disk is completely full, and
-evicts unpinned blocks first. Quotas and other limits are detected only when a write fails.
+evicts unpinned blocks first. Quotas and other limits are detected only when a write fails. Each check also keeps the
+cache within its limit and out of the renderers' way, and measures the room that is left for results.
 """
 
 from __future__ import annotations
 
+import math
 import shutil
+import time
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 
 import trio
@@ -22,6 +26,12 @@ POLL_SECONDS = 2.0
 _LEFT = 512 << 20
 _LEFT_PART = 50
 """The space to keep free: this many bytes, or this fraction of a small disk."""
+_PLENTY = 16 << 30
+"""With this much free, it does not matter how much of the cache could be evicted."""
+_RECENT_SECONDS = 300.0
+"""The limit alone evicts nothing that was used this recently, unless it has expired. It may belong to an upload or a fetch."""
+_WALK_SHARE = 20
+"""Finding that out reads the whole index, so it may take only this fraction of the time."""
 
 
 class FreeSpaceMonitor:
@@ -35,6 +45,14 @@ class FreeSpaceMonitor:
         self._changed = changed
         self.fault: DiskFault | None = None
         """The disk fault that currently stops new units, if any."""
+        self.headroom: Callable[[], int] = lambda: 0
+        """Returns the space that renderers are about to need."""
+        self.measured: Callable[[int], None] = lambda _room: None
+        """Is called with the bytes that the store could still pin, when that may have changed."""
+        self._walked: tuple[int, int, int, int] | None = None
+        self._next_walk = 0.0
+        self._old_use = self._recent_use = store.tick() + 1
+        self._recent_since = time.monotonic()
 
     def refused(self, error: DiskFault) -> None:
         """Record a failed write."""
@@ -44,7 +62,38 @@ class FreeSpaceMonitor:
         """Check the disks periodically until cancelled."""
         while True:
             await self.look(closely=self.fault is not None)
+            await self.measure()
             await trio.sleep(POLL_SECONDS)
+
+    async def measure(self) -> None:
+        room = await trio.to_thread.run_sync(self._measure, self.headroom())
+        if room is not None:
+            self.measured(room)
+
+    def _measure(self, headroom: int) -> int | None:
+        """Returns None if nothing has changed, or the disk has a fault, which `look` reports."""
+        store, began = self._store, time.monotonic()
+        with suppress(OSError, DiskFault):
+            total, _, free = shutil.disk_usage(store.folder)
+            used, free = store.usage().bytes, free - _floor(total)
+            space = max(0, used + free)
+            on_disk = space - min(headroom, space // 2)
+            store.ceiling = min(store.capacity, on_disk)
+            if began > self._recent_since + _RECENT_SECONDS:
+                self._old_use, self._recent_use, self._recent_since = self._recent_use, store.tick(), began
+                self._walked = None if used > store.ceiling else self._walked
+            # Free space counts in steps of about 2 %, because other programs change it all the time.
+            state = used, store.pin_changes, headroom, round(50 * math.log(max(1, free)))
+            if state == self._walked or began < self._next_walk:
+                return None
+            freed = store.give_back(used - on_disk) if used > on_disk else 0
+            if used - freed > store.capacity:
+                freed += store.give_back(used - freed - store.capacity, self._old_use)
+            free += freed
+            room = free + (store.evictable() if free < _PLENTY else 0)
+            self._walked, self._next_walk = state, began + _WALK_SHARE * (time.monotonic() - began)
+            return max(0, room)
+        return None
 
     async def look(self, *, closely: bool = True) -> DiskFault | None:
         """Check the disks and return the fault, if any. With `closely`, also try a test write."""
@@ -66,7 +115,7 @@ class FreeSpaceMonitor:
             try:
                 make_folder(folder)
                 total, _, free = shutil.disk_usage(folder)
-                left = min(_LEFT, total // _LEFT_PART) * (1 if self.fault is None else 2)
+                left = _floor(total) * (1 if self.fault is None else 2)
                 if free < left and folder == self._store.folder:  # the others may be on another disk
                     free += self._store.give_back(left - free)
                 if free < left:
@@ -79,3 +128,7 @@ class FreeSpaceMonitor:
             if refusal is not None:
                 return fault(folder, refusal)
         return None
+
+
+def _floor(total: int) -> int:
+    return min(_LEFT, total // _LEFT_PART)

@@ -22,7 +22,7 @@ from mesh.model.ids import short
 from mesh.node.monitoring.event_log import EventLog
 from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.free_space import FreeSpaceMonitor
-from mesh.sched.events import DiskDamaged, RestoredRecord
+from mesh.sched.events import DiskDamaged, DiskRoom, RestoredRecord
 from mesh.sched.notifications import JobUnreadable
 from mesh.sched.recovery.migration import JobUnverified, Origin
 from mesh.system import sandbox
@@ -61,6 +61,7 @@ class Stores:
         self.disk = NodeDisk(
             blocks, self._records, feed, self.room.refused, link_files=sandbox.confinement().whole
         )
+        self.room.measured = self._on_measured
 
     async def run(self) -> None:
         """Runs until cancelled. The scheduler must have started with the `restored` records by then."""
@@ -153,6 +154,10 @@ class Stores:
         if sentence not in self._told:  # a failing disk repeats the same message
             self._told.add(sentence)
             self._warn(sentence)
+
+    def _on_measured(self, room: int) -> None:
+        self.disk.leases.room = room
+        self._feed(DiskRoom(room))
 
     def _on_room(self, fault: DiskFault | None) -> None:
         if fault is None:

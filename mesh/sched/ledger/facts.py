@@ -82,6 +82,9 @@ class Facts:
         self.phases: dict[NodeId, NodePhases] = {}
         self.too_far: dict[NodeId, float] = {}
         """Nodes that the scene would reach only after the job's end, and in how many seconds."""
+        self.without_room: dict[NodeId, None] = {}
+        """The nodes that have no disk space for more results."""
+        self._room_boots: dict[NodeId, Boot] = {}
         self.warnings: dict[str, NodeId] = {}
         """The first warnings of renderers, each with the node that reported it."""
         self.thumbnails: list[tuple[NodeId, ThumbnailFact]] = []
@@ -156,6 +159,11 @@ class Facts:
                 self.scene_holders[author] = ALL_PARTS if parts is None else unpack_parts(parts)
             else:
                 self.scene_holders.pop(author, None)
+        elif entry.has_room is not None and boot >= self._room_boots.get(author, boot):
+            self._room_boots[author] = boot
+            self.without_room.pop(author, None)
+            if not entry.has_room:
+                self.without_room[author] = None
         elif entry.thumbnail is not None:
             self.thumbnails.append((author, entry.thumbnail))
         elif entry.warning.isprintable() and entry.warning and len(self.warnings) < _MAX_WARNINGS:
@@ -272,6 +280,10 @@ class Facts:
         assert self.done.size + self.failed.size + self.missing.size == total, "the ledger does not add up"
         assert not self.missing.common(self.done), "done is missing"
         assert not self.missing.common(self.failed), "failed is missing"
+
+    def facts_of(self, pixels: Digest) -> list[ResultFact]:
+        """All results with these pixels."""
+        return [self.results[index][1] for index in self._by_pixels.of(pixels)]
 
     def result_of(self, pixels: Digest) -> JobResult | None:
         """The newest result with these pixels."""

@@ -16,10 +16,12 @@ from mesh.sched.recovery.migration import Migration, Origin
 from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
+from mesh.sched.state.stored import COPYING, READING
 from mesh.sched.storage.copies import Copies
 from mesh.sched.sync.recorder import Recorder
 from mesh.sched.trust.blocked import reconsider_blocked
 from mesh.sched.trust.convictions import ConvictionBook
+from mesh.wire.effects import Pin, Unpin
 from mesh.wire.ledger import LogRun
 from mesh.wire.records import ConvictionsRecord, CopyRecord, EditsRecord, EndedRecord, JobRecord, StoredRecord
 
@@ -77,6 +79,7 @@ class Recovery:
                 else:
                     self._core.notify(JobUnreadable(job_id, f"{type(error).__name__}: {error}"))
         self._records.clear()
+        self._core.out += (Unpin(READING), Unpin(COPYING))
 
     def _open(self, job_id: JobId, stored: list[RestoredRecord]) -> None:
         records = [one.record for one in stored]
@@ -109,7 +112,9 @@ class Recovery:
         for record in records:
             if isinstance(record, CopyRecord):
                 others = job.facts.holders.believed(record.pixels, record.holders)
-                job.stored.restore(record.pixels, record.size, others)
+                job.stored.restore(record, others)
+                if not record.is_evictable:  # the record may have reached the disk before the pin
+                    self._core.out.append(Pin(job.id, record.pixels))
         for index in range(len(job.facts.results)):
             self._copies.recall(job, job.facts.result(index))
         for record in records:

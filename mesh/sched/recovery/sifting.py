@@ -21,7 +21,7 @@ from mesh.sched.state.job import Job
 from mesh.sched.storage.copies import Copies
 from mesh.wire.jobs import EditName
 from mesh.wire.ledger import LogRun
-from mesh.wire.records import CopyRecord, EditsRecord, EndedRecord
+from mesh.wire.records import EditsRecord, EndedRecord
 
 Fails = Callable[[Sequence[RestoredRecord]], bool]
 
@@ -31,7 +31,7 @@ def written(job: Job, copies: Copies) -> Iterator[RestoredRecord]:
     things: list[object] = [
         job.record(),
         EditsRecord(job.edits.all(), job.edits.replaced),
-        *(CopyRecord(pixels, copy.size, copy.others) for pixels, copy in job.stored.copies.items()),
+        *(copy.record(pixels) for pixels, copy in job.stored.copies.items()),
         *job.stored.unpublished,
         *copies.unpublished(job),
     ]

@@ -69,6 +69,8 @@ class Alarm(StrEnum):
     """Check the time limit of a progressive still, and merge its sums."""
     CONTROLS = "controls"
     """Check the start time, and the progress of the scout frames."""
+    EVICT = "evict"
+    """Ask the submitter which results this node may evict."""
     RETAIN = "retain"
     """The job is over for so long that it may be forgotten."""
 

@@ -130,14 +130,21 @@ def named_nodes(job: Job) -> set[NodeId]:
     """The nodes that `restriction` may treat differently from others with the same equipment and settings."""
     failures, excluded = job.facts.failures, map(NodeId, job.edits.subjects(EditName.EXCLUDED))
     barred = (*job.barred.distrusted, *job.barred.blocked)
-    return {*nodes_of(job), *failures.too_small, *failures.no_room, *excluded, *barred}
+    return {
+        *nodes_of(job),
+        *failures.too_small,
+        *failures.no_room,
+        *(job.stored.without_room or ()),
+        *excluded,
+        *barred,
+    }
 
 
 def restriction(job: Job, peer: PeerInfo) -> Obstacle | None:
     """What would keep `peer` out even if it had the right release and renderer."""
     if peer.quarantined:
         return Obstacle.QUARANTINED
-    if peer.full:
+    if peer.full or peer.node in (job.stored.without_room or ()):
         return Obstacle.FULL
     nodes, tags = nodes_of(job), tags_of(job)
     if nodes and peer.node not in nodes:

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Container, Iterable
 from dataclasses import field
 from enum import Enum
 
 from mesh.lazy.dataclasses import dataclass
-from mesh.model.ids import Digest, NodeId
+from mesh.model.ids import Digest, JobId, NodeId
 from mesh.sched.state.parts import PartState
-from mesh.wire.records import StoredRecord
+from mesh.wire.records import CopyRecord, StoredRecord
+
+READING, COPYING = JobId(b"reading"), JobId(b"copying")
+"""They stand for the job in the pins of a unit's inputs, and of copies that are being fetched. Those end with the process."""
 
 
 class SceneState(Enum):
@@ -25,6 +28,17 @@ class Copy:
 
     size: int
     others: tuple[NodeId, ...] = ()
+    is_evictable: bool = False
+    """It is no longer pinned, and may be gone. The ledger learns of that only if somebody needs it."""
+    is_delivered: bool = False
+    """This node is the job's submitter, and has synced and hashed the result's files."""
+
+    @property
+    def needs_backup(self) -> bool:
+        return not (self.is_evictable or self.is_delivered)
+
+    def record(self, pixels: Digest) -> CopyRecord:
+        return CopyRecord(pixels, self.size, self.others[:8], self.is_evictable, self.is_delivered)
 
     def held_by(self, nodes: Iterable[NodeId]) -> None:
         self.others = tuple(dict.fromkeys((*self.others, *nodes)))
@@ -49,6 +63,18 @@ class Absence:
 
 
 @dataclass(slots=True)
+class EvictionState:
+    """When this node asks the submitter what it may evict (`eviction.py`)."""
+
+    mark: object = None
+    """The state of the job at the last request. A change resets the pause."""
+    pause: float = 0.0
+    cursor: int = 0
+    asked: set[Digest] = field(default_factory=set)
+    """The roots in the last request, without those that have been stored again since."""
+
+
+@dataclass(slots=True)
 class Stored:
     """Written by `storage`."""
 
@@ -70,12 +96,24 @@ class Stored:
     asked_to_copy: dict[NodeId, None] = field(default_factory=dict)
     copies: dict[Digest, Copy] = field(default_factory=dict)
     """Pixels on this node's disk."""
+    pinned_bytes: int = 0
+    """The size of the `copies` that are not evictable."""
+    largest: int = 0
+    """The size of the largest result that this node has rendered, or was asked to hold."""
+    written: Container[int] = ()
+    """On the submitter, the frames that count as written to the destination."""
+    is_scene_evictable: bool = False
+    eviction: EvictionState = field(default_factory=EvictionState)
+    without_room: Collection[NodeId] | None = None
+    """Those of `Facts.without_room` that are current. A node that no longer follows the ledger knows only about itself.
+    None until the job is first settled."""
     unpublished: list[StoredRecord] = field(default_factory=list)
     """Rendered in an earlier life; to be copied and published soon after the start."""
     absence: Absence | None = None
     """What cannot be had for now, as far as known: while there is any, the job is not done."""
-    unobtainable: dict[Digest, None] = field(default_factory=dict)
-    """Pixels of results that nobody sent when they were last asked for here, whatever is said of who holds them."""
+    unobtainable: dict[Digest, tuple[NodeId, ...]] = field(default_factory=dict)
+    """Results that nobody sent when they were last asked for here, each with the nodes that are known to lack it.
+    Those are cleared once a client has wanted it."""
     insisted: bool = False
     """People here said to go on without those who are away."""
     asked_at: float | None = None
@@ -89,10 +127,23 @@ class Stored:
         self.scene_asked, self.replaced_root = before.scene_asked, before.replaced_root
         self.durable, self.durable_on = before.durable, before.durable_on
         self.insisted = before.insisted
+        self.is_scene_evictable, self.written = before.is_scene_evictable, before.written
 
-    def restore(self, pixels: Digest, size: int, others: tuple[NodeId, ...]) -> None:
+    def put(self, pixels: Digest, copy: Copy) -> Copy:
+        self.drop(pixels)
+        self.copies[pixels] = copy
+        self.pinned_bytes += 0 if copy.is_evictable else copy.size
+        return copy
+
+    def drop(self, pixels: Digest) -> Copy | None:
+        self.eviction.asked.discard(pixels)
+        copy = self.copies.pop(pixels, None)
+        self.pinned_bytes -= 0 if copy is None or copy.is_evictable else copy.size
+        return copy
+
+    def restore(self, record: CopyRecord, others: tuple[NodeId, ...]) -> None:
         """Pixels that the disk has had since an earlier life."""
-        self.copies[pixels] = Copy(size, others)
+        self.put(record.pixels, Copy(record.size, others, record.is_evictable, record.is_delivered))
 
     def take_up(self, record: StoredRecord) -> None:
         """A unit that an earlier life rendered and did not publish."""

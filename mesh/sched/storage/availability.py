@@ -64,13 +64,17 @@ class Availability:
             if job.stored.absence is not None:
                 self.review(job)
 
-    def on_blob(self, root: Digest, *, here: bool) -> None:
-        """It was asked for here, and has come or not."""
+    def on_blob(self, root: Digest, lacking: tuple[NodeId, ...]) -> None:
+        """A fetch has ended. `lacking` is as in `BlobFailed`, and empty if the blob has come."""
         for job in self._core.jobs.values():
-            if here:
-                job.stored.unobtainable.pop(root, None)
-            elif job.facts.result_of(root) is not None:
-                job.stored.unobtainable[root] = None
+            job.stored.unobtainable.pop(root, None)
+            if lacking and job.facts.result_of(root) is not None:
+                job.stored.unobtainable[root] = lacking
+
+    def report_lacking(self, job: Job, pixels: Digest, nodes: tuple[NodeId, ...]) -> None:
+        """Correct the ledger about a result that is needed. Holders do not record what they evict."""
+        if nodes:
+            self._give_up_on(job, nodes, [pixels])
 
     def insist(self, job: Job) -> None:
         """People said retry: what nobody here holds, or sends, is to be rendered again at once, and nobody else waited for.
@@ -78,9 +82,11 @@ class Availability:
         job.stored.insisted = True
         if self._decides(job):
             self._give_up(job, self._absent(job))
-        for pixels in job.stored.unobtainable:
+        delivered = job.delivered()
+        for pixels, lacking in job.stored.unobtainable.items():
             result = job.facts.result_of(pixels)
-            if result is not None and result.holders:
+            # A delivered frame that only a preview has missed is not needed.
+            if result is not None and result.holders and not (lacking and result.unit.frame in delivered):
                 self._recorder.append(job, Entry(away=AwayFact((pixels,), result.holders[:64])))
         job.stored.unobtainable.clear()
         self._core.wake((Alarm.AWAY, job.id), self._core.now + self._core.config.settle_seconds)
@@ -88,7 +94,11 @@ class Availability:
     def want(self, job: Job, frame: int | None) -> bool:
         """Handles `WantFrames`. Returns whether anything has to be rendered again."""
         core, facts = self._core, job.facts
-        if not core.follows(job) or job.cancelled or core.config.away_seconds <= 0:
+        if not core.follows(job) or job.cancelled:
+            return False
+        if frame is not None and self._correct_holders(job, frame):
+            return True
+        if core.config.away_seconds <= 0 and (frame is not None or not facts.holders.ever_lost):
             return False
         if frame is None:
             if job.stored.asked_at is None:
@@ -106,6 +116,19 @@ class Availability:
                 absent.setdefault(holders, []).append(index)
         self._give_up(job, absent)
         return bool(absent)
+
+    def _correct_holders(self, job: Job, frame: int) -> bool:
+        """Report the holders that turned out to lack the frame's results. Returns whether the frame is lost by that."""
+        facts, place = job.facts, job.layout.place(frame)
+        was_done = facts.done.covers(*job.layout.bounds(place))
+        for result in map(facts.result, facts.results_of(place)):
+            lacking = job.stored.unobtainable.get(result.pixels, ())
+            if lacking:
+                self.report_lacking(
+                    job, result.pixels, tuple(node for node in lacking if node in result.holders)
+                )
+                job.stored.unobtainable[result.pixels] = ()
+        return was_done and not facts.done.covers(*job.layout.bounds(place))
 
     def _tell(self, job: Job, before: Absence | None) -> None:
         core, now = self._core, job.stored.absence
@@ -176,9 +199,13 @@ class Availability:
 
     def _give_up(self, job: Job, absent: Absent) -> None:
         for holders, found in absent.items():
-            pixels = list(dict.fromkeys(job.facts.results[index][1].pixels for index in found))
-            # Releases without pools know a worker only as its pool.
-            pools = sorted({job.logs.workers[node].pool for node in holders if node in job.logs.workers})
-            for first in range(0, len(pixels), MAX_AWAY):
-                away = AwayFact(tuple(pixels[first : first + MAX_AWAY]), (*holders, *pools)[:64])
-                self._recorder.append(job, Entry(away=away))
+            self._give_up_on(
+                job, holders, list(dict.fromkeys(job.facts.results[index][1].pixels for index in found))
+            )
+
+    def _give_up_on(self, job: Job, holders: tuple[NodeId, ...], pixels: list[Digest]) -> None:
+        # Releases without pools know a worker only as its pool.
+        pools = sorted({job.logs.workers[node].pool for node in holders if node in job.logs.workers})
+        for first in range(0, len(pixels), MAX_AWAY):
+            away = AwayFact(tuple(pixels[first : first + MAX_AWAY]), (*holders, *pools)[:64])
+            self._recorder.append(job, Entry(away=away))

@@ -10,7 +10,7 @@ A pool's worker never counts as that other node, and publishes nothing until a p
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import field, replace
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, JobId, NodeId
@@ -19,12 +19,13 @@ from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.peers import rendezvous
-from mesh.sched.state.stored import Copy
+from mesh.sched.state.stored import COPYING, Copy
+from mesh.sched.storage.room import ResultRoom
 from mesh.sched.sync.recorder import Recorder
 from mesh.wire.copies import CopyPixels, PixelsCopied
 from mesh.wire.effects import Fetch, Pin, RenderDone, StoreBlob, Unpin
 from mesh.wire.ledger import Entry, HolderFact, names_of
-from mesh.wire.records import CopyRecord, StoredRecord
+from mesh.wire.records import StoredRecord
 
 _TRIES = 3
 
@@ -48,13 +49,16 @@ class PendingCopy:
 
 
 class Copies:
-    def __init__(self, core: Core, recorder: Recorder) -> None:
+    def __init__(self, core: Core, recorder: Recorder, room: ResultRoom) -> None:
         self._core = core
+        self._room = room
         self._recorder = recorder
         self._pending: dict[CopyKey, PendingCopy] = {}
         self._queue: dict[CopyKey, None] = {}
         """Copies that wait for one of the few places for requests."""
         self._out = 0
+        self._refused: dict[tuple[JobId, NodeId], float] = {}
+        """Nodes that could not copy a result of a job, and until when they are not asked for the next."""
         self._incoming: dict[Digest, dict[tuple[JobId, NodeId], CopyPixels]] = {}
         """Pixels that are being fetched to be held here too, and who asked for that: several may have rendered the same."""
 
@@ -93,11 +97,16 @@ class Copies:
 
     def copy_then_publish(self, job: Job, record: StoredRecord, block: bytes = b"") -> None:
         key = (job.id, record.pixels)
-        if record.pixels in job.stored.copies and self._has_other(job, record.pixels):
+        job.stored.eviction.asked.discard(record.pixels)
+        if (copy := job.stored.copies.get(record.pixels)) and copy.is_evictable:
+            self._save(job, record.pixels, replace(copy, others=(), is_evictable=False))
+        if copy and self._has_other(job, record.pixels):
             # The very same pixels are held by two already, as black buckets are.
             self._publish(job, record, self._live_others(job, record.pixels))
             return
-        job.stored.copies.setdefault(record.pixels, Copy(record.size))
+        if copy is None:
+            job.stored.put(record.pixels, Copy(record.size))
+        self._room.review()
         pending = self._pending.setdefault(key, PendingCopy(record.size, block))
         pending.units.append(record)
         if pending.asked is None:
@@ -130,6 +139,9 @@ class Copies:
                 self._publish(job, record, (sender,))
             self.pump()
         else:
+            now = self._core.now
+            self._refused = {one: until for one, until in self._refused.items() if until > now}
+            self._refused[job.id, sender] = now + self._core.config.settle_seconds
             self._enqueue(key)
 
     def look_for_late(self, job: Job) -> None:
@@ -216,6 +228,9 @@ class Copies:
         if len(pending.tried) >= _TRIES:
             return None
         not_these = {core.me, *pending.tried, *job.stored.copies[pixels].others}
+        not_these.update(
+            node for (of, node), until in self._refused.items() if of == job.id and until > core.now
+        )
         if job.submitter not in not_these and core.here(job.submitter):
             return job.submitter
         free = [node for node in core.possible_holders(job) if node not in not_these and core.here(node)]
@@ -226,34 +241,48 @@ class Copies:
 
     def on_copy_wanted(self, job: Job, sender: NodeId, request: CopyPixels) -> None:
         core = self._core
-        if request.pixels in job.stored.copies:
-            job.stored.copies[request.pixels].held_by(self._others(job, request))
+        copy = job.stored.copies.get(request.pixels)
+        if not request.entry:  # a new result, which an answer about an earlier one does not cover
+            job.stored.eviction.asked.discard(request.pixels)
+        if copy and (not copy.is_evictable or (copy.is_delivered and request.entry)):
+            copy.held_by(self._others(job, request))
             core.send(sender, PixelsCopied(job.id, request.pixels, copied=True))
+            return
+        coming = sum(
+            max((one.size for one in asked.values()), default=0) for asked in self._incoming.values()
+        )
+        if not self._room.admits_copy(job, request.size, coming):
+            core.send(sender, PixelsCopied(job.id, request.pixels, copied=False))
             return
         self._incoming.setdefault(request.pixels, {})[job.id, sender] = request
         if request.block:
             core.out.append(StoreBlob(job.id, request.pixels, request.block))
             return
-        core.out.append(Pin(job.id, request.pixels))
+        core.out.append(Pin(COPYING, request.pixels))
         core.out.append(Fetch(request.pixels, request.holders))
 
     def on_blob(self, root: Digest, here: bool) -> None:
         """A blob that was asked for is here, or could not be had."""
         core = self._core
-        for (job_id, asker), request in self._incoming.pop(root, {}).items():
+        requests = self._incoming.pop(root, None)
+        for (job_id, asker), request in (requests or {}).items():
             job = core.jobs.get(job_id)
             if job is None:
                 continue
             if here:
-                copy = job.stored.copies.setdefault(root, Copy(request.size))
+                copy = replace(job.stored.copies.get(root) or Copy(request.size), is_evictable=False)
                 copy.held_by(self._others(job, request))
-                core.persist(job.id, ("copy", root.hex()), CopyRecord(root, request.size, copy.others))
+                core.out.extend(() if request.block else (Pin(job.id, root),))
+                self._save(job, root, copy)
+                self._room.review()
                 if request.entry or job.facts.holders.has_lost(core.me, root):
                     self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, root)))
             core.send(asker, PixelsCopied(job.id, root, copied=here))
             if here and core.peers.is_pooled(asker):
                 self._queue_if_needed(job, root)
                 self.pump()
+        if requests is not None and not (requests and all(one.block for one in requests.values())):
+            core.out.append(Unpin(COPYING, root, expires=not here))
 
     def _others(self, job: Job, request: CopyPixels) -> tuple[NodeId, ...]:
         """Who else holds the pixels by the asker's account, which may be older than what the ledger says."""
@@ -264,11 +293,43 @@ class Copies:
         """Vouches again for pixels that this node is said to hold: a torn write may have lost its own note."""
         core = self._core
         if core.me in result.holders and result.pixels not in job.stored.copies:
-            job.stored.copies[result.pixels] = Copy(
-                result.size, tuple(node for node in result.holders if node != core.me)
-            )
+            others = tuple(node for node in result.holders if node != core.me)
+            job.stored.put(result.pixels, Copy(result.size, others))
             core.out.append(Pin(job.id, result.pixels))
             core.wake((Alarm.SCRUB,), core.now + core.config.settle_seconds)
+
+    def _save(self, job: Job, pixels: Digest, copy: Copy) -> None:
+        self._core.persist(job.id, ("copy", pixels.hex()), job.stored.put(pixels, copy).record(pixels))
+
+    # --- copies that need no backup -----------------------------------------------------------------
+
+    def mark_delivered(self, job: Job, result: JobResult) -> None:
+        """The submitter holds every result that it has delivered, because it can read it from the files."""
+        core, pixels = self._core, result.pixels
+        if self._stop_copying(job, pixels):
+            copy = job.stored.copies.get(pixels)
+            if copy is None:
+                core.out.append(Pin(job.id, pixels))
+            self._save(job, pixels, replace(copy or Copy(result.size), is_delivered=True))
+            if core.me not in result.holders:
+                self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, pixels)))
+
+    def make_evictable(self, job: Job, pixels: Digest) -> None:
+        if self._stop_copying(job, pixels):
+            self._save(job, pixels, replace(job.stored.copies[pixels], is_evictable=True))
+            # An audit may still want to compare it.
+            self._core.out.append(Unpin(job.id, pixels, expires=not job.manifest.audited))
+
+    def _stop_copying(self, job: Job, pixels: Digest) -> bool:
+        """Returns False if that is impossible, because another result with these pixels waits for its copy."""
+        pending = self._pending.get((job.id, pixels))
+        if pending is None or pending.units:
+            return pending is None
+        del self._pending[job.id, pixels]
+        if pending.asked is not None:
+            self._free(pending)
+            self.pump()
+        return True
 
     # --- copies made again --------------------------------------------------------------------------
 
@@ -282,13 +343,17 @@ class Copies:
         """Queues a copy of everything that this node holds and no other live node is known to hold."""
         if not self._core.peers or job.cancelled:
             return
-        for pixels in job.stored.copies:
+        for pixels in job.stored.copies if job.stored.pinned_bytes else ():
             self._queue_if_needed(job, pixels)
         self.pump()
 
     def _queue_if_needed(self, job: Job, pixels: Digest) -> None:
         key = (job.id, pixels)
-        if key not in self._pending and not self._has_other(job, pixels):
+        if (
+            key not in self._pending
+            and job.stored.copies[pixels].needs_backup
+            and not self._has_other(job, pixels)
+        ):
             self._pending[key] = PendingCopy(job.stored.copies[pixels].size)
         if key in self._pending and self._pending[key].asked is None:
             self._queue[key] = None
@@ -304,17 +369,21 @@ class Copies:
         """They are on this disk after a start, or after it proved damaged. One of those who had them as well is told, and
         gets them again where it has not: neither may know what became of the other meanwhile."""
         others = self._live_others(job, pixels)
-        if others:
+        if others and job.stored.copies[pixels].needs_backup:
             request = CopyPixels(job.id, pixels, job.stored.copies[pixels].size, (self._core.me,), entry=True)
             self._core.send(others[0], request)
 
     def lost(self, job: Job, pixels: Digest) -> None:
         """They can no longer be read from this disk: nobody can copy them, and units that are not in the ledger yet are
         to be rendered again."""
-        for other in job.stored.copies.pop(pixels).others:
+        copy = job.stored.copies[pixels]
+        for other in copy.others:
             # Who keeps no ledger of the job would not hear of it, and may have the last copy.
             self._core.send(other, PixelsCopied(job.id, pixels, copied=False))
+        job.stored.drop(pixels)
         self._core.persist(job.id, ("copy", pixels.hex()), None)
+        if copy.is_delivered:  # its drive may come back
+            self._save(job, pixels, replace(copy, others=(), is_evictable=True))
         self._queue.pop((job.id, pixels), None)
         pending = self._pending.pop((job.id, pixels), None)
         if pending is None:
@@ -330,7 +399,7 @@ class Copies:
     def free(self, job: Job, pixels: Digest) -> None:
         """Give up a result that is no longer needed. The ledger records that, so it cannot count again without a holder."""
         if (job.id, pixels) not in self._pending:
-            del job.stored.copies[pixels]
+            job.stored.drop(pixels)
             self._core.persist(job.id, ("copy", pixels.hex()), None)
             self._core.out.append(Unpin(job.id, pixels))
             self._recorder.append(job, Entry(holder=HolderFact(pixels, held=False)))

@@ -32,13 +32,13 @@ def uncopied_parts(core: Core, job: Job) -> int:
         return 0
     others = (node for node in job.facts.scene_holders if node != job.submitter and core.alive(node))
     others = (node for node in others if node not in job.logs.workers)
-    return _with_fewer_than(1, map(job.facts.parts_of, others)) & job.stored.parts.scene.every
+    return with_fewer_than(1, map(job.facts.parts_of, others)) & job.stored.parts.scene.every
 
 
 def lost_parts(core: Core, job: Job) -> int:
     """Return the parts that no online node has."""
     rest = filter(core.alive, (job.submitter, *job.logs.workers))
-    return uncopied_parts(core, job) & _with_fewer_than(1, map(job.facts.parts_of, rest))
+    return uncopied_parts(core, job) & with_fewer_than(1, map(job.facts.parts_of, rest))
 
 
 class PartCopies:
@@ -68,7 +68,7 @@ class PartCopies:
         core, state, every = self._core, job.stored.parts, job.stored.parts.scene.every
         nodes = self._candidates(job)
         held = {node: job.facts.parts_of(node) & every for node in (core.me, *core.peers.nodes())}
-        obtainable = ~_with_fewer_than(1, held.values())
+        obtainable = ~with_fewer_than(1, held.values())
         before = {node: state.requests.get(node, 0) & obtainable & ~held[node] for node in nodes}
         planned = {node: parts | before.get(node, 0) for node, parts in held.items() if node != job.submitter}
         planned = {node: parts for node, parts in planned.items() if not core.peers.is_pooled(node)}
@@ -77,7 +77,7 @@ class PartCopies:
         copies = min(len(nodes), max(copies, 1 if core.alive(job.submitter) else 2))
         share = -(-copies * len(state.scene.ranges) // max(1, len(nodes)))
         for copy in range(1, copies + 1):
-            lacking = _with_fewer_than(copy, planned.values()) & every & obtainable
+            lacking = with_fewer_than(copy, planned.values()) & every & obtainable
             self._assign(job, lacking, nodes, planned, share)
         state.requests = {node: parts for node in nodes if (parts := planned[node] & ~held[node])}
         reminds = core.now >= state.next_reminder
@@ -120,7 +120,7 @@ class PartCopies:
         return nodes if job.submitter == core.me else [core.me, *nodes]
 
 
-def _with_fewer_than(copies: int, holdings: Iterable[int]) -> int:
+def with_fewer_than(copies: int, holdings: Iterable[int]) -> int:
     """Return the mask of the parts that are in fewer than `copies` of these masks."""
     at_least = [-1] + [0] * copies
     for parts in holdings:

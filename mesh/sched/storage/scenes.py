@@ -28,7 +28,7 @@ from mesh.sched.storage.part_copies import uncopied_parts
 from mesh.sched.storage.parts import PartFetcher
 from mesh.sched.sync.recorder import Recorder
 from mesh.wire.copies import CopyScene, SceneCopied
-from mesh.wire.effects import DropBlob, Fetch, Pin, RenderEnded
+from mesh.wire.effects import DropBlob, Fetch, Pin, RenderEnded, Unpin
 from mesh.wire.fields import MAX_SECONDS
 from mesh.wire.jobs import EditName
 from mesh.wire.ledger import Entry, SceneFact
@@ -55,6 +55,9 @@ class Scenes:
         """Fetches the scene if this node has use for it."""
         core = self._core
         self._follow_edit(job)
+        if job.stored.is_scene_evictable and not job.ended:  # only a fetch shows what is left of it
+            job.stored.is_scene_evictable = False
+            self.gone(job)
         job.stored.scene_asked |= self._is_needed_by_workers(job)
         if job.stored.scene is not SceneState.ABSENT or job.ended or core.waiting_for((Alarm.SCENE, job.id)):
             return
@@ -106,6 +109,13 @@ class Scenes:
         """The job has ended. Who was asked for a copy still makes it, unless the job is cancelled: frames may be rendered again."""
         if job.stored.scene is SceneState.FETCHING and (job.cancelled or not job.stored.scene_asked):
             self._stop(job)
+
+    def make_evictable(self, job: Job) -> None:
+        """The scene is likely to have a next version, so it stays in the cache like anything that was used recently."""
+        if job.ended:
+            job.stored.is_scene_evictable = True
+            roots = dict.fromkeys((job.manifest.scene_root, job.scene_root))
+            self._core.out.extend(Unpin(job.id, root, expires=False) for root in roots)
 
     def on_coming(self, root: Digest, seconds: float) -> None:
         """The rest of a scene takes so long: stops where the job will be over by then, and tells the ledger."""

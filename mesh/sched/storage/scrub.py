@@ -36,9 +36,13 @@ class Scrub:
         waiting = {*self._waiting, *((job, pixels) for pixels, job in self._asked.items())}
         for job in self._core.jobs.values():
             if not job.cancelled:
-                fresh = ((job.id, pixels) for pixels in job.stored.copies)
+                fresh = ((job.id, pixels) for pixels in job.stored.copies if self._is_expected(job, pixels))
                 self._waiting.extend(one for one in fresh if one not in waiting)
         self._pump()
+
+    def _is_expected(self, job: Job, pixels: Digest) -> bool:
+        """An evictable copy is checked only to contradict a node that has found it missing."""
+        return not job.stored.copies[pixels].is_evictable or job.facts.holders.has_lost(self._core.me, pixels)
 
     def on_blob(self, root: Digest, *, here: bool) -> None:
         job_id = self._asked.pop(root, None)
@@ -55,9 +59,11 @@ class Scrub:
         self._pump()
 
     def _lose(self, job: Job, pixels: Digest) -> None:
+        if not job.stored.copies[pixels].is_evictable:
+            self._lost[job.id] = self._lost.get(job.id, 0) + 1
         self._copies.lost(job, pixels)
-        self._recorder.append(job, Entry(holder=HolderFact(pixels, held=False)))
-        self._lost[job.id] = self._lost.get(job.id, 0) + 1
+        if not (pixels in job.stored.copies and job.facts.holders.has_lost(self._core.me, pixels)):
+            self._recorder.append(job, Entry(holder=HolderFact(pixels, held=False)))
 
     def _pump(self) -> None:
         core = self._core
@@ -67,8 +73,9 @@ class Scrub:
             if job is None or pixels not in job.stored.copies or pixels in self._asked:
                 continue
             self._asked[pixels] = job_id
-            others = tuple(sorted(node for node in job.stored.copies[pixels].others if node in core.peers))
-            core.out.append(Fetch(pixels, others))
+            copy = job.stored.copies[pixels]
+            others = () if copy.is_evictable else sorted(node for node in copy.others if node in core.peers)
+            core.out.append(Fetch(pixels, tuple(others)))
         if not self._waiting and not self._asked:
             for lost, count in self._lost.items():
                 core.notify(PixelsLost(lost, count))

@@ -5,6 +5,8 @@
     succession.py passes a destination on to a resubmitted job
     deliverer.py  one job's delivery: writes what is rendered, and reports to the other nodes
     record.py     what is stored of a delivery, and the rules for which frames are due
+    written.py    follows up on written frames: has them confirmed, and warns if the rest will not fit
+    confirming.py checks that files hold their results, so that the farm may evict those
     takeover.py   has jobs notice that their files were replaced
     verdicts.py   traces the inputs of this machine's jobs, and publishes what it finds
     place.py      the destination on the disk: its file names, its mount and its work folder

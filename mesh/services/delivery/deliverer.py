@@ -20,6 +20,7 @@ from typing import TypeVar
 import trio
 
 from mesh.api.client import ApiClient
+from mesh.blocks.errors import DiskFault
 from mesh.config.volumes import Volume
 from mesh.engines.output.writer_client import NameTaken
 from mesh.engines.protocol import Existing
@@ -40,10 +41,11 @@ from mesh.node.errors import HomeUnwritable
 from mesh.sched.events import ActOnJob, Watch
 from mesh.sched.ledger.delivery import delivery_words
 from mesh.sched.views import Views
-from mesh.services.delivery.record import DeliveryRecord, PackageOrder, PackageWriter, frames_in
+from mesh.services.delivery.record import Confirm, DeliveryRecord, PackageOrder, PackageWriter, frames_in
 from mesh.services.delivery.sharing import SharedWriting
 from mesh.services.delivery.slots import FrameSlots
 from mesh.services.delivery.threads import DiskThreads
+from mesh.services.delivery.written import FollowUp
 from mesh.services.shelf import Shelf
 from mesh.wire.jobs import EditName
 
@@ -85,6 +87,7 @@ class Depot:
     """Called when another request has replaced a job's files."""
     write_package: PackageWriter
     volumes: Sequence[Volume] = ()
+    confirm: Confirm | None = None
     threads: DiskThreads = field(default_factory=DiskThreads)
     saving: trio.Lock = field(default_factory=trio.Lock)
 
@@ -110,6 +113,7 @@ class Deliverer:
         self._saved = record if saved else None
         self._collector: Collector | None = None
         self._shared = SharedWriting(depot.volumes, depot.views, depot.feed, depot.threads)
+        self._follow_up = depot.confirm and FollowUp(depot.views, depot.feed, depot.confirm, self._in_thread)
         self._changes = 0
         self._packaging = trio.CancelScope()
         self._owner_changes = self._owners_read = 0
@@ -165,7 +169,16 @@ class Deliverer:
         if self._retry_at > trio.current_time():
             self._wake(self._retry_at)
         await self.try_to_save()
+        await self._follow_up_written()
         self.report()
+
+    async def _follow_up_written(self) -> None:
+        self.follow_results()
+        if self._follow_up and not (self.record.package or self.is_foreign):
+            try:
+                self._wake(await self._follow_up.run(self.record, self.frames))
+            except DiskFault:
+                self._wake(trio.current_time() + _USUAL_RETRY)
 
     async def leave_old_place(self) -> None:
         if self._depot.volumes and not self.is_foreign:
@@ -426,7 +439,10 @@ class Deliverer:
         problem, changes, spared = "", self._changes, set[int]()
         try:
             await self._in_thread(place.open, job)
-            while (await self._in_thread(collector.poll)).entries:
+            # A fast farm always has more results, so writing starts as soon as any frame is ready.
+            while (
+                has_more := bool((await self._in_thread(collector.poll)).entries)
+            ) and not collector.has_ready:
                 pass
             until = trio.current_time() + _TURN_SECONDS
             for frame in collector.turns():
@@ -459,7 +475,7 @@ class Deliverer:
         )
         if not self.due:
             self._collector = None
-        return problem, bool(written or outstanding.coming or collector.ceded)
+        return problem, bool(written or has_more or outstanding.coming or collector.ceded)
 
     async def _write_frame(self, collector: Collector, frame: int) -> FrameWritten | None:
         """Raises NameTaken rather than replace a file that has appeared since the job was submitted."""
@@ -558,6 +574,8 @@ class Deliverer:
     def _set(self, record: DeliveryRecord) -> None:
         before, self.record = self.record, record
         self.turns_written += record.written != before.written
+        if self._follow_up:
+            self._follow_up.changed(before, record)
         if replace(record, begun=before.begun) != before:
             self.due = record.due(self.frames)
         if record.ceded:

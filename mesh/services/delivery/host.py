@@ -18,8 +18,9 @@ from mesh.node.runtime import Node
 from mesh.node.status.report import job_status
 from mesh.sched.view_types import JobView
 from mesh.sched.views import Views
+from mesh.services.delivery.confirming import Confirmer
 from mesh.services.delivery.own_client import OwnNodeClient
-from mesh.services.delivery.record import PackageWriter
+from mesh.services.delivery.record import Confirm, PackageWriter
 from mesh.services.delivery.writers import Writers
 
 
@@ -46,6 +47,7 @@ class DeliveryHost:
     """Whether this node may change the jobs of that submitter."""
     has_older_nodes: Callable[[], bool] = lambda: False
     """Whether any member cannot read the VERDICT register."""
+    confirm: Confirm | None = None
 
     @classmethod
     def of(cls, node: Node, view: Callable[[JobId], JobView], write_package: PackageWriter) -> DeliveryHost:
@@ -63,6 +65,7 @@ class DeliveryHost:
             volumes=node.config.paths,
             hook=node.config.delivery,
             steers=node.rights.steers,
+            confirm=Confirmer(node).confirm,
             has_older_nodes=lambda: any(
                 not (one.meta.features & Feature.VERDICTS or node.directory.is_removed(one.node))
                 for one in node.members.members()

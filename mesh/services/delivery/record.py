@@ -227,6 +227,10 @@ class DeliveryRecord:
 PackageWriter = Callable[[DeliveryRecord, Callable[[PackageOrder, str], Awaitable[None]]], Awaitable[bool]]
 """Writes a record's package, and reports its order and its progress meanwhile. Returns False if the folder holds another one."""
 
+InThread = Callable[[Callable[[], None]], Awaitable[None]]
+Confirm = Callable[[DeliveryRecord, Collection[int], InThread], Awaitable[dict[int, bool]]]
+"""See `Confirmer.confirm`."""
+
 
 def frames_in(text: str) -> FrameSet:
     """Reads what `format_frames` wrote, which may be empty."""

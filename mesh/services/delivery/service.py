@@ -79,6 +79,7 @@ class Deliveries:
             self._takeovers.mark_overwritten,
             host.write_package,
             host.volumes,
+            host.confirm,
         )
         self._recent: deque[tuple[int, JobId, DeliveredFrame]] = deque(maxlen=_RECENT)
         self._numbers = count(time.time_ns() // 1000)  # cursors stay valid across restarts

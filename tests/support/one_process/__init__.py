@@ -6,6 +6,7 @@ time. The planner, the services, the state machines, the connections between nod
 fibers.py     the event loop, its clock, and blocking code that runs on it
 commands.py   a `mesh` command in place of a process
 control.py    the connection from a client to its node
+disks.py      small disks and caches, for the tests that want them
 children.py   what nodes and commands would run in child processes
 
 It cannot show what depends on a process: sandboxes, signals, crashes, memory limits, thumbnails, and races between threads.

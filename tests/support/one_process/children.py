@@ -82,7 +82,7 @@ class FiberRenderer(Renderer):
                         return
 
 
-def _run_script(scripts, command: Sequence[str], _folder, _unit, _control, heard, _variables=None) -> None:
+def _run_script(scripts, command: Sequence[str], _folder, _unit, _control, heard, *_rest) -> None:
     """See `mesh.engines.support.programs.run`. A script that hangs ends only with its renderer."""
     at = next(index for index, word in enumerate(command) if word in scripts)
     try:
@@ -90,6 +90,21 @@ def _run_script(scripts, command: Sequence[str], _folder, _unit, _control, heard
     except SystemExit as error:
         heard(str(error))
         raise ProgramFailed(program=Path(command[0]).name, how=describe_exit(1), words=f": {error}") from None
+
+
+class _InlineThread:
+    """A script runs to its end as soon as it is started."""
+
+    ident = None
+
+    def __init__(self, target, args, **_options) -> None:
+        self.start = partial(target, *args)
+
+    def is_alive(self) -> bool:
+        return False
+
+    def join(self) -> None:
+        pass
 
 
 class _WriterProcess:
@@ -146,7 +161,9 @@ def replaced(engines: Sequence[type[Engine]], scripts: Mapping[str, Callable[...
             "mesh.engines.hosting.open_jobs.Renderer": FiberRenderer,
             # `OpenJob` has kept the real clock since its import.
             "mesh.engines.hosting.host.time": SimpleNamespace(monotonic=time.monotonic),
-            "mesh.engines.command.session.run": partial(_run_script, scripts),
+            "mesh.engines.command.process.run": partial(_run_script, scripts),
+            "mesh.engines.command.process.threading": SimpleNamespace(Thread=_InlineThread),
+            "mesh.engines.command.process.file_access": SimpleNamespace(watch=nothing),
             "mesh.engines.output.writer_client._start": _WriterProcess,
             "mesh.node.previews.background.ThumbnailQueue.hear": nothing,
             "mesh.system.power.can_stay_awake": lambda: False,

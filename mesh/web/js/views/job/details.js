@@ -5,8 +5,11 @@ import { h } from "../../lib/dom.js";
 import { bytes, count, duration, moment } from "../../lib/format.js";
 import { callout, card, facts } from "../../lib/widgets.js";
 
-/** @param {Api.JobStatus} job */
-export function drawDetails(job) {
+/**
+ * @param {Api.JobStatus} job
+ * @param {string} singleCopy The frames that only one machine has.
+ */
+export function drawDetails(job, singleCopy) {
   const events = farm.events.filter((event) => event.job && job.job.startsWith(event.job)).reverse();
   const builds = job.builds.map((one) => `${one.build}: ${one.count > 1 ? "frames" : "frame"} ${one.frames}`);
   const problems = [
@@ -54,6 +57,7 @@ export function drawDetails(job) {
         Excluded: job.excluded.join(", "),
         "Failed too often on": job.blocked.join(", "),
         "Safe to switch off the submitter": job.durable ? "yes" : "not yet",
+        "Frames with only one copy": singleCopy,
         "Managed from": job.steered_on,
       }),
     ),

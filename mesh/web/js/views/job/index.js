@@ -12,10 +12,11 @@ import {
   verdictBadge,
   whyOutdated,
 } from "../../job_status.js";
-import { url } from "../../lib/api.js";
+import { get, url } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { moment } from "../../lib/format.js";
 import { icon } from "../../lib/icons.js";
+import { Resource } from "../../lib/resource.js";
 import { href, place } from "../../lib/router.js";
 import { callout, tabs } from "../../lib/widgets.js";
 import { exportList } from "../exports.js";
@@ -44,6 +45,8 @@ export function open(signal, id) {
   const drawExports = exportList(signal);
   const drawMovie = moviePlayer(id, signal);
   const drawDisk = diskReport(id, signal);
+  /** @type {Resource<Api.JobDetail>} */
+  const detail = new Resource(() => get(`jobs/${id}`, {}, signal), signal, 2000);
 
   /** @param {Api.JobStatus} job */
   function drawTab(job) {
@@ -52,7 +55,10 @@ export function open(signal, id) {
     frameView.leave();
     if (tab === "movie") return drawMovie(job);
     if (tab === "times") return drawTimes(job, sheet);
-    if (tab === "details") return drawDetails(job);
+    if (tab === "details") {
+      const found = detail.read(`${job.frames_done} ${job.frames_delivered}`);
+      return drawDetails(job, found?.single_copy ?? "");
+    }
     if (job.movie) return sheet.movie && drawMovie(job);
     return job.progressive ? stillView.draw(job, job.progressive) : [drawScouts(job, sheet), grid.draw(job)];
   }

@@ -1,0 +1,64 @@
+"""Answers the node's questions about the copies of a job's results. It changes nothing."""
+
+from __future__ import annotations
+
+from mesh.model.frames import FrameSet
+from mesh.sched.ledger.intervals import IntervalSet
+from mesh.sched.notifications import JobResult
+from mesh.sched.state.core import Core
+from mesh.sched.state.job import Job
+from mesh.wire.ledger import ResultFact
+
+
+def delivered_results(job: Job, frame: int) -> list[ResultFact]:
+    """On the submitter, the current results that make up a frame's files, or none. They need not have any holder."""
+    facts, layout, copies = job.facts, job.layout, job.stored.copies
+    found = [
+        fact
+        for author, fact in map(facts.results.__getitem__, facts.results_of(layout.place(frame)))
+        if fact.pixels in copies and copies[fact.pixels].is_delivered
+        if facts.is_true(author, fact) and not facts.is_replaced(fact)
+    ]
+    covered = IntervalSet(layout.covered_by(*layout.span(fact.unit)) for fact in found)
+    return found if covered.covers(*layout.bounds(layout.place(frame))) else []
+
+
+def unconfirmed_frames(job: Job, after: int) -> set[int]:
+    copies, facts = job.stored.copies, (fact for _, fact in job.facts.results[after:])
+    frames = {
+        one.unit.frame for one in facts if not (one.pixels in copies and copies[one.pixels].is_delivered)
+    }
+    return {frame for frame in frames if not delivered_results(job, frame)}
+
+
+def final_results(job: Job, frame: int) -> list[JobResult]:
+    facts, layout = job.facts, job.layout
+    results = map(facts.result, filter(facts.counts, facts.results_of(layout.place(frame))))
+    return [result for result in results if not layout.has_last_step or result.unit.stop == layout.buckets]
+
+
+def single_copies(core: Core, job: Job) -> FrameSet:
+    """A machine that is offline still has its copy. A pool's worker does not count, because its disk leaves with it."""
+    facts, layout, delivered = job.facts, job.layout, job.delivered()
+    finished, unsafe = layout.whole(facts.done), {*core.removed, *job.logs.workers}
+
+    def is_safe(frame: int) -> bool:
+        place = layout.place(frame)
+        results = map(facts.result, filter(facts.counts, facts.results_of(place)))
+        safe = (
+            layout.covered_by(*layout.span(one.unit)) for one in results if len({*one.holders} - unsafe) > 1
+        )
+        return IntervalSet(safe).covers(*layout.bounds(place))
+
+    if job.settled or not (core.knows_others or delivered.summary().frames):
+        return FrameSet(()) if job.settled else finished
+    doubtful = {
+        fact.unit.frame
+        for author, fact in facts.results
+        if not fact.holders
+        or fact.pixels in facts.holders.ever_lost
+        or not unsafe.isdisjoint((author, *fact.holders))
+    }
+    return FrameSet.of(
+        one for one in sorted(doubtful) if one not in delivered and one in finished and not is_safe(one)
+    )

@@ -1,0 +1,194 @@
+"""Decides which results and scenes no longer have to be pinned (docs/design/eviction.md).
+
+Only a job's submitter knows what is in its files, so holders ask it, by digest. They ask soon after anything has changed, and
+then ever more rarely, until the job has long ended. An evictable copy stays in the cache while there is room, and in the ledger until somebody misses it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Iterator, Sequence
+from functools import cache, partial
+
+from mesh.model.features import Feature
+from mesh.model.ids import Digest, NodeId
+from mesh.sched.state.alarm import Alarm
+from mesh.sched.state.core import Core
+from mesh.sched.state.job import Job
+from mesh.sched.state.peers import rendezvous
+from mesh.sched.storage.copies import Copies
+from mesh.sched.storage.copy_views import delivered_results, final_results
+from mesh.sched.storage.part_copies import with_fewer_than
+from mesh.sched.storage.room import ResultRoom
+from mesh.sched.storage.scenes import Scenes
+from mesh.wire.copies import MAX_ROOTS, EvictionAllowed, EvictionRequest
+from mesh.wire.jobs import EditName
+from mesh.wire.ledger import ResultFact
+
+_MIN_PAUSE, _MAX_PAUSE = 1.0, 600.0
+_PAUSE_PER_PEER = 0.01
+"""This limits the requests that reach a submitter, however large the farm is."""
+
+
+class Eviction:
+    def __init__(
+        self,
+        core: Core,
+        copies: Copies,
+        scenes: Scenes,
+        room: ResultRoom,
+        readers: Callable[[Job], list[Job]],
+    ) -> None:
+        self._core = core
+        self._copies = copies
+        self._scenes = scenes
+        self._room = room
+        self._readers = readers
+
+    # --- the holder's side --------------------------------------------------------------------------
+
+    def update(self, job: Job) -> None:
+        """Plan the next request about a job, and about its source."""
+        self._plan(job)
+        if job.manifest.inputs and (source := self._core.jobs.get(job.manifest.inputs.job)):
+            self._plan(source)
+
+    def _plan(self, job: Job) -> None:
+        core, state = self._core, job.stored.eviction
+        has_scene = self._has_pinned_scene(job)
+        if not (has_scene or (job.stored.pinned_bytes and _has_candidates(job))):
+            return
+        submitter = core.myself() if job.submitter == core.me else core.peers.get(job.submitter)
+        if submitter is None or not submitter.features & Feature.EVICTION:
+            state.mark = None
+            return
+        # Only edits tell every node that a reader has ended.
+        readers = [(reader.end.state, reader.edits.brief()) for reader in self._readers(job)]
+        is_short = self._room.shortage > 0 and job.stored.pinned_bytes > 0
+        mark = job.edits.brief(), job.end.state, readers, submitter.boot, is_short
+        if mark != state.mark:
+            state.mark, state.pause = mark, self._min_pause
+        if state.pause < _MAX_PAUSE or is_short or job.end.unix_ms is None:
+            core.wake((Alarm.EVICT, job.id), core.now + state.pause)
+
+    def ask(self, job: Job) -> None:
+        core, state = self._core, job.stored.eviction
+        copies = job.stored.copies if _has_candidates(job) else {}
+        pinned = [root for root, copy in copies.items() if not copy.is_evictable]
+        state.cursor = state.cursor if state.cursor < len(pinned) else 0
+        roots = pinned[state.cursor : state.cursor + MAX_ROOTS - 1]
+        state.cursor += len(roots)
+        roots += [job.scene_root] if self._has_pinned_scene(job) else []
+        state.asked = set(roots)
+        if state.cursor >= len(pinned):
+            state.pause = min(_MAX_PAUSE, 2 * state.pause)
+        if job.submitter == core.me:
+            self.on_allowed(job, core.me, tuple(self._allowed(job, core.me, roots, self._room.shortage)))
+        elif roots and core.here(job.submitter):
+            core.send(job.submitter, EvictionRequest(job.id, tuple(roots), self._room.shortage))
+
+    def on_allowed(self, job: Job, sender: NodeId, roots: Sequence[Digest]) -> None:
+        state = job.stored.eviction
+        for root in roots if sender == job.submitter else ():
+            if root in state.asked:
+                state.asked.remove(root)
+                state.pause = self._min_pause
+                if root in job.stored.copies:
+                    self._copies.make_evictable(job, root)
+                else:
+                    self._scenes.make_evictable(job)
+        self._room.review()
+
+    @property
+    def _min_pause(self) -> float:
+        return _MIN_PAUSE + _PAUSE_PER_PEER * len(self._core.peers)
+
+    def _has_pinned_scene(self, job: Job) -> bool:
+        """The submitter always keeps the scene."""
+        me = self._core.me
+        is_held = job.submitter != me and me in job.facts.scene_holders
+        return is_held and not job.stored.is_scene_evictable and job.end.unix_ms is not None
+
+    # --- the submitter's side -----------------------------------------------------------------------
+
+    def on_delivered(self, job: Job, roots: Sequence[Digest], written: Container[int]) -> None:
+        core, job.stored.written = self._core, written
+        for result in filter(None, map(job.facts.result_of, roots if job.submitter == core.me else ())):
+            self._copies.mark_delivered(job, result)
+        self._room.review()
+        pinned = [
+            root for root in roots if root in job.stored.copies and not job.stored.copies[root].is_evictable
+        ]
+        for root in tuple(self._allowed(job, core.me, pinned, self._room.shortage)):
+            self._copies.make_evictable(job, root)
+        self._room.review()
+        core.touch(job)
+
+    def on_request(self, job: Job, sender: NodeId, request: EvictionRequest) -> None:
+        if job.submitter == self._core.me and (
+            allowed := tuple(self._allowed(job, sender, request.roots, request.shortage))
+        ):
+            self._core.send(sender, EvictionAllowed(job.id, allowed))
+
+    def _allowed(self, job: Job, holder: NodeId, roots: Sequence[Digest], shortage: int) -> Iterator[Digest]:
+        """Delivered results that are still useful are given up only to cover the holder's `shortage`."""
+        delivered, is_finished = cache(partial(delivered_results, job)), cache(partial(_is_finished, job))
+        readers = [reader for reader in self._readers(job) if not reader.ended]
+        # The files of the built-in renderer cannot be turned back into its results.
+        is_last_copy = holder == self._core.me and not job.manifest.picture.files
+
+        def is_delivered(fact: ResultFact) -> bool:
+            """A result of a later epoch is a retake that this node has not heard of."""
+            found = delivered(fact.unit.frame) if fact.unit.frame in job.stored.written else ()
+            return bool(found) and fact.epoch <= found[0].epoch
+
+        def is_useful(frame: int) -> bool:
+            """If its files were ever missed, it has probably been rendered again for somebody."""
+            was_missed = any(one.pixels in job.facts.holders.ever_lost for one in delivered(frame))
+            return is_last_copy or was_missed or any(_reads(reader, frame) for reader in readers)
+
+        for root in dict.fromkeys(roots):
+            facts = job.facts.facts_of(root)
+            if root == job.scene_root and self._is_scene_surplus(job, holder):
+                yield root
+            if not facts or job.manifest.traits.chained or any(job.layout.is_sum(one.unit) for one in facts):
+                continue
+            if all(_is_piece(job, one) and is_finished(one.unit.frame, one.epoch) for one in facts):
+                yield root
+            elif all(map(is_delivered, reversed(facts))):
+                if any(is_useful(one.unit.frame) for one in facts):
+                    if shortage <= 0:
+                        continue
+                    shortage -= facts[0].size
+                yield root
+
+    def _is_scene_surplus(self, job: Job, holder: NodeId) -> bool:
+        """Whether enough nodes that rank before the holder have its files. Those are never told to evict them."""
+        core, masks = self._core, job.facts.scene_holders
+        lasting = core.peers.lasting(
+            node for node in masks if node in core.peers and not core.peers.is_pooled(node)
+        )
+        ranked = rendezvous(job.id, lasting, len(lasting))
+        before = ranked[: ranked.index(holder)] if holder in ranked else ranked
+        # The lowest bit stands for the common files.
+        scarce = with_fewer_than(core.config.scene_copies, (masks[node] << 1 | 1 for node in before))
+        return job.ended and not scarce & (job.facts.parts_of(holder) << 1 | 1)
+
+
+def _has_candidates(job: Job) -> bool:
+    """Nothing can be evicted of a job that has neither delivered frames nor pieces."""
+    return job.layout.has_last_step or job.edits.get(EditName.DELIVERED) is not None
+
+
+def _is_piece(job: Job, fact: ResultFact) -> bool:
+    return job.layout.has_last_step and fact.unit.stop < job.layout.buckets
+
+
+def _is_finished(job: Job, frame: int, epoch: int) -> bool:
+    return any(result.epoch >= epoch for result in final_results(job, frame))
+
+
+def _reads(reader: Job, frame: int) -> bool:
+    """Whether a unit that is still missing, as far as this node knows, reads a frame of its source."""
+    units = reader.manifest.inputs.units_reading(frame) if reader.manifest.inputs else ()
+    places = (reader.layout.place(unit) for unit in units if unit in reader.manifest.frames)
+    return any(reader.facts.missing.meets(*reader.layout.bounds(place)) for place in places)

@@ -1,0 +1,110 @@
+"""Stops undelivered results from filling this node's disk (docs/design/eviction.md).
+
+They may take three quarters of the space that there is for them. The rest is a reserve, in which frames are delivered, small jobs
+run, and a job that holds nothing here gets one frame at a time. A node that has no room for a job records that in the job's ledger.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from mesh.sched.state.core import Core
+from mesh.sched.state.job import Job
+from mesh.sched.state.stored import SceneState
+from mesh.sched.sync.recorder import Recorder
+from mesh.wire.ledger import Entry
+
+MAX_RESERVE = 4 * 1000**3
+"""It is less than the default of `min_free`, so the alert about the disk comes first."""
+_BYTES_PER_PIXEL = 16
+"""The estimate for a job without results."""
+
+
+class ResultRoom:
+    def __init__(self, core: Core, recorder: Recorder) -> None:
+        self._core = core
+        self._recorder = recorder
+        self.on_freed: Callable[[], None] = lambda: None
+        self._space: int | None = None
+        """The pinned results and the free space together. It changes little between two measurements."""
+        self._pinned = 0
+        self.shortage = 0
+        """The bytes that are lacking for the reserve and the next results."""
+
+    def measured(self, free: int) -> None:
+        self._space = free + sum(job.stored.pinned_bytes for job in self._core.jobs.values())
+        self.review()
+
+    def review(self) -> None:
+        """Call this after results were pinned or unpinned."""
+        if self._space is None:
+            return
+        jobs, was_short = self._core.jobs.values(), self.shortage > 0
+        self._pinned = sum(job.stored.pinned_bytes for job in jobs)
+        need = max((self._need(job) for job in jobs if job.stored.largest and not job.ended), default=0)
+        self.shortage = max(0, self._reserve + min(need, self._space) - (self._space - self._pinned))
+        for job in jobs if was_short or self.shortage else ():
+            was_full = self._core.me in (job.stored.without_room or ())
+            if self._is_full(job) != was_full or (job.stored.pinned_bytes and not was_short):
+                self._core.touch(job)
+
+    def update(self, job: Job) -> None:
+        core, before = self._core, job.stored.without_room
+        is_full, full = self._is_full(job), job.facts.without_room
+        if is_full != (core.me in (full if before is None else before)):
+            self._recorder.append(job, Entry(has_room=not is_full))
+            if not is_full:
+                self.on_freed()
+        others = (node for node in full if node != core.me and core.follows(job))
+        job.stored.without_room = dict.fromkeys((*others, core.me) if is_full else others)
+
+    def admits_copy(self, job: Job, size: int, coming: int) -> bool:
+        """`coming` is the size of the copies that are still being fetched. `size` is only the sender's word."""
+        self.expect(job, min(size, self._reserve))
+        return self._fits(job, size + coming)
+
+    def expect(self, job: Job, size: int) -> None:
+        """A result of this size is about to be stored."""
+        if job.stored.largest < size:
+            job.stored.largest = size
+            self.review()
+
+    def headroom(self) -> int:
+        """A result is on the disk as the renderer's files and as a payload, while the next one may be written."""
+        core = self._core
+        running = (job for job in core.jobs.values() if job.work and not job.ended)
+        return min(
+            MAX_RESERVE, max((3 * core.at_once(job) * _frame_bytes(job) for job in running), default=0)
+        )
+
+    @property
+    def _reserve(self) -> int:
+        return min(MAX_RESERVE, (self._space or 0) // 4)
+
+    def _is_full(self, job: Job) -> bool:
+        """Post-processing and units with inputs are not held up, because they release the results that they read."""
+        work, stored = job.work, job.stored
+        if not (self._pinned or work.runs) or work.last_steps or job.facts.awaiting_last_step:
+            return False
+        need = self._need(job) if stored.pinned_bytes or work.runs else stored.largest
+        renders = self._core.capacity.slots and stored.scene is SceneState.HERE
+        return bool(renders) and not self._fits(job, need) and not job.ended
+
+    def _need(self, job: Job) -> int:
+        """The next result is on the disk twice for a moment, and so may be one of those that are under way."""
+        return job.stored.largest * (1 + max(1, len(job.work.runs), self._core.at_once(job)))
+
+    def _fits(self, job: Job, size: int) -> bool:
+        if self._space is None:
+            return True
+        reserve, left = self._reserve, self._space - self._pinned - size
+        if left >= reserve:
+            return True
+        if _frame_bytes(job) * len(job.manifest.frames) <= reserve // 4:
+            return left >= reserve // 4
+        return not (job.stored.pinned_bytes or job.work.runs) and left >= reserve // 2
+
+
+def _frame_bytes(job: Job) -> int:
+    picture = job.manifest.picture
+    return job.stored.largest or picture.width * picture.height * _BYTES_PER_PIXEL

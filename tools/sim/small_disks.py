@@ -1,0 +1,170 @@
+"""A job that is larger than all disks together flows through the farm to its submitter.
+
+The rule: if the destination has room, and each machine can hold the scene and a few frames, the job ends, and nothing that is
+undelivered is lost. Each seed chooses the sizes, the kind of job, and what goes wrong.
+"""
+
+from __future__ import annotations
+
+import random
+from dataclasses import dataclass, field, replace
+
+from mesh.model.delivery import DeliveryState
+from mesh.model.ids import Digest, JobId
+from mesh.model.inputs import Inputs
+from mesh.model.manifest import Manifest
+from mesh.model.status import JobState
+from mesh.sched.config import SchedConfig
+from mesh.sched.events import ActOnJob, DiskRoom, ResultsDelivered, WantFrames
+from mesh.sched.ledger.delivery import delivery_words
+from mesh.sched.notifications import JobResult
+from mesh.wire.effects import Fetch
+from mesh.wire.jobs import EditName
+from tools.sim.farm import ENGINE, Farm, begin, farm, manifest
+from tools.sim.log import Log
+
+FRAME = 50_000_000
+_SCENE = 2 * FRAME
+_TURN_SECONDS = 1.0
+_LIMIT = 900.0
+
+
+@dataclass
+class Submitter:
+    """Host 0 delivers one job as a real node does. Its progress is on its disk, and survives a kill."""
+
+    made: Farm
+    job: JobId
+    of: Manifest
+    frames_a_turn: int
+    written: dict[int, list[JobResult]] = field(default_factory=dict)
+
+    def turn(self) -> None:
+        made, host = self.made, self.made.hosts[0]
+        if not host.running or made.scheduler(0).views.manifest(self.job) is None:
+            return
+        views, disk = made.scheduler(0).views, made.world.disk(host)
+        due = [frame for frame in views.ended_frames(self.job)[0] if frame not in self.written]
+        before = len(self.written)
+        for frame in due:
+            if len(self.written) < before + self.frames_a_turn and (results := self.read(frame)):
+                self.written[frame] = results
+                disk.files |= dict.fromkeys(result.pixels for result in results if self.of.picture.files)
+        unconfirmed = views.unconfirmed(self.job, 0)[1]
+        results = (one for frame in unconfirmed for one in self.written.get(frame, ()))
+        roots = tuple(one.pixels for one in results if disk.serves(one.pixels))
+        made.simulation.deliver(host, ResultsDelivered(self.job, roots, set(self.written)))
+        if len(self.written) > before or (views.edits(self.job) and not self._is_reported()):
+            state = (
+                DeliveryState.DELIVERED if len(self.written) == len(self.of.frames) else DeliveryState.PENDING
+            )
+            words = delivery_words(state, self.written)
+            made.simulation.deliver(
+                host, ActOnJob(self.job, EditName.DELIVERED, number=len(self.written), words=words)
+            )
+
+    def read(self, frame: int) -> list[JobResult]:
+        """Return a frame's results if they are here, and else fetch one of them."""
+        made, host = self.made, self.made.hosts[0]
+        views = made.scheduler(0).views
+        results = views.final_results(self.job, frame)[-1:]
+        for result in results:
+            if result.pixels not in made.world.disk(host).blobs:
+                if views.lacking(self.job, result.pixels):
+                    made.simulation.deliver(host, WantFrames(self.job, frame))
+                holders = tuple(node for node in result.holders if node != host.place.node)
+                made.world.perform(made.simulation, host, Fetch(result.pixels, holders))
+                return []
+        return results
+
+    def _is_reported(self) -> bool:
+        view = self.made.scheduler(0).views.job(self.job)
+        return view is not None and view.delivery.frames == len(self.written)
+
+
+def small(seed: int, nodes: int, log: Log | None, check_every: int) -> dict[str, float]:
+    rng = random.Random(f"{seed}/small-disks")
+    renders, buckets, has_files = rng.random() < 0.5, rng.choice((1, 1, 4)), rng.random() < 0.8
+    seconds = rng.choice((0.2, 1.0, 3.0)) / buckets
+    made = farm(
+        seed,
+        nodes,
+        config=SchedConfig(audit_share=0.0, keepers=rng.choice((2, 6))),
+        bucket_seconds=lambda _host, _job, _frame: seconds,
+        engines=lambda index: (ENGINE,) if index or renders else (),
+        log=log,
+        check_every=check_every,
+    )
+    of = manifest(frames=8 * nodes, buckets=buckets, has_last_step=buckets > 1)
+    of = replace(of, picture=replace(of.picture, files=("*.exr",) * has_files))
+    world, disks = made.world, [made.world.disk(host) for host in made.hosts]
+    for disk in disks:
+        disk.capacity = _SCENE + rng.randrange(6, 12) * FRAME
+    world.steps, world.sizes[of.scene_root] = 0, _SCENE
+    disks[0].store(of.scene_root, _SCENE)
+    begin(made)
+    job = made.submit(0, of)
+    world.result_bytes = lambda owner, unit: (
+        FRAME * (buckets if unit.stop > buckets else unit.size) // buckets if owner == job else 0
+    )
+    submitter = Submitter(made, job, of, rng.choice((1, 4)))
+    jobs = [job]
+    if has_files and rng.random() < 0.4:
+        inputs = Inputs(job, of.frames, of.picture, group=2)
+        jobs.append(made.submit(0, replace(manifest("movie", len(inputs.units), 1), inputs=inputs)))
+    calm_at = _plan_trouble(made, rng)
+
+    published: dict[Digest, int] = {}
+    while not (len(submitter.written) == len(of.frames) and all(_is_done(made, one) for one in jobs)):
+        assert made.simulation.now < _LIMIT, (
+            f"{len(submitter.written)} frames are delivered; {made.explain(jobs[-1])}"
+        )
+        _turn(made, submitter)
+        _check_nothing_is_lost(made, submitter, published)
+    seconds = made.simulation.now
+    # The submitter keeps the last copy of a result that its files do not hold, while it has room.
+    surplus = disks[not has_files :]
+    while pinned := [root for disk in surplus for root in published if disk.pins.get(root)]:
+        assert made.simulation.now < max(seconds, calm_at) + 30, (
+            f"{len(pinned)} delivered frames are still pinned"
+        )
+        _turn(made, submitter)
+    return {"seconds": seconds, "overflows": sum(disk.overflows for disk in disks)}
+
+
+def _plan_trouble(made: Farm, rng: random.Random) -> float:
+    """Nodes restart, and the submitter may stay off for long enough that the farm fills up. Returns when that is over."""
+    at = 2.0
+    for _ in range(rng.randrange(4)):
+        index = rng.choice((0, rng.randrange(len(made.hosts))))
+        at += rng.uniform(1.0, 15.0)
+        made.simulation.at(at, lambda index=index: made.kill(index))  # type: ignore[misc]
+        at += rng.choice((2.0, 10.0, 40.0))
+        made.simulation.at(at, lambda index=index: made.boot(index))  # type: ignore[misc]
+    return at
+
+
+def _turn(made: Farm, submitter: Submitter) -> None:
+    for host in made.hosts:
+        if host.running:
+            made.simulation.deliver(host, DiskRoom(made.world.disk(host).room))
+    submitter.turn()
+    made.simulation.run(made.simulation.now + _TURN_SECONDS)
+
+
+def _is_done(made: Farm, job: JobId) -> bool:
+    view = made.scheduler(0).views.job(job) if made.hosts[0].running else None
+    return view is not None and view.state is JobState.DONE
+
+
+def _check_nothing_is_lost(made: Farm, submitter: Submitter, published: dict[Digest, int]) -> None:
+    """Every frame that any ledger has had is delivered, or pinned on some disk."""
+    for host in made.hosts:
+        views = made.scheduler(host.place.index).views if host.running else None
+        for result in views.results(submitter.job, 0)[1] if views else ():
+            if result.unit.stop == submitter.of.picture.positions:
+                published[result.pixels] = result.unit.frame
+    disks = made.world.disks.values()
+    for root, frame in published.items():
+        is_kept = any(root in disk.blobs and disk.pins.get(root) for disk in disks)
+        assert is_kept or frame in submitter.written, f"frame {frame} was neither delivered nor kept"
