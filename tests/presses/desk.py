@@ -123,10 +123,6 @@ class Blender:
     def printed(self):
         return re.sub(r"WARN \(bpy.rna\).*\n", "", self._log.read_text("utf-8", "replace"))
 
-    def errors(self):
-        """Count the errors that operators have reported. Blender 5 lists those that it shows, and older ones print them."""
-        return self.ask("listed_errors") + len(re.findall("^Error: |ERROR", self.printed(), re.MULTILINE))
-
     def clear_log(self):
         self._log.write_bytes(b"")
 

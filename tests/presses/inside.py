@@ -97,7 +97,7 @@ def settings():
 
 @contextmanager
 def _outcomes(operator):
-    """Collect what the operator's methods return. Blender gives a script no other way to learn that a dialog has opened."""
+    """Collect what the operator's methods return and report. Blender tells a script of neither a dialog nor a pop-up."""
     kind, found = bpy.types.Operator.bl_rna_get_subclass_py(operator.idname()), []
     own = {name: getattr(kind, name) for name in ("invoke", "execute") if hasattr(kind, name)}
 
@@ -106,6 +106,10 @@ def _outcomes(operator):
         found.append("dialog" if is_dialog else min(outcome))
         return outcome
 
+    def attribute(self, name):
+        value = bpy.types.Operator.__getattribute__(self, name)
+        return (lambda level, text: found.extend(level) or value(level, text)) if name == "report" else value
+
     # Blender counts their arguments.
     recording = {
         "invoke": lambda self, context, event: record("invoke", own["invoke"](self, context, event)),
@@ -113,15 +117,13 @@ def _outcomes(operator):
     }
     for name in own:
         setattr(kind, name, recording[name])
+    kind.__getattribute__ = attribute  # Blender's own `report` would hide one of the class
     try:
         yield found
     finally:
+        del kind.__getattribute__
         for name, method in own.items():
             setattr(kind, name, method)
-
-
-def listed_errors():
-    return sum(report.type == "ERROR" for report in getattr(bpy.context.window_manager, "reports", ()))
 
 
 def has_button(name):
@@ -140,8 +142,8 @@ def press(name, properties):
             answered = len(outcomes)
             yield from key("RET")
             yield from until(lambda: outcomes[answered:])  # noqa: B023 - it is used at once
-    if "CANCELLED" in outcomes:
-        yield from key("F17")  # moves the pointer, which closes the error's pop-up
+    if "ERROR" in outcomes:
+        yield from key("ESC")  # closes the pop-up, which would take the next key
     return outcomes
 
 

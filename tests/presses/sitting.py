@@ -241,10 +241,9 @@ class Sitting:
     def _render(self, operator, **choices):
         """Return the settings at the press, or None if the add-on has refused it with a message."""
         settings, had_node = self._ask("settings"), self._has_node()
-        refusals = self._blender.errors()
         outcomes = self._ask("press", operator, choices)
         if outcomes[-1] == "CANCELLED":
-            if self._blender.errors() == refusals:
+            if "ERROR" not in outcomes:
                 raise Violation(f"{operator} was refused without a message")
             self._desk.counts["refusals"] += 1
             return None

@@ -34,6 +34,15 @@ def test_a_generated_sequence_follows_the_rules(desk, seed):
 
 
 @soak_repeats("test_a_generated_sequence_follows_the_rules")
+def test_a_frame_is_refused_with_a_message_while_the_window_waits_for_another(desk):
+    before = desk.counts["refusals"]
+
+    desk.perform(["busy", "still", "still"])
+
+    assert desk.counts["refusals"] == before + 1
+
+
+@soak_repeats("test_a_generated_sequence_follows_the_rules")
 def test_a_run_continues_after_the_reference_blender_has_crashed(desk):
     before = desk.counts["windows"]
     desk.reference._blender.kill()
