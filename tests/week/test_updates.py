@@ -19,6 +19,7 @@ from tests.week.film import Film, Shot
 from tests.week.film_rules import settle, shot_reports
 from tests.week.film_steps import SHOTS, delete_jobs, edit, run, submit, update_by_watched_folder
 from tests.week.model import DESK
+from tests.week.passes_engine import WithPasses
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
 
@@ -290,3 +291,13 @@ def test_a_repeated_update_keeps_the_request_that_waits_to_make_the_movie(film):
     film.farm.set_rendering(True)
     assert {job.verdict for job in settle(film) if not (job.folded or job.hidden)} == {"current"}
     assert len(film.files()["yard.mp4"]) == 3
+
+
+def test_an_update_renders_all_frames_of_a_simulation_if_no_job_has_the_missing_ones(film, monkeypatch):
+    submit(film, ["van"], "--update")
+    film.farm.clear()
+    (film.folder / film.shots["van"].path(1)).unlink()
+    monkeypatch.setattr(WithPasses, "without_bake", lambda _engine, _options: None)
+    assert "all frames must come from one simulation" in submit(film, ["van"], "--update")[1]
+    (job,) = film.client(DESK).jobs()
+    assert job.frames_total == len(film.shots["van"].frames) > 1

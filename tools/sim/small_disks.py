@@ -51,8 +51,8 @@ class Submitter:
                 self.written[frame] = results
                 disk.files |= dict.fromkeys(result.pixels for result in results if self.of.picture.files)
         unconfirmed = views.unconfirmed(self.job, 0)[1]
-        results = (one for frame in unconfirmed for one in self.written.get(frame, ()))
-        roots = tuple(one.pixels for one in results if disk.serves(one.pixels))
+        fresh = (one for frame in unconfirmed for one in self.written.get(frame, ()))
+        roots = tuple(one.pixels for one in fresh if disk.serves(one.pixels))
         made.simulation.deliver(host, ResultsDelivered(self.job, roots, set(self.written)))
         if len(self.written) > before or (views.edits(self.job) and not self._is_reported()):
             state = (

@@ -138,8 +138,8 @@ class Eviction:
 
         def is_delivered(fact: ResultFact) -> bool:
             """A result of a later epoch is a retake that this node has not heard of."""
-            found = delivered(fact.unit.frame) if fact.unit.frame in job.stored.written else ()
-            return bool(found) and fact.epoch <= found[0].epoch
+            found = delivered(fact.unit.frame) if fact.unit.frame in job.stored.written else []
+            return any(fact.epoch <= one.epoch for one in found)
 
         def is_useful(frame: int) -> bool:
             """If its files were ever missed, it has probably been rendered again for somebody."""
