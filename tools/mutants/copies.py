@@ -10,6 +10,7 @@ _ALONE = "tests/sched/test_alone.py"
 _REACH = "tests/sched/test_availability.py -k 'not any_two and not brings'"
 _VANISHED = "tests/sched/test_vanished.py"
 _COPIES = "tests/sched/test_copies.py"
+_EVICTION = "tests/sched/test_eviction.py"
 _LIFE = "tests/sched/test_life.py"
 
 
@@ -18,6 +19,27 @@ def _story(*names: str) -> str:
 
 
 MUTANTS = (
+    Mutant(
+        "evicted-before-its-delivery",
+        "sched/storage/eviction",
+        "elif all(map(is_delivered, reversed(facts))):",
+        "else:",
+        f"{_EVICTION} -k small_disks",
+    ),
+    Mutant(
+        "never-evicted",
+        "sched/storage/eviction",
+        "if root in state.asked:",
+        "if False:",
+        f"{_EVICTION} -k small_disks",
+    ),
+    Mutant(
+        "no-reserve",
+        "sched/storage/room",
+        "if left >= reserve:",
+        "if True:",
+        "tests/services/test_eviction.py -k small_one",
+    ),
     Mutant(
         "copy-awaited-from-the-dead",
         "sched/storage/copies",

@@ -57,8 +57,8 @@ MUTANTS = (
     Mutant(
         "rendered-though-it-cannot-be-kept",
         "sched/state/constraints",
-        "if peer.full:",
-        "if False:",
+        "if peer.full or ",
+        "if ",
         "tests/sched/test_farm.py -k disks-full",
     ),
     Mutant(
