@@ -1,7 +1,7 @@
 """Finds the jobs that nobody can work on, so that they cost no processor time while they wait.
 
 A job is *dormant* if no node is working on it, and it is paused, waits for its start time or for another job, or has no node
-that could render it. A dormant job is not ranked, and its claims neither expire nor need renewing. Whatever can end that
+that could render it. A dormant job is not ranked, and its keepers neither expire nor renew claims. Whatever can end that
 state must touch the job. If two nodes disagree for longer than a lease, the one that is awake adopts the work.
 """
 

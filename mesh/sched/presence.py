@@ -32,6 +32,7 @@ class Presence:
         self._components.roll_call.greet(peer.node)
         for job in core.jobs.values():
             self._components.replication.compare_soon(job)
+            self._components.claims.restate(job, peer.node)
             core.wake((Alarm.APPOINT, job.id), core.now + core.config.rescue_seconds)
             if job.facts.failures.by_node:
                 reconsider_blocked(core, job)

@@ -10,15 +10,27 @@ from mesh.model.controls import JobControls
 from mesh.model.features import SUPPORTED, Feature
 from mesh.model.ids import Boot
 from mesh.model.policy import JobPolicy
-from mesh.sched.events import ActOnJob, ClockReading, PeerChanged, PeerInfo, PeerUp, SetCapacity, Start
+from mesh.sched.events import (
+    ActOnJob,
+    ClockReading,
+    PeerAway,
+    PeerChanged,
+    PeerInfo,
+    PeerUp,
+    SetCapacity,
+    Start,
+)
 from mesh.sched.fairness import shares
 from mesh.sched.fairness.ranking import Ranking
 from mesh.sched.notifications import WorkReassigned
+from mesh.sched.state.alarm import Alarm
 from mesh.wire.effects import BlobReady, Render, Send, SetTimer
 from mesh.wire.jobs import Edit, EditName, JobOffer, JobsChecksum, JobsKnown
 from mesh.wire.ledger import ClaimSet, LedgerDelta
-from tests.support.sched_bench import ME, A, Bench, sent, told
+from mesh.wire.stealing import WorkReturned
+from tests.support.sched_bench import ME, A, B, Bench, sent, told
 from tools.sim.farm import ENGINE, job_id, manifest
+from tools.sim.input_scenarios import reader
 
 JOBS = 60
 HELD_PEER = PeerInfo(A, Boot(1), engines=(ENGINE,), held=True)
@@ -160,3 +172,87 @@ def test_the_shares_of_many_similar_jobs_cost_as_much_as_those_of_a_few(monkeypa
 
     assert list(dues.values()) == pytest.approx([0.02] * 200)
     assert len(calls) < 5000
+
+
+def claim_of(node, stamp=1, spans=(0, 1)):
+    return LedgerDelta(job_id(shot(0)), (), (ClaimSet(node, Boot(1), stamp, 0.0, spans, 1, 0.0),))
+
+
+def claimants(effects, to):
+    return [
+        claim.node for delta in sent(effects, LedgerDelta, to=to) for claim in delta.claims if claim.spans
+    ]
+
+
+def job_of_a(keepers, policy):
+    bench, of = Bench(), shot(0)
+    bench.peer(A)
+    bench.peer(B)
+    bench.hear(
+        A, JobOffer(job_id(of), of, policy, A, b"", (Edit(EditName.KEEPERS, b"", 1, A, nodes=keepers),))
+    )
+    return bench
+
+
+def test_a_node_that_keeps_no_ledger_renews_its_claim_of_a_paused_job():
+    bench = job_of_a((A,), JobPolicy(paused=True))
+    bench.hear(B, WorkReturned(job_id(shot(0)), (0, 1)))
+    bench.wait(20.5)
+
+    assert claimants(bench.wait(12.0), to=A) == [ME] * 3
+
+
+def test_a_keeper_that_has_restarted_is_sent_the_claims_of_a_dormant_job():
+    bench = queue("paused", jobs=1)
+
+    effects = bench.tell(PeerChanged(replace(HELD_PEER, boot=Boot(2)))) + bench.wait(0.1)
+
+    assert claimants(effects, to=A) == [ME]
+
+
+def test_a_keeper_that_returns_is_also_sent_the_claims_of_nodes_that_keep_no_ledger():
+    bench = job_of_a((A, ME), JobPolicy(paused=True))
+    bench.hear(B, claim_of(B))
+    bench.wait(20.0)
+    bench.tell(PeerAway(A))
+
+    assert claimants(bench.peer(A) + bench.wait(0.1), to=A) == [B]
+
+
+@pytest.mark.parametrize(("sender", "is_adopted"), [(A, False), (B, True)])
+def test_only_its_own_node_replaces_a_claim_of_a_dormant_job_with_an_older_one(sender, is_adopted):
+    bench = job_of_a((A, ME), JobPolicy(paused=True))
+    bench.hear(B, claim_of(B, stamp=2))
+    bench.wait(20.0)
+
+    bench.hear(sender, claim_of(B, stamp=1, spans=()))
+
+    assert bool(told(bench.wait(10.0), WorkReassigned)) == is_adopted
+
+
+def patrolled(effects):
+    timers = (effect.token for effect in effects if isinstance(effect, SetTimer))
+    return {token[1] for token in timers if token[0] is Alarm.PATROL}
+
+
+def test_an_unreachable_node_keeps_no_job_active_of_which_it_claims_nothing():
+    bench = Bench()
+    bench.tell(PeerUp(HELD_PEER))
+    for number in range(10):
+        bench.submit(shot(number))
+    bench.tell(PeerAway(A))
+    bench.wait(20.0)
+
+    assert len(patrolled(bench.wait(10.0))) <= 2
+
+
+def test_a_job_is_patrolled_only_once_its_source_has_a_result():
+    bench, source = Bench(), manifest(frames=2, buckets=1)
+    bench.submit(source)
+    movie = bench.submit(reader("movie", source, 2))
+    bench.wait(20.0)
+    assert movie not in patrolled(bench.wait(10.0))
+
+    bench.finish(bench.render())
+
+    assert movie in patrolled(bench.wait(2.0))

@@ -85,16 +85,27 @@ class Rescue:
             core.now < max(replica.worked_at, replica.awake_since) + core.config.lease_seconds
             or job.is_in_progress
             or job.controls.max_nodes
-            or job.layout.has_inputs
+            or self._needs_dispatch(job)
             or job.facts.awaiting_last_step
             or job.sums is not None
-            or core.out_of_reach
+            or any(claim.spans for node, claim in replica.claims.items() if node in core.out_of_reach)
             or older_owners(core, job)
         ):
             return True
         return bool(self._clashes(job) or _unclaimed(job)) and not (
             replica.is_dormant and core.leaves_to_others(job)
         )
+
+    def _needs_dispatch(self, job: Job) -> bool:
+        """Whether the job has inputs that may be ready. The first result of its source touches it."""
+        core, inputs = self._core, job.manifest.inputs
+        if inputs is None:
+            return False
+        source = core.jobs.get(inputs.job)
+        if source is None or source.ended or source.facts.results:
+            return True
+        # Otherwise only a node that watches the source needs the patrol, which renews its watch.
+        return not core.keeps(source) and (job.submitter == core.me or core.leads(job))
 
     def patrol(self, job: Job) -> None:
         """Looks for missing work that nobody claims, and for work that two nodes claim."""

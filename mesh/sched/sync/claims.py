@@ -36,11 +36,27 @@ class Claims:
             self._core.claims_changed(job)
 
     def _would_expire(self, job: Job) -> bool:
-        """Whether this node has a claim, and another node expects it to be renewed."""
+        """Whether this node has a claim, and another node expects it to be renewed.
+
+        Only a keeper hears of all workers, so another node cannot know whether the job is dormant for the keepers too.
+        """
         if not (job.work or job.gate.seat):
             return False
         peers = filter(None, map(self._core.peers.get, (*job.keepers, *job.replica.watchers)))
-        return any(not (job.replica.is_dormant and peer.features & Feature.DORMANT_JOBS) for peer in peers)
+        is_dormant = job.replica.is_dormant and self._core.keeps(job)
+        return any(not (is_dormant and peer.features & Feature.DORMANT_JOBS) for peer in peers)
+
+    def restate(self, job: Job, peer: NodeId) -> None:
+        """A keeper that has restarted or was cut off lacks the claims of a dormant job, and would adopt its work."""
+        core, replica = self._core, job.replica
+        if not (replica.is_dormant and peer in job.keepers):
+            return
+        if job.work:
+            core.claims_changed(job)
+        for node, claim in replica.claims.items():
+            if claim.spans and core.keeps(job) and node not in job.keepers:
+                replica.fresh_claims[node] = None
+                core.touch(job)
 
     def take_fresh(self, job: Job) -> list[ClaimSet]:
         claims = []
@@ -100,7 +116,11 @@ class Claims:
             return  # words of an earlier life
         known = job.replica.claims.get(said.node)
         # What is older than a lease holds nothing back: it may have been made up by another node.
-        stands = known is not None and core.now - known.at <= core.config.lease_seconds
+        # A dormant job's claims are not renewed, so there only their own node can overrule them.
+        stands = known is not None and (
+            core.now - known.at <= core.config.lease_seconds
+            or (job.replica.is_dormant and sender != said.node)
+        )
         if known is not None and stands and (known.boot, known.stamp) >= (said.boot, said.stamp):
             return
         at = core.now - min(said.age, 2 * core.config.lease_seconds)
