@@ -12,7 +12,7 @@ from mesh.gossip import events as gossip
 from mesh.journal import events
 from mesh.journal.machine import Journal
 from mesh.journal.notifier import NotifierConfig
-from mesh.journal.table import JournalTable
+from mesh.journal.table import JournalTable, name_of
 from mesh.model.alerts import AlertEvent
 from mesh.model.features import SUPPORTED, Feature
 from mesh.model.status import NodeState
@@ -48,8 +48,6 @@ class Desk:
         )
         self.journal.handle(events.Start(unix_ms(), False), 0.0)
         self.writer = JournalWriter(self.journal, self.write)
-        self.absences = Absences(self, self, lambda _node: None)
-        self.absences.has_waited = True
         self.restart()
 
     def members(self):
@@ -71,16 +69,21 @@ class Desk:
     def write(self, entry):
         for effect in self.journal.handle(events.WriteEntry(entry), 0.0):
             if isinstance(effect, events.SaveEntry):
-                apply_entry(self.absences, effect.entry)
+                apply_entry(self.absences, effect.name, effect.entry)
 
     def admit(self, name, at_ms=0):
         self.standing.admitted[node_id(name)] = SimpleNamespace(name=name, at_ms=at_ms)
 
-    def restart(self, *running):
-        self.known = {self.me: member("desk")}
+    def restart(self, *running, boot=100):
+        self.known = {self.me: member("desk", boot=boot)}
+        self.absences = Absences(self, self, lambda _node: None)
+        self.absences.has_waited = True
+        for kind in EntryKind:
+            for entry in self.journal.table.of_kind(kind):
+                apply_entry(self.absences, name_of(entry), entry)
         node = SimpleNamespace(
             me=self.me,
-            boot=100,
+            boot=boot,
             config=SimpleNamespace(name="desk"),
             members=self,
             core=SimpleNamespace(membership=self),
@@ -192,7 +195,8 @@ def test_members_without_a_sighting_are_listed_unless_they_are_cloud_machines_or
     desk.admit("new", unix_ms())
     desk.write(entry_of(CloudRunRecord("cloud-1", unix_ms(), unix_ms(), 60.0)))
     desk.write(JournalEntry(EntryKind.MEMBER.value, node_id("old"), 1, unix_ms(), 1, b"damaged"))
-    assert desk.absent() == {"old": DEAD}
+    desk.sees(GOOD)
+    assert (desk.absent(), desk.alerts()) == ({"old": DEAD}, [])
 
 
 @pytest.mark.parametrize(
@@ -200,5 +204,52 @@ def test_members_without_a_sighting_are_listed_unless_they_are_cloud_machines_or
 )
 def test_only_the_longest_running_nodes_that_have_the_feature_raise_the_alert(desk, features, alerts):
     desk.admit("x")
+    record_sighting(desk.writer, member("x"))
     desk.sees(*(member(name, boot=1, features=features) for name in "abc"))
     assert desk.alerts() == alerts
+
+
+@pytest.mark.parametrize(("started_ms", "alerts"), [(3_600_000, []), (-3_600_000, ["x is lost"])])
+def test_a_node_that_stopped_in_order_misses_only_members_that_were_seen_since_its_start(
+    desk, started_ms, alerts
+):
+    desk.sees(GOOD, member("x"))
+    desk.watch.leave()
+    desk.restart(GOOD, boot=unix_ms() + started_ms)
+    assert (desk.absent(), desk.alerts()) == ({"x": DEAD}, alerts)
+
+
+def test_a_power_cut_alerts_although_an_earlier_run_had_stopped_in_order(desk):
+    desk.watch.leave()
+    desk.restart(GOOD, member("x"), boot=200)
+    desk.restart(GOOD, boot=unix_ms() + 3_600_000)
+    assert desk.alerts() == ["x is lost"]
+
+
+def test_a_lone_node_of_a_farm_of_two_does_not_blame_the_other(desk):
+    desk.sees(GOOD)
+    desk.restart()
+    assert desk.alerts() == ["desk has lost all other machines"]
+
+
+def test_what_the_journal_drops_is_forgotten(desk):
+    desk.admit("cloud-1")
+    first, second = (entry_of(CloudRunRecord("cloud-1", unix_ms() - age, 0, 60.0)) for age in (0, 9000))
+    for run in (first, first, second):
+        apply_entry(desk.absences, name_of(run), run)
+
+    apply_entry(desk.absences, name_of(first), None)
+    assert desk.absent() == {}
+    apply_entry(desk.absences, name_of(second), None)
+    assert desk.absent() == {"cloud-1": DEAD}
+    assert list(desk.absences.sightings) == [desk.me]
+    apply_entry(desk.absences, (EntryKind.MEMBER, desk.me), None)
+    assert not desk.absences.sightings
+
+
+def test_a_sighting_cannot_turn_a_member_that_gossip_has_described_into_a_cloud_machine(desk):
+    desk.sees(GOOD, member("x", DEAD))
+    record_sighting(desk.writer, member("x", boot=200, temporary=True))
+    assert desk.alerts() == ["x is lost"]
+    del desk.known[node_id("x")]
+    assert (desk.absent(), desk.alerts()) == ({"x": DEAD}, ["x is lost"])

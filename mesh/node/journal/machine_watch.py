@@ -51,6 +51,8 @@ class _Loss:
 
 
 class MachineWatch:
+    """Create it once the journal's sightings are loaded, and before this run is recorded."""
+
     def __init__(self, node: Node, writer: JournalWriter) -> None:
         self._node, self._writer = node, writer
         self._losses: dict[NodeId, _Loss] = {}
@@ -59,6 +61,8 @@ class MachineWatch:
         self._keeps_sightings = False
         self._is_alone = True
         self._absent_since: dict[NodeId, float] = {}
+        previous_run = node.absences.sightings.get(node.me)
+        self._had_stopped_in_order = previous_run is not None and previous_run[1].left
 
     def notice(self, news: object) -> None:
         membership = self._node.core.membership
@@ -100,6 +104,8 @@ class MachineWatch:
     def _record_sightings(self) -> None:
         """The longest-running nodes that have the feature do this for the farm. The elders may lack it."""
         me, members = self._node.me, self._node.members.members()
+        temporary = {one.node: one.meta.temporary for one in members if not one.pooled}
+        self._node.absences.gossiped_temporary |= temporary
         online = [one for one in members if one.is_online]
         able = (one for one in online if one.meta.features & Feature.SIGHTINGS and not one.pooled)
         oldest = heapq.nsmallest(ELDERS, ((one.boot, one.node) for one in able))
@@ -113,8 +119,7 @@ class MachineWatch:
         """Return whether a lost machine has returned, has turned out to have left in order, or was removed."""
         if node == self._node.me:
             return not self._is_alone
-        sighting = self._node.absences.sightings.get(node)
-        if self._node.directory.is_removed(node) or (sighting and sighting[1].temporary):
+        if self._node.directory.is_removed(node) or self._node.absences.is_temporary(node):
             return True
         member = self._node.absences.view(node)
         if member is None or member.state is NodeState.DEAD or member.out_of_reach:
@@ -138,7 +143,7 @@ class MachineWatch:
     def raise_absences(self) -> None:
         """Raise an alert for each absent member that no open alert covers."""
         absences, now = self._node.absences, trio.current_time()
-        missing = [one for one in absences.absent() if one.is_expected] if self._keeps_sightings else []
+        missing = [one for one in absences.absent() if self._is_missing(one)] if self._keeps_sightings else []
         self._absent_since = {one.node: self._absent_since.get(one.node, now) for one in missing}
         alerts = [alert for _, alert in self._writer.open_alerts(AlertEvent.MACHINE_LOST)]
         covered = {alert.node for alert in alerts}
@@ -153,10 +158,17 @@ class MachineWatch:
             and one.node not in covered
             and one.meta.site not in sites
         ]
-        if self._is_alone and len(losses) > 1:
+        if self._is_alone and losses:
             self._raise_alone(losses)
         else:
             self._raise_each(losses)
+
+    def _is_missing(self, absent: gossip.Member) -> bool:
+        """Whether the member is known to have run, and cannot have said goodbye while this node was switched off."""
+        sighting = self._node.absences.sightings.get(absent.node)
+        if sighting is None or not absent.is_expected:
+            return False
+        return not self._had_stopped_in_order or sighting[0] >= self._node.boot  # a boot is a time of day
 
     def _raise_alone(self, losses: list[_Loss]) -> None:
         """The alert is about this node, so every node clears it as soon as it sees this one."""

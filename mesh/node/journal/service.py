@@ -16,7 +16,7 @@ from mesh.gossip import events as gossip
 from mesh.journal import events
 from mesh.journal.machine import Journal
 from mesh.journal.notifier import NotifierConfig, NotifierState
-from mesh.journal.table import JournalTable
+from mesh.journal.table import JournalTable, name_of
 from mesh.model.alerts import AlertEvent, SendResult
 from mesh.model.features import Feature
 from mesh.node.errors import ServiceDown
@@ -96,11 +96,11 @@ class JournalService:
     async def _start(self) -> None:
         node = self._node
         self.journal = await trio.to_thread.run_sync(self._load)
-        writer = JournalWriter(self.journal, self._enter)
-        self._jobs, self._machines = JobWatch(node, writer), MachineWatch(node, writer)
         for kind in (EntryKind.MEMBER, EntryKind.CLOUD_RUN):
             for entry in self.journal.table.of_kind(kind):
-                apply_entry(node.absences, entry)
+                apply_entry(node.absences, name_of(entry), entry)
+        writer = JournalWriter(self.journal, self._enter)
+        self._jobs, self._machines = JobWatch(node, writer), MachineWatch(node, writer)
         self.feed(events.Start(unix_ms(), self._expects_peers))
         node.listeners.append(self._listen)
         node.before_leaving.append(self.finish)
@@ -221,8 +221,7 @@ class JournalService:
                 self._unsaved[name] = entry
                 self._save.set()
                 self._jobs.entry_changed(name)
-                if entry is not None:
-                    apply_entry(self._node.absences, entry)
+                apply_entry(self._node.absences, name, entry)
             case events.SendAlerts():
                 self._due.append(effect)
                 self._became_due.set()

@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 
 from mesh.gossip.events import Member
+from mesh.journal.events import EntryName
 from mesh.model.ids import NodeId
 from mesh.model.status import NodeState
 from mesh.node.journal.cloud_runs import run_records
@@ -38,10 +39,14 @@ def record_sighting(writer: JournalWriter, member: Member) -> None:
         writer.write(JournalEntry(EntryKind.MEMBER.value, member.node, version, unix_ms(), _KEPT_DAYS, body))
 
 
-def apply_entry(absences: Absences, entry: JournalEntry) -> None:
-    """Pass on what an entry of any kind says about members."""
-    absences.cloud_names.update(run.name for run in run_records((entry,)))
-    if entry.kind == EntryKind.MEMBER:
-        with suppress(BadMessage):
-            sighting = decode_record(MemberSighting, entry.body, _MAX_RECORD)
-            absences.sightings[NodeId(entry.key)] = entry.at_ms, sighting
+def apply_entry(absences: Absences, name: EntryName, entry: JournalEntry | None) -> None:
+    """Pass on what an entry of any kind says about members. With None, the journal has dropped the entry."""
+    kind, key = name
+    if kind == EntryKind.CLOUD_RUN:
+        absences.set_cloud_run(key, next((run.name for run in run_records([entry] if entry else [])), None))
+    elif kind == EntryKind.MEMBER:
+        absences.sightings.pop(NodeId(key), None)
+        if entry is not None:
+            with suppress(BadMessage):
+                sighting = decode_record(MemberSighting, entry.body, _MAX_RECORD)
+                absences.sightings[NodeId(key)] = entry.at_ms, sighting

@@ -7,6 +7,7 @@ machine, which is not expected back.
 from __future__ import annotations
 
 import time
+from collections import Counter
 from collections.abc import Callable
 
 from mesh.gossip.events import Member
@@ -37,9 +38,25 @@ class Absences:
         """Whether `MEETING_SECONDS` have passed. No member is absent before that."""
         self.sightings: dict[NodeId, tuple[int, MemberSighting]] = {}
         """The journal's latest sighting of each member, with its time."""
-        self.cloud_names: set[str] = set()
+        self.gossiped_temporary: dict[NodeId, bool] = {}
+        """Whether each member that gossip has known in this run is a cloud machine. Any member can forge a sighting."""
+        self._cloud_runs: dict[bytes, str] = {}
+        self._cloud_names: Counter[str] = Counter()
         """The names of the cloud machines in the history, which identify those that have no sighting."""
         self._unreachable: tuple[int, tuple[Member, ...]] = (-1, ())
+
+    def set_cloud_run(self, key: bytes, name: str | None) -> None:
+        """Record the machine of a run in the history. With None, the run has left the history."""
+        if (old := self._cloud_runs.pop(key, None)) is not None:
+            self._cloud_names[old] -= 1
+            if not self._cloud_names[old]:
+                del self._cloud_names[old]
+        if name is not None:
+            self._cloud_runs[key] = name
+            self._cloud_names[name] += 1
+
+    def is_temporary(self, node: NodeId) -> bool:
+        return self.gossiped_temporary.get(node, node in self.sightings and self.sightings[node][1].temporary)
 
     def everyone(self) -> tuple[Member, ...]:
         """Return the members that gossip knows, followed by the absent ones."""
@@ -71,11 +88,11 @@ class Absences:
         now_ms = time.time_ns() // 1_000_000
         if node in self.sightings:
             seen_ms, last = self.sightings[node]
-        elif admission.name in self.cloud_names or 0 <= now_ms - admission.at_ms < _FIRST_START_MS:
+        elif admission.name in self._cloud_names or 0 <= now_ms - admission.at_ms < _FIRST_START_MS:
             return None
         else:
             seen_ms, last = max(admission.at_ms, profile.serial), MemberSighting(admission.name)
-        if last.temporary:
+        if self.is_temporary(node):
             return None
         meta = Meta(
             site=profile.site or last.site,
