@@ -37,6 +37,8 @@ _NEW_EPOCH = (EditName.RERENDER, EditName.CONTINUE)
 _SETTLE_POLLS = 3
 """A job that has ended is checked for this many more polls, because the last ledger entries may still be on their way."""
 _WAITING_A_POLL = 4
+_STALLED_A_POLL = 8
+"""Stalled jobs have their own turns, so that a long queue does not delay the end of an alert."""
 _STALL_MS = 2000
 """A job can look stalled for a moment, such as before the news that its submitter holds the scene has arrived."""
 _COUNTER_BITS = 42
@@ -72,6 +74,9 @@ class JobWatch:
 
     def poll(self) -> None:
         self._changed |= dict.fromkeys((*self._polled, *islice(self._waiting, _WAITING_A_POLL)))
+        for job in list(islice(self._stalled_since, _STALLED_A_POLL)):
+            self._stalled_since[job] = self._stalled_since.pop(job)
+            self._changed[job] = None
         self._polled = {job: polls - 1 for job, polls in self._polled.items() if polls > 1}
 
     async def update(self) -> None:
