@@ -179,7 +179,7 @@ def test_a_disk_that_becomes_read_only_during_a_frame_fails_only_the_attempt(
     def refuse(*_: object) -> None:
         raise OSError(errno.EROFS, "Read-only file system")
 
-    monkeypatch.setattr(EmptyDisk, "put_file", refuse, raising=False)
+    monkeypatch.setattr(EmptyDisk, "put_result", refuse, raising=False)
     monkeypatch.setattr(files, "remove", refuse)
     failed = heard(tmp_path, EngineDone(Attempt(1), UNIT, payload=tmp_path / "pixels", seconds=1.0))[-1]
     assert isinstance(failed, RenderFailed) and failed.unstored

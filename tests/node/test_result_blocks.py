@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import os
+from types import SimpleNamespace
 
 import pytest
+import trio
 
 from mesh.api.errors import DownloadBroken
 from mesh.blocks.recipe import BLOCK_MAX
@@ -12,6 +14,7 @@ from mesh.blocks.store import BlockStore
 from mesh.config.paths import Paths
 from mesh.engines.contract import File
 from mesh.engines.payloads.finished import pack
+from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.result_blocks import cut_result
 from mesh.services.delivery.own_client import OwnNodeClient
 
@@ -48,3 +51,13 @@ def test_a_node_delivers_a_result_from_its_store_and_notices_damage(tmp_path):
 
         with pytest.raises(DownloadBroken):
             list(client.get_blob(root, "job"))
+
+
+def test_a_scene_file_that_a_node_uploads_is_cut_as_in_a_submission_and_not_as_a_result(tmp_path):
+    file = tmp_path / "texture"
+    file.write_bytes(BEAUTY)
+    with BlockStore(tmp_path / "cache", 1 << 30) as store:
+        disk = SimpleNamespace(store=store, _limiter=None)
+
+        assert trio.run(NodeDisk.put_file, disk, file) == store.put_blob([BEAUTY])
+        assert trio.run(NodeDisk.put_result, disk, file) == store.put_pieces(blocks_of(tmp_path, [BEAUTY]))

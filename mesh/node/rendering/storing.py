@@ -60,7 +60,7 @@ class ResultStorer:
     async def put_file(self, news: EngineDone, payload: Path, running: RunningAttempt) -> None:
         try:
             running.log = await self.put_log(news.log)
-            pixels, size = await self.disk.put_file(payload)
+            pixels, size = await self.disk.put_result(payload)
         except (DiskFault, OSError) as error:
             self.room.refused(fault(self.pixels, error) if isinstance(error, OSError) else error)
             answer: RenderDone | RenderFailed = running.failed(str(error), unstored=True)

@@ -48,6 +48,8 @@ THREADS = 4
 GATHER_SECONDS = 0.02
 """How long records are collected before a write. A commit costs the same for one record or many."""
 
+READ_CHUNK = 1 << 20
+
 
 class NodeDisk:
     """`answer(event)` passes an event to the node's state machines. A failed write is first reported to
@@ -256,6 +258,15 @@ class NodeDisk:
         return await trio.to_thread.run_sync(self.store.put_blob, [data], limiter=self._limiter)
 
     async def put_file(self, path: Path) -> tuple[Digest, int]:
+        """Store a file as a blob, cut as in a submission. Returns (root, size). Raises DiskFault or OSError."""
+
+        def put() -> tuple[Digest, int]:
+            with path.open("rb") as file:
+                return self.store.put_blob(iter(lambda: file.read(READ_CHUNK), b""))
+
+        return await trio.to_thread.run_sync(put, limiter=self._limiter)
+
+    async def put_result(self, path: Path) -> tuple[Digest, int]:
         """Store a renderer's result as a blob. Returns (root, size). Raises DiskFault or OSError."""
 
         def put() -> tuple[Digest, int]:
