@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -92,6 +93,17 @@ def test_sources_are_kept_for_known_trees_only(tmp_path: Path) -> None:
     sources.keep_only([kept])
 
     assert (sources.get(kept), sources.get(old)) == (Source("/film", allow_outside=True), None)
+
+
+def test_records_that_cannot_be_deleted_do_not_stop_the_clean_up(tmp_path, monkeypatch):
+    sources, remove = Sources(tmp_path), Mock(side_effect=PermissionError)
+    for root in (b"a" * 32, b"b" * 32):
+        sources.put(root, Source("/film", allow_outside=True))
+    monkeypatch.setattr("mesh.system.files.remove", remove)
+
+    sources.keep_only([])
+
+    assert remove.call_count == 2
 
 
 def prepared_with(film: Path, *extra: str) -> list[str]:

@@ -29,9 +29,13 @@ class Sources:
         write_record(json_file(self._file(root), Source), source)
 
     def keep_only(self, roots: Collection[Digest]) -> None:
-        with suppress(OSError):
-            for name in set(os.listdir(self._folder)).difference(f"{root.hex()}.json" for root in roots):
-                if name.endswith(".json"):
+        try:
+            names = set(os.listdir(self._folder))
+        except OSError:
+            return
+        for name in names.difference(f"{root.hex()}.json" for root in roots):
+            if name.endswith(".json"):
+                with suppress(OSError):
                     files.remove(self._folder / name)
 
     def _file(self, root: Digest) -> Path:
