@@ -72,6 +72,8 @@ class Machine:
         template = json.dumps([str(self._python), "{scene}", "{output}", "{frame}"], ensure_ascii=False)
         self._home.mkdir()
         settings += f'[engines.command.paint]\nrun = {template}\noutput = ".png"\n'
+        # An audit of a built-in frame would hold a node's only slot while it compiles the renderer.
+        settings += "[jobs]\naudit_percent = 0\n"
         (self._home / "mesh.toml").write_text(settings, "utf-8")
         options += " --loopback --no-discovery --port 0 --threads 1 --headless --ephemeral --allow-unconfined"
         command = (str(self._python.with_stem("mesh")), "join", "--name", self.name, *options.split())
