@@ -22,7 +22,7 @@ from mesh.node.runtime import Node
 from mesh.orders.book import Receipt
 from mesh.roster.inviting import open_invites
 from mesh.roster.standing import name_of
-from mesh.services.jobs.finding import find_member
+from mesh.services.jobs.finding import find_member, members_named
 from mesh.services.pools import Pools, admin_identity
 from mesh.wire.jobs import BOOKKEEPING
 from mesh.wire.orders import MachineOrder, OrderKind
@@ -143,7 +143,7 @@ class Administration:
         another key, and replaces the mesh key. Raises NotIssuer, UnknownNode, RemovesItself, and TakesRootKey unless
         it may go `with_root_key`."""
         identity, roster = admin_identity(self._node), self._node.roster
-        subject = self._find(text, self._contestable(), strict=True)
+        subject = self._find(text, self._contestable())
         if subject.node == self._node.me:
             raise RemovesItself(name=subject.name)
         settled = with_root_key or has_root_key(identity.folder)
@@ -155,7 +155,8 @@ class Administration:
                 self._node.say(deeds.withdrawal(identity, invite))
         self._node.say(*deeds.removal(identity, subject.node, subject.name, roster.statements))
         self._node.rotate_key()
-        return Removed(subject.name, final=subject.node not in self._contestable())
+        others = (one for one in members_named(self._node, text) if one not in (subject.node, self._node.me))
+        return Removed(subject.name, subject.node not in self._contestable(), tuple(map(short, others)))
 
     def grant(self, text: str) -> str:
         """Makes a node's machine an admin's; its name. Raises RootKeyAway, UnknownNode, IsAdmin."""
@@ -229,9 +230,9 @@ class Administration:
             if node not in final and deeds.keys_granted(node, statements)
         }
 
-    def _find(self, text: str, removed: Collection[NodeId] = (), *, strict: bool = False) -> Subject:
+    def _find(self, text: str, removed: Collection[NodeId] = ()) -> Subject:
         """A member by what people call it, also one that is long off, or one of `removed`. Raises UnknownNode, AmbiguousNode."""
-        node = find_member(self._node, text, removed, strict=strict)
+        node = find_member(self._node, text, removed)
         if (member := self._node.members.view(node)) and member.pooled:
             raise IsPoolWorker(name=member.name)
         return Subject(node, self._node.directory.node_name(node))

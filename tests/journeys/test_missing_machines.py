@@ -49,15 +49,15 @@ def test_after_a_power_cut_every_member_is_listed_until_it_is_removed(tmp_path):
         key, lost = findings(desk, "node", "root-key")
         assert (key["machine"], lost["machine"]) == ("desk", "burnt")
 
-        # And its name does not remove a machine that has replaced it
+        # And its name means the machine that has replaced it, with a note on how to remove the lost one
         spare.is_let_in(invited, "--no-render --name burnt")
         desk.sees(2)
         assert "alive" in desk.does("mesh nodes burnt")
-        refused = desk.types("mesh remove burnt")
-        assert refused.code and status.nodes[1].short in refused.text
+        removal = Said(0, lost["fix"]).proposed("remove")
+        assert f"run `{removal}`" in desk.does("mesh remove burnt 2>&1")
 
         # And the proposed commands end both warnings
-        desk.does(Said(0, lost["fix"]).proposed("remove"))
+        desk.does(removal)
         desk.does(f"echo a long passphrase | {Said(0, key['fix']).proposed('root')}")
         assert findings(desk, "node", "root-key") == []
         assert status.nodes[1].short not in desk.does("mesh nodes")

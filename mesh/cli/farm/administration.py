@@ -121,6 +121,11 @@ def remove(node: str, with_root_key: bool) -> None:
     with connect() as client:
         removed = client.remove(node, with_root_key=with_root_key)
     click.echo(f"Removed {removed.name} from the mesh. `mesh log` shows the audit log.")
+    for other in removed.same_name:
+        click.echo(
+            f"Note: the member {other} is also named {node}. To remove it too, run `mesh remove {other}`.",
+            err=True,
+        )
     if not removed.final:
         click.echo(
             "Note: that machine was an admin, and only the root key makes an admin's removal final. "

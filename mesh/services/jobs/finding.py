@@ -29,22 +29,27 @@ def find_node(node: Node, text: str) -> NodeId:
     return found
 
 
-def find_member(
-    node: Node, text: str, removed: Collection[NodeId] = (), *, reading: bool = False, strict: bool = False
-) -> NodeId:
+def find_member(node: Node, text: str, removed: Collection[NodeId] = (), *, reading: bool = False) -> NodeId:
     """Find a member, even if it has been off for long or is in `removed`. Raises UnknownNode, AmbiguousNode.
 
-    A machine that was set up again leaves an absent member of the same name. Unless `strict`, the name means the new one.
+    A machine that was set up again leaves an absent member of the same name. The name means the new one.
     """
     text, standing = composed(text), node.roster.standing
     gossiped = {one.node: one.name for one in node.members.members()}
     admitted = [one for one in standing.admitted if one in removed or one not in standing.removed]
     names = {one: node.directory.node_name(one) for one in admitted} | gossiped
     absent = {one.node: one.name for one in node.absences.absent()}
-    names |= absent
-    named = [one for one, name in (gossiped | absent if strict else gossiped).items() if name == text]
+    named = [one for one, name in gossiped.items() if name == text]
     named = named or [one for one in admitted if text in (names[one], standing.admitted[one].name)]
-    return choose_node(text, names, named, removed_names(node), reading=reading)
+    named = named or [one for one, name in absent.items() if name == text]
+    return choose_node(text, names | absent, named, removed_names(node), reading=reading)
+
+
+def members_named(node: Node, text: str) -> list[NodeId]:
+    """Return every member that is listed under this name, or will be once this node has waited for it."""
+    standing, listed = node.roster.standing, {one.node: one.name for one in node.absences.everyone()}
+    members = (one for one in standing.admitted if one not in standing.removed)
+    return [one for one in members if listed.get(one, standing.admitted[one].name) == composed(text)]
 
 
 def choose_node(
