@@ -200,6 +200,8 @@ def test_a_shot_has_one_row_which_mentions_older_jobs_that_have_a_problem_or_wor
         job("kitchen", 0, 4, state=JobState.WAITING, unlisted=True),
         job("garden", 24, 6),
         job("garden", 0, 5, state=JobState.PAUSED),
+        job("attic", 0, 8, state=JobState.CANCELLED, superseded=True),
+        job("attic", 24, 7),
     )
 
     assert [(shot[0]["name"], *row_end(shot)) for shot in listed_shots(to_json(mesh_status(jobs=jobs)))] == [
@@ -207,6 +209,7 @@ def test_a_shot_has_one_row_which_mentions_older_jobs_that_have_a_problem_or_wor
         ("garden", "current, 1 paused", "NONE"),
         ("kitchen", "current, 1 failed", "ERROR"),
         ("kitchen", "current", "NONE"),
+        ("attic", "cancelled", "NONE"),
     ]
 
 

@@ -270,12 +270,22 @@ def listed_shots(status):
 
     Single frames have a row of their own. A movie or a package has none, because it is shown with the job that renders its frames.
     """
-    jobs, shots = listed_jobs(status["jobs"]), {}
-    ids = {job["job"] for job in jobs}
+
+    def key(job):
+        return (
+            job["name"],
+            job.get("submitter_node") or status["me"],
+            job.get("unlisted"),
+        )  # a request has no node yet
+
+    # The node folds away a take that was cancelled before it wrote anything, but the artist may want to continue it.
+    newest = {key(job): job for job in sorted(status["jobs"], key=lambda job: job["submitted_ms"])}
+    kept = {job["job"] for job in newest.values() if job["state"] == "cancelled" and not job.get("part_of")}
+    jobs = listed_jobs({**job, "folded": False} if job["job"] in kept else job for job in status["jobs"])
+    ids, shots = {job["job"] for job in jobs}, {}
     for job in jobs:
         if job.get("part_of") not in ids:
-            machine = job.get("submitter_node") or status["me"]  # a request has none yet
-            shots.setdefault((job["name"], machine, job.get("unlisted")), []).append(job)
+            shots.setdefault(key(job), []).append(job)
     return [sorted(shot, key=lambda job: -job["submitted_ms"]) for shot in shots.values()]
 
 
