@@ -109,7 +109,8 @@ class Thief:
             jobs = [job for job in jobs if job.trade.refused_until <= core.now][:1]
         elif core.now < self._waits_until:
             self._peek(jobs)
-            if jobs:  # an earlier alarm of this name may have taken the place of the one for the end of the wait
+            # An earlier alarm of this name may have taken the place of the one for the end of the wait.
+            if jobs:
                 core.wake((Alarm.SEEK,), self._waits_until)
             return
         if not jobs:
