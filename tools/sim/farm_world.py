@@ -132,11 +132,12 @@ class FarmWorld:
                 self._fetch(simulation, host, effect)
             case DropBlob(root):
                 self.transfers.drop(host, root)
-            case StoreBlob(_, root):
+            case StoreBlob(job, root):
                 if disk.full:
                     simulation.deliver(host, BlobFailed(root, "the disk is full"), STORE_SECONDS)
                 else:
                     disk.blobs[root] = None
+                    disk.pins.setdefault(root, {})[job] = None
                     simulation.deliver(host, BlobReady(root), STORE_SECONDS)
             case Render():
                 self._render(simulation, host, effect)

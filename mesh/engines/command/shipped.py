@@ -31,7 +31,8 @@ def record_of(name: str) -> Path:
 
 def find_program(name: str) -> str | None:
     table = shipped()[name]
-    found = next(filter(None, map(shutil.which, (table["run"][0], *table["programs"]))), None)
+    programs: list[str] = [table["run"][0], *table["programs"]]
+    found = next(filter(None, (shutil.which(program) for program in programs)), None)
     return found and os.path.abspath(found)
 
 
