@@ -71,4 +71,7 @@ def submit(
 
 @accepts_wish
 def submit_when_complete(client: Client, job: JobWish) -> SubmitReceipt:
+    # Programs rely on the default of frame 1 for engines with `knows_frames`.
+    if job.wish.frames is None and not job.engine.knows_frames and job.engine.reads_frames(job.wish):
+        raise submission.FramesUnknown(scene=job.wish.scene.name)
     return client.submit_pending(submission.pending_request(job))

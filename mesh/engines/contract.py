@@ -463,6 +463,18 @@ class Engine(ABC, Generic[Options]):
         """The options with the choices that follow from the scene's file name, so that permissions can be checked early."""
         return options
 
+    def reads_frames(self, wish: Wish[Options]) -> bool:  # noqa: ARG002 - most have one type of scene
+        """Whether the frame range would come from this scene, which may not exist yet."""
+        return self.knows_frames
+
+    def movie_name(self, wish: Wish[Options]) -> str:  # noqa: ARG002 - most render frames
+        """The file name of the result if that is a single movie, and otherwise empty. The scene may not exist yet."""
+        return ""
+
+    def why_not_frames(self, options: Options, frames: Sequence[int]) -> str:  # noqa: ARG002 - most render any
+        """Why a job with these planned options cannot have these frames, as when it is resubmitted. Otherwise empty."""
+        return ""
+
     def result_options(self, options: Options) -> Mapping[str, object]:
         """The planned options that can change a frame, by their flags. If one differs, `--update` renders the shot again."""
         return chosen_options(options)

@@ -15,7 +15,7 @@ from collections import deque
 from collections.abc import Container, Iterable, Sequence
 from dataclasses import asdict, field, fields
 from hashlib import blake2b
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 
 from mesh.blocks.errors import BadTree
 from mesh.blocks.split import FRAMES_FILE, VOLUMES_FILE
@@ -28,6 +28,8 @@ from mesh.system.staging import process_folder, staging_folder
 
 _TEMPORARY = "mesh-files-"
 MAP_FILE = ".mesh-files.json"
+COPIES_FILE = ".mesh-copies.json"
+"""The texts that replace a template's documents on a node, by their paths."""
 STORED_FOLDER = ".mesh-files"
 """The folder of the tree for files that cannot have their own path there."""
 MAX_LISTED = 20_000
@@ -207,6 +209,12 @@ def take_inventory(folders: Iterable[str]) -> dict[str, list[str]]:
             visible = (entry for entry in entries if not entry.name.startswith("."))
             queue += sorted(entry.path for entry in visible if entry.is_dir(follow_symlinks=False))
     return inventory
+
+
+def nothing_outside(folder: str) -> dict[str, list[str]]:
+    """Return the inventory of a disk that has only this folder, which is a portable path."""
+    path = PurePosixPath(folder)
+    return {_digest(str(one.parent)): [_digest(fold(one.name))] for one in (path, *path.parents) if one.name}
 
 
 def matches(path: str, patterns: Container[str]) -> bool:

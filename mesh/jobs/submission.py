@@ -475,6 +475,12 @@ def submit(
     return receipt
 
 
+class FramesUnknown(MeshError):
+    """With --wait-for-files, {scene} is read only later, so its frame range is unknown. Specify the frames with --frames."""
+
+    exit_code = ExitCode.USAGE
+
+
 def pending_request(job: JobWish) -> PendingRequest:
     """The request with which the node submits a job once all files of its scene exist. Raises BadJobName."""
     wish = job.wish
@@ -483,7 +489,7 @@ def pending_request(job: JobWish) -> PendingRequest:
         stills.check_engine(job.engine)
         stills.check_single_frame(wish.frames or ())
     return PendingRequest(
-        name=job_name(job),
+        name=job_name(replace(job, name=job.name or job.engine.movie_name(wish))),
         submitter=submitter(),
         scene=str(wish.scene.absolute()),
         folder=str(wish.folder.absolute()),

@@ -10,7 +10,7 @@ from mesh.api.bodies.core import JobPlan, SceneFile
 from mesh.blocks.errors import BlockAbsent, BlockCorrupt
 from mesh.blocks.split import FRAMES_FILE, VOLUMES_FILE
 from mesh.blocks.tree import TreeEntry
-from mesh.engines.file_map import MAP_FILE
+from mesh.engines.file_map import COPIES_FILE, MAP_FILE
 from mesh.engines.playback_files import PLAYBACK_FILE, VIEW_TABLE
 from mesh.model.ids import Digest, NodeId, short
 from mesh.model.manifest import Manifest
@@ -24,7 +24,7 @@ from mesh.sched.notifications import JobResult
 from mesh.sched.view_types import JobView
 from mesh.services.frame_files import FrameNotRendered, FramesArePixels, file_in
 
-_GENERATED = (PLAYBACK_FILE, VIEW_TABLE, FRAMES_FILE, VOLUMES_FILE)
+_GENERATED = (PLAYBACK_FILE, VIEW_TABLE, FRAMES_FILE, VOLUMES_FILE, COPIES_FILE)
 _GONE = "no online machine has it in its cache or as an unchanged file"
 
 

@@ -113,6 +113,8 @@ class FileWatch(Protocol):
 
 
 class FileAccess(Protocol):
+    CAN_WATCH: bool
+    """Whether this operating system has a way to watch programs."""
     SYSTEM_PREFIXES: tuple[str, ...]
     """The beginnings of the paths where programs look for libraries, drivers and settings."""
 

@@ -10,15 +10,17 @@ from xml.etree import ElementTree
 import pytest
 
 from mesh.config.volumes import Volume
+from mesh.control.submission import submit_when_complete
 from mesh.engines.command import Command, Options
 from mesh.engines.command.options import TEMPLATE_FOR
-from mesh.engines.command.scenes.scan import COPIES_FILE, DISK
+from mesh.engines.command.scenes.scan import DISK
 from mesh.engines.command.shipped import enabled_templates, known_templates, record_of, shipped
-from mesh.engines.contract import Wish
+from mesh.engines.contract import NoBuild, Wish
+from mesh.engines.file_map import COPIES_FILE
 from mesh.engines.options import pack
 from mesh.errors import MeshError
 from mesh.jobs.spec.options import guess_engine
-from mesh.jobs.submission import JobWish, prepare
+from mesh.jobs.submission import JobWish, pending_request, prepare
 from mesh.model.extensible import features_of
 from mesh.model.features import Feature
 
@@ -92,6 +94,10 @@ def test_a_job_prefers_the_kind_of_template_that_it_was_planned_with():
 
     assert Command().choose(plain, ["povray", "povray shipped"]) == "povray shipped"
     assert Command().choose(own, ["povray shipped", "povray"]) == "povray"
+    with pytest.raises(NoBuild, match="does not replace your own"):
+        Command().choose(own, ["povray shipped"])
+    version = known_templates({"povray": {"version": "3.7"}})["povray"].version
+    assert "3.7" in version and not Command().unexpected(plain, f"povray {version}")
     assert "their own template" in Command().unexpected(plain, Command().choose(plain, ["povray"]))
     assert features_of(plain) & Feature.SHIPPED_TEMPLATES
     assert not features_of(own) and pack(own) == pack(Options("povray"))
@@ -125,6 +131,30 @@ def test_an_option_without_an_effect_is_refused(scene, asked, words):
     edit({"mlt_service": "color", "resource": "red"})
     with pytest.raises(MeshError, match=words):
         prepared(scene, **asked)
+
+
+def test_a_job_that_waits_for_its_files_means_the_same():
+    assert pending_request(JobWish(Command(), Wish(Path("cut.kdenlive"), Options()))).name == "cut.mp4"
+    with pytest.raises(MeshError, match="frame range is unknown"):
+        submit_when_complete(None, JobWish(Command(), Wish(Path("a.sif"), Options())))
+
+
+def test_a_planned_job_cannot_be_given_frames_outside_its_animation():
+    touch("ball.pov")
+    options = prepared("ball.pov", frames=(3, 9)).plan.options
+
+    assert not Command().why_not_frames(options, (4, 5))
+    assert "only the frames 3-9" in Command().why_not_frames(options, (9, 10))
+
+
+def test_an_upload_is_its_own_project_and_answers_every_probe(film):
+    touch("shots/ball.pov", "beside.inc", "../private.inc")
+
+    file_map = prepared("shots/ball.pov", confined_to=film).plan.file_map
+
+    assert file_map.project == str(film) and not file_map.lacks(f"{film}/beside.inc")
+    probes = (film / "shots/optional.ini", film / "optional.ini", film.parent / "private.inc")
+    assert all(file_map.lacks(str(probe)) for probe in probes)
 
 
 # --- edits --------------------------------------------------------------------------------------------------
@@ -209,6 +239,58 @@ def test_nested_projects_and_title_images_are_followed():
     assert uploaded(prepared()) == ["parts/title.mlt", "parts/logo.png"]
 
 
+@pytest.mark.parametrize(
+    ("working", "saved"),
+    [
+        ("/tmp/1654509160006.srt", "cut.kdenlive.srt"),
+        ("C:/Temp/1654509160006-{12ab-3}.ass", "cut.kdenlive.ass"),
+        ("/tmp/1654509160006{5e-7}-2-{12ab-3}.srt", "cut.kdenlive{5e-7}-2.srt"),
+        ("2024.kdenlive.ass", "2024.kdenlive.ass"),
+    ],
+)
+def test_kdenlives_subtitles_are_the_file_beside_the_project(working, saved):
+    touch(saved)
+    track = {"mlt_service": "avfilter.subtitles", "internal_added": 237, "av.filename": working}
+    edit({"mlt_service": "color"}, track)
+
+    assert copied(prepared())["av.filename"] == f"@/{saved}"
+
+
+@pytest.mark.parametrize("wrapper", ["", '<tractor out="{0}"><track producer="all" out="{0}"/></tractor>'])
+@pytest.mark.parametrize(("out", "expected"), [(30010, {"0"}), (9, {"9", "30010"})])
+def test_an_edit_does_not_last_as_long_as_kdenlives_background(wrapper, out, expected):
+    Path("cut.kdenlive").write_text(
+        f'<mlt><producer id="black_track" out="30010"/><playlist id="clips"/><tractor id="all" out="{out}">'
+        f'<track producer="black_track"/><track producer="clips"/></tractor>{wrapper.format(out)}</mlt>'
+    )
+
+    (text,) = json.loads(prepared().plan.generated[COPIES_FILE]).values()
+
+    assert set(re.findall(r'out="(\d+)"', text)) == expected
+
+
+@pytest.mark.parametrize("allow_missing", [False, True])
+@pytest.mark.parametrize("name", ["plan%d.png", ".all.png", "PLAN7.PNG"])
+def test_a_confined_edit_learns_nothing_about_other_folders(tmp_path, film, name, allow_missing):
+    edit({"resource": tmp_path / "private" / name}, {"unheard_of": tmp_path / "private/plan7.png"})
+
+    def refusal():
+        with pytest.raises(MeshError, match="may use only the visible files") as error:
+            prepared(confined_to=film, allow_missing=allow_missing)
+        return str(error.value)
+
+    without_file = refusal()
+    touch(tmp_path / "private/plan7.png")
+    assert refusal() == without_file
+
+
+def test_a_confined_edit_can_use_a_whole_folder_of_its_own(film):
+    touch("s/a.png")
+    edit({"resource": "s/.all.png"})
+
+    assert uploaded(prepared(confined_to=film)) == ["s/a.png"]
+
+
 def test_decimal_commas_need_no_locale_on_the_node():
     effect = {"level": "00:00:01,500=0,5;50=1", "argument": "1,5"}
     edit({"mlt_service": "color"}, effect, head='LC_NUMERIC="de_DE.UTF-8"')
@@ -276,6 +358,17 @@ def test_a_synfig_canvas_has_its_frames_size_and_imports():
         27,
         ["part.sif", "logo.png"],
     )
+
+
+@pytest.mark.parametrize(
+    "text", ["FPS 24\r\nAI.png\r\n\r\nrest.png\r\n", "MohoSwitch1\npng\nFPS 24\n1 AI\n5 rest\n"]
+)
+def test_the_images_of_a_synfig_sequence_are_uploaded(text):
+    touch("s/AI.png", "s/rest.png", "s/other.png")
+    Path("s/all.lst").write_bytes(text.encode())
+    Path("a.sif").write_text('<canvas><param name="filename"><string>s/all.lst</string></param></canvas>')
+
+    assert uploaded(prepared("a.sif")) == ["s/all.lst", "s/AI.png", "s/rest.png"]
 
 
 def test_a_list_for_ffmpeg_is_read_with_its_quoting():

@@ -36,10 +36,15 @@ SETTINGS = """
 run = ["sh", "{scene}", "{output}", "{folder}"]
 output = ".txt"
 env = { GREETING = "hello" }
+relative_paths = true
+[engines.command.plain]
+run = ["sh", "{scene}", "{output}"]
+output = ".txt"
 [engines.command.batch]
 run = ["sh", "{scene}", "{start}", "{end}", "{first}", "{last}"]
 output = ".txt"
 batch = 3
+fails_on = "BROKEN"
 arguments = { last = { default = "mine" } }
 """
 
@@ -85,6 +90,10 @@ def test_an_edit_is_rendered_and_kept_up_to_date_once_its_template_is_added(mesh
     mesh("submit cut.mlt -o out")
 
     assert Path("out/cut.mp4").read_text() == "first take"
+    assert "as one movie" in mesh("resubmit cut.mp4 --frames 1-3", succeeds=False)
+    assert "frame range is unknown" in mesh("submit late.sif --wait-for-files", succeeds=False)
+    mesh("submit cut.mlt --wait-for-files -o late")
+    assert Path("late/cut.mp4").read_text() == "first take"
     assert "submitted" not in mesh("submit film.toml")
     Path("a.mov").write_text("second take")
     assert "a.mov" in mesh("submit film.toml")
@@ -101,6 +110,7 @@ def test_an_edit_is_rendered_and_kept_up_to_date_once_its_template_is_added(mesh
         ).json
         job = plan["jobs"][0]["job"]
         wait_for(client, lambda status: job_in(status, job).state is JobState.DONE)
+        assert [file.path for file in client.plan(job).files] == ["a.mov", "cut.mlt"]
     mesh("collect page -o page.mp4")
     assert Path("page.mp4").read_text() == "uploaded take"
     mesh("engines remove mlt")
@@ -148,7 +158,7 @@ def test_files_of_the_project_wait_for_the_user_and_probes_stay_quiet(mesh, node
 
 def test_one_process_renders_several_frames_and_a_failure_costs_only_its_own(mesh):
     Path("many.sh").write_text(
-        'for n in $(seq $1 $2); do [ $n = 8 ] && exit 1; echo "$*" >frame.000$n.txt; echo far >depth_$n.txt; done; true'
+        'for n in $(seq $1 $2); do [ $n = 8 ] && exit 1; echo "$*" >frame.000$n.txt; echo far >depth_$n.txt; echo >frame.000$n.light2.txt; done; true'
     )
 
     assert "frame 8 " in mesh(
@@ -165,6 +175,52 @@ def test_one_process_renders_several_frames_and_a_failure_costs_only_its_own(mes
         9: "9 9 1 mine",
     }
     assert len(list(Path("out").glob("many.????.depth.txt"))) == 6
+    assert len(list(Path("out").glob("many.????.light2.txt"))) == 6
+
+
+def test_a_jobs_files_are_not_in_the_working_folder_unless_the_template_allows_it(mesh):
+    Path("modules.cfg").write_text("the job's code")
+    Path("povray.ini").touch()
+    Path("loads.sh").write_text('cat modules.cfg povray.ini >"$1"; true')
+
+    mesh("submit loads.sh --engine command --template plain --with modules.cfg -o out")
+
+    assert Path("out/loads.0001.txt").read_text() == ""
+    assert "modules.cfg only in its working folder" in mesh("show loads")
+
+
+def test_an_upload_does_not_wait_for_what_its_program_probes(node):
+    scene = b'cat optional.cfg ../optional.cfg >"$1"; true'
+    with node[1].connect() as client:
+        user = WebUser.of(client, "artist")
+        project = user.post("/v1/projects?name=probes.zip", zipped({"probes.sh": scene})).json
+        asked = {"files": ["probes.sh"], "engine": "command", "options": {"template": "plain"}}
+        answer = user.post(f"/v1/projects/{project['id']}/submissions", asked).json
+        assert "jobs" in answer, answer
+        wait_for(client, lambda status: job_in(status, answer["jobs"][0]["job"]).state is JobState.DONE)
+
+
+def test_a_web_client_needs_no_permission_for_files_to_send_its_own_tree(node):
+    with node[1].connect() as client:
+        user = WebUser.of(client, "artist")
+        files = [{"path": "a.sh", **user.post("/v1/blobs", b'echo done >"$1"').json}]
+        request = {"name": "tree", "submitter": "ada", "files": files, "entry": "a.sh", "frames": [1]}
+        request |= {"engine": "command", "build": "plain", "options": {"template": "plain"}}
+        answer = user.post("/v1/jobs", request | {"picture": {"width": 8, "height": 8, "files": ["*.txt"]}})
+        assert answer.kind == "ok", answer.json
+        wait_for(client, lambda status: job_in(status, answer.json["job"]).state is JobState.DONE)
+
+
+def test_a_batch_that_is_stopped_ends_the_programs_behind_its_wrapper(mesh):
+    """The first run reports an error while its child holds a lock. The second writes only once it has that lock."""
+    Path("wrapped.sh").write_text(
+        'if [ $1 != $2 ]; then flock ../lock sh -c "echo BROKEN; sleep 600"; fi\n'
+        "flock ../lock echo done >frame.$1.txt"
+    )
+
+    mesh("submit wrapped.sh --engine command --template batch --frames 1-2 -o out")
+
+    assert len(list(Path("out").glob("wrapped.*.txt"))) == 2
 
 
 def test_a_refused_file_is_named_first_or_in_a_warning(mesh, tmp_path):

@@ -174,7 +174,7 @@ def test_nor_by_one_of_its_threads_or_by_joining_its_group() -> None:
 
 
 def test_what_it_started_it_can_end_all_the_same() -> None:
-    ends = "import subprocess\nfrom mesh.system.linux.seccomp import end\nit = subprocess.Popen(['/bin/sleep', '60'])\nend(it)\nassert it.wait() == -9"
+    ends = "import subprocess\nfrom mesh.system.linux.seccomp import end\nit = subprocess.Popen(['/bin/sleep', '60'])\nend(it.pid)\nassert it.wait() == -9"
     assert _refused(ends) == "done"
 
 

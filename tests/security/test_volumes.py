@@ -47,7 +47,7 @@ class Studio:
     nodes: dict[str, NodeProcess]
 
     def scene(self, name, first_line=""):
-        (self.volume / name).mkdir()
+        (self.volume / name).mkdir(parents=True)
         (self.volume / name / "shot.dat").write_bytes(f"{first_line}\n".encode() + noise(SIZE, hash(name)))
         return self.volume / name / "shot.dat"
 
@@ -86,10 +86,12 @@ def studio(tmp_path_factory):
 
 
 def test_a_job_reads_its_own_files_from_the_volume_and_no_others(studio) -> None:
-    secret = studio.scene("secret")
-    scene, before = studio.scene("curious", str(secret)), studio.status("grace")
+    secret = studio.scene("secret")  # it is outside the project, or the frame would wait for it
+    scene, before = studio.scene("curious/shots/one", str(secret)), studio.status("grace")
 
-    studio.submit(r"P:\curious\shot.dat", "--on", "grace", "-o", r"P:\curious\frame.#.txt")
+    studio.submit(
+        r"P:\curious\shots\one\shot.dat", "--on", "grace", "-o", r"P:\curious\shots\one\frame.#.txt"
+    )
 
     after = studio.status("grace")
     assert (scene.parent / "frame.1.txt").read_text() == checksum(scene)

@@ -30,6 +30,7 @@ sphere { <clock - 0.5, frame_number / 9, 0>, 1 pigment { Tint } }
 CANVAS = """<?xml version="1.0" encoding="UTF-8"?>
 <canvas version="1.2" width="64" height="36" view-box="-4 2.25 4 -2.25" fps="24.000" begin-time="0f" end-time="3f">
 <layer type="import" active="true" version="0.1"><param name="filename"><string>../art/logo.png</string></param></layer>
+<layer type="import" active="true" version="0.1"><param name="filename"><string>../art/s.lst</string></param></layer>
 <layer type="circle" active="true" version="0.2"><param name="radius"><animated type="real">
 <waypoint time="0s" before="linear" after="linear"><real value="0.1"/></waypoint>
 <waypoint time="3f" before="linear" after="linear"><real value="0.4"/></waypoint>
@@ -47,7 +48,9 @@ EDIT = """<mlt LC_NUMERIC="C" root="{root}" producer="main_bin">
 <producer id="nested" out="2"><property name="mlt_service">xml</property><property name="resource">clips/inner.mlt</property></producer>
 <playlist id="track"><entry producer="fast" out="4"/><entry producer="stills" out="2"/><entry producer="title" out="2"/>
  <entry producer="nested" out="2"/></playlist>
-<tractor out="13"><track producer="track"/>
+<producer id="black_track" out="30014"><property name="mlt_service">color</property><property name="resource">black</property>
+ <property name="length">2147483647</property></producer>
+<tractor out="30014"><track producer="black_track"/><track producer="track"/>
  <filter><property name="mlt_service">avfilter.subtitles</property><property name="av.filename">{root}/words.srt</property></filter></tractor></mlt>
 """
 
@@ -106,6 +109,7 @@ def film(tmp_path_factory):
 
 def test_povray_renders_the_parts_of_an_animation_on_two_nodes(farm, film, tmp_path):
     (film / "shots/a ball.pov").write_text(BALL)
+    (film / "shots/povray.ini").write_text("+Q0")
     (film / "shots/tint.inc").write_text("#declare Tint = rgb <1, 0.2, 0.1>;")
     submit = (
         "submit",
@@ -132,6 +136,7 @@ def test_povray_renders_the_parts_of_an_animation_on_two_nodes(farm, film, tmp_p
 
 def test_synfig_renders_a_canvas_with_its_own_frames_size_and_images(farm, film, tmp_path):
     scene = film / "shots/grow.sifz"
+    (film / "art/s.lst").write_text("FPS 24\ns01.png\ns02.png\ns03.png\n")
     scene.write_bytes(gzip.compress(CANVAS.encode()))
 
     farm("grace", "engines", "add", "synfig")
@@ -155,12 +160,12 @@ def test_melt_renders_edits_whole_with_their_sound(farm, film, tmp_path):
     (film / "art/swap.cube").write_text("\n".join(("LUT_3D_SIZE 2", *corners, "")))
     (film / "words.srt").write_text("1\n00:00:00,000 --> 00:00:01,000\nHello\n")
 
-    for node, scene in (("grace", film / "saved.mlt"), ("ada", film / "cut.kdenlive")):
+    for node, scene, end in (("grace", film / "saved.mlt", ()), ("ada", film / "cut.kdenlive", ("out=13",))):
         farm(node, "engines", "add", "mlt")
         farm("ada", "submit", scene, "--on", node, "-o", tmp_path)
 
         settings = "real_time=-1 threads=1 vcodec=libx264 crf=18 pix_fmt=yuv420p acodec=aac ab=256k"
-        alone(tmp_path, "melt", scene, "-consumer", "avformat:alone.mp4", *settings.split())
+        alone(tmp_path, "melt", scene, *end, "-consumer", "avformat:alone.mp4", *settings.split())
         assert decoded(tmp_path / f"{scene.stem}.mp4") == decoded(tmp_path / "alone.mp4")
 
     (film / "broken.mlt").write_text(EDIT.format(root=film).replace("avfilter.lut3d", "frei0r.unknown"))

@@ -15,7 +15,14 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from mesh.engines.command.options import SHIPPED_VERSION, TEMPLATE_FOR, Options, template_name
+from mesh.engines.command.options import (
+    TEMPLATE_FOR,
+    BadAnimation,
+    Options,
+    animation_of,
+    is_shipped,
+    template_name,
+)
 from mesh.engines.command.templates import template_of
 from mesh.engines.contract import Build, Engine, NoBuild, Plan, Scene, Session, Wish
 from mesh.model.traits import Traits
@@ -58,6 +65,25 @@ class Command(Engine[Options]):
     def for_scene(self, options: Options, scene: str) -> Options:
         return replace(options, template=template_name(options, scene))
 
+    def reads_frames(self, wish: Wish[Options]) -> bool:
+        from mesh.engines.command.planning import reads_frames
+
+        return reads_frames(wish)
+
+    def movie_name(self, wish: Wish[Options]) -> str:
+        from mesh.engines.command.planning import movie_name
+
+        return movie_name(wish)
+
+    def why_not_frames(self, options: Options, frames: Sequence[int]) -> str:
+        if options.whole and tuple(frames) != (1,):
+            return "the job renders its whole file as one movie, which is its frame 1"
+        try:
+            animation_of(options, frames)
+        except BadAnimation:
+            return f"the job's animation has only the frames {options.animation[:40]}, so submit the scene again for others"
+        return ""
+
     def add_template(
         self, name: str, program: str | None, settings: Mapping[str, Mapping[str, object]]
     ) -> Build:
@@ -71,20 +97,22 @@ class Command(Engine[Options]):
         remove_template(name, settings)
 
     def choose(self, options: Options, builds: Sequence[str]) -> str:
-        """The kind of template that the job was planned with comes first: the shipped one, or an owner's."""
+        """An owner's template can stand in for a shipped one, but not the reverse."""
         named = [build for build in builds if build.partition(" ")[0] == options.template]
-        if named:
-            return min(named, key=lambda build: _is_shipped(build) != options.shipped)
+        if fitting := [build for build in named if options.shipped or not is_shipped(build)]:
+            return max(fitting, key=is_shipped)
         hint = (
             f"Run `mesh engines add {options.template}` on a node that has the program."
             if options.shipped
             else "A node needs the program and the same table in its mesh.toml. "
             "If it has both, run `mesh engines` there to check the template, and restart the node."
         )
+        if named:
+            hint = f"The shipped template of that name does not replace your own. {hint}"
         raise NoBuild(engine=self.name, which=f" {options.template}", hint=hint)
 
     def unexpected(self, options: Options, build: str) -> str:
-        if options.shipped and not _is_shipped(build):
+        if options.shipped and not is_shipped(build):
             return f"the nodes have their own template {options.template}, which is used in place of the shipped one"
         return ""
 
@@ -95,7 +123,3 @@ class Command(Engine[Options]):
         from mesh.engines.command.session import CommandSession
 
         return CommandSession(scene)
-
-
-def _is_shipped(build: str) -> bool:
-    return build.partition(" ")[2] == SHIPPED_VERSION

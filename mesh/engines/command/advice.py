@@ -78,6 +78,10 @@ def refusal_warning(template: str, refused: Sequence[str]) -> str:
     return f"the sandbox refused to read {_few(refused)}. If the program needs that, add it to `read` under {_table(template)}"
 
 
+def relative_warning(template: str, paths: Sequence[str]) -> str:
+    return f"the program looked for {_few(paths)} only in its working folder. If it needs that, set `relative_paths = true` under {_table(template)}"
+
+
 def _few(paths: Sequence[str]) -> str:
     return cut_to_bytes(first_few(paths), _MAX_QUOTE_BYTES)
 

@@ -122,7 +122,7 @@ async def _render_test_frame(
         picture=Picture(64, 36, files=(f"*{extension}",)),
         engine=_ENGINE,
         build=build.name,
-        options=pack(Options(name)),
+        options=pack(Options(name, shipped=True)),
         traits=Traits(),
     )
     send, outcomes = trio.open_memory_channel[str](math.inf)

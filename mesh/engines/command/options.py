@@ -63,6 +63,13 @@ class Options:
     """Whether the job was planned with a template that comes with mesh."""
     needs_view: bool = added(False, Feature.SHIPPED_TEMPLATES)
     """Whether the scene finds its files only through the file map. It keeps older nodes from taking the job."""
+    whole: bool = added(False, Feature.SHIPPED_TEMPLATES)
+    """Whether the job is a single movie."""
+
+
+def is_shipped(build: str) -> bool:
+    """An owner's `version` is appended to that of a shipped template."""
+    return build.partition(" ")[2].partition("+")[0] == SHIPPED_VERSION
 
 
 def template_name(options: Options, scene: str | os.PathLike[str]) -> str:

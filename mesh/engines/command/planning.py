@@ -11,12 +11,12 @@ from pathlib import Path, PurePath
 
 from mesh.config.node_files import node_file_test
 from mesh.engines.command.options import BadArguments, Options, animation_of, chosen, template_name
-from mesh.engines.command.scenes import scan_scene
-from mesh.engines.command.scenes.scan import COPIES_FILE, SceneScan
+from mesh.engines.command.scenes import has_frames, scan_scene
+from mesh.engines.command.scenes.scan import SceneScan
 from mesh.engines.command.shipped import is_replaced, known_templates
 from mesh.engines.command.templates import GIVEN, BadArgument, Template
 from mesh.engines.contract import Needed, Plan, Wish
-from mesh.engines.file_map import FileMap, TreeNames, take_inventory
+from mesh.engines.file_map import COPIES_FILE, FileMap, TreeNames, nothing_outside, take_inventory
 from mesh.engines.support.folders import left_out_notes, walk_files
 from mesh.errors import ExitCode, MeshError
 from mesh.model.traits import Picture
@@ -65,6 +65,7 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
         extra=(),
         animation=wish.options.animation or _animation(template, frames),
         shipped=not is_replaced(name, wish.settings),
+        whole=template.whole,
     )
     problems = _check(wish, options, template, frames)
     skipped: list[str] = []
@@ -94,7 +95,10 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
         )
         for file in sent
     )
-    folders = dict.fromkeys(map(os.path.dirname, (str(scene), *scan.files)))
+    folders, outside = dict.fromkeys(map(os.path.dirname, (str(scene), *scan.files))), {}
+    if wish.access.confined_to is not None:  # nobody may be able to answer for its probes later
+        project = Path(os.path.abspath(wish.access.confined_to))
+        folders[str(project)], outside = None, nothing_outside(paths.portable(str(project)))
     return Plan(
         files,
         frames,
@@ -103,18 +107,28 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
         project=project,
         notes=tuple(notes),
         problems=tuple(problems),
-        name=f"{scene.stem[:90]}{template.output}" if template.whole else "",
+        name=movie_name(wish),
         file_map=FileMap(
             home,
             paths.portable(str(scene)),
             paths.portable(str(project)),
             stored=tree.stored,
             absent=list(map(paths.portable, missing)),
-            inventory=take_inventory(one for one in folders if is_inside(project, one)),
+            inventory=outside | take_inventory(one for one in folders if is_inside(project, one)),
         ),
         generated={COPIES_FILE: json.dumps(scan.copies).encode()} if scan.copies else {},
         patterns=(*(_place(scene, pattern) for pattern in wish.options.extra), *scan.patterns),
     )
+
+
+def reads_frames(wish: Wish[Options]) -> bool:
+    template = known_templates(wish.settings).get(template_name(wish.options, wish.scene))
+    return template is not None and template.scan and not template.whole and has_frames(wish.scene)
+
+
+def movie_name(wish: Wish[Options]) -> str:
+    template = known_templates(wish.settings).get(template_name(wish.options, wish.scene))
+    return f"{wish.scene.stem[:90]}{template.output}" if template and template.whole else ""
 
 
 def _animation(template: Template, frames: tuple[int, ...]) -> str:

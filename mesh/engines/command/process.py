@@ -25,7 +25,8 @@ from mesh.system import file_access
 
 _MAX_LOG_LINES = 200
 _PERCENT = re.compile(r"(\d{1,3}(?:\.\d+)?) ?%|percentage: *(\d{1,3})")
-_NUMBER = re.compile(r"(\d+)\D*$")
+_OWN_NUMBER = re.compile(rf"{STEM}(?:.*?[._-])??(\d+)(?![^._-])")
+_LAST_NUMBER = re.compile(r"(\d+)\D*$")
 _POLL_SECONDS = 0.05
 _UNWANTED_SECONDS = 2.0
 """How long a program continues while no frame is requested."""
@@ -33,6 +34,11 @@ _UNWANTED_SECONDS = 2.0
 
 class ErrorPrinted(FailedHere):
     """{program} reported an error: {line}."""
+
+
+def frame_number(file: Path) -> re.Match[str] | None:
+    """Find the frame in a name such as `frame.0001.light2.exr`, `frame.light2.0001.exr` or `depth1.exr`."""
+    return _OWN_NUMBER.match(file.stem) or _LAST_NUMBER.search(file.stem)
 
 
 class ProgramRun:
@@ -48,8 +54,8 @@ class ProgramRun:
         scene: JobPlaces,
     ) -> None:
         self.frames, self.folder = frames, folder
-        self.observer = ProgramObserver(scene, folder)
-        self.watch = file_access.watch(self.observer) if template.watch else None
+        self.observer = ProgramObserver(scene, folder, template)
+        self.watch = file_access.watch(self.observer) if scene.is_watched else None
         self.log: deque[str] = deque(maxlen=_MAX_LOG_LINES)
         self._name, self._template = name, template
         self._control: Control | None = None
@@ -87,7 +93,7 @@ class ProgramRun:
         self._thread.join()
 
     def _frame_of(self, file: Path, default: int) -> int:
-        found = _NUMBER.search(file.stem)
+        found = frame_number(file)
         return int(found[1]) if found and int(found[1]) in self.frames else default
 
     def _is_past(self, frame: int) -> bool:

@@ -14,9 +14,10 @@ import re
 from pathlib import Path
 
 from mesh.engines.command.options import Options
-from mesh.engines.command.scenes.scan import COPIES_FILE, DISK
+from mesh.engines.command.scenes.scan import DISK
+from mesh.engines.command.templates import Template
 from mesh.engines.contract import Scene
-from mesh.engines.file_map import BadFileMap, FilesNotUploaded, normalized
+from mesh.engines.file_map import COPIES_FILE, BadFileMap, FilesNotUploaded, normalized
 from mesh.engines.sandbox.launch import is_confined
 from mesh.engines.support.file_misses import MAX_MISSES, is_available, printable
 from mesh.engines.support.scene_view import PathRefused, SceneView, read_map
@@ -25,15 +26,16 @@ from mesh.system import file_access, files
 
 STEM = "frame"
 """The name of a command's output, without its extension. Files that begin with it are named after the user's frame."""
-_PROBES = re.compile(r"/(__pycache__|glibc-hwcaps)(/|$)")
+_PROBES = re.compile(r"/(__pycache__|glibc-hwcaps|povray\.ini|synfig_modules\.cfg)(/|$)")
 _MAX_REFUSED = 100
 
 
 class JobPlaces:
     """The places of a job's files on this node. It has a view only if the tree's own paths are not enough."""
 
-    def __init__(self, scene: Scene[Options]) -> None:
+    def __init__(self, scene: Scene[Options], template: Template) -> None:
         """Raises BadFileMap, NotOfScene and the errors of `SceneView`."""
+        self.is_watched = template.watch and file_access.CAN_WATCH
         self.map = read_map(scene.folder)
         self.scene = str(scene_file(scene.folder, scene.entry))
         self.folder = str(scene.folder)
@@ -44,9 +46,20 @@ class JobPlaces:
         has_copies = (scene.folder / COPIES_FILE).exists()
         if has_copies or self.map.stored:
             self._view = SceneView(scene.folder, self.map, scene.work)
-            self.scene = self._view.place(self.map.scene)
+            shown = self._view.place(self.map.scene)
+            below_home = self.map.scene.removeprefix(f"{self.map.home.rstrip('/')}/")
+            if self.map.stored.get(self.map.scene, below_home) != scene.entry:
+                raise BadFileMap(reason="it names another scene than the job does")
             if has_copies:
                 _write_copies(scene_file(scene.folder, COPIES_FILE), self._view)
+            # The view repeats the submitter's folder names, which some programs cannot take. A watched one can do without it.
+            needs_view = has_copies or not self.is_watched or self.map.scene in self.map.stored
+            if needs_view or (shown.isascii() and '"' not in shown):
+                self.scene = shown
+        if '"' in self.scene and any('"' in word for word in template.run):
+            raise PathRefused(
+                path=printable(self.map.scene), reason="its command cannot take a quotation mark"
+            )
         self.folder = os.path.dirname(self.scene)
 
     def original(self, path: str) -> str | None:
@@ -85,8 +98,13 @@ def _write_copies(file: Path, view: SceneView) -> None:
 class ProgramObserver:
     """The `FileObserver` of one process, which works in `folder`."""
 
-    def __init__(self, scene: JobPlaces, folder: Path) -> None:
-        self._scene = scene
+    def __init__(self, scene: JobPlaces, folder: Path, template: Template) -> None:
+        self._scene, self._serves_relative = scene, template.relative_paths
+        self._granted = tuple(
+            f"{normalized(one)}/" for one in (*template.grants.read, *template.grants.write)
+        )
+        self._opened: dict[str, bool] = {}
+        """Uploaded files that the program has looked for, each with whether it has found it."""
         self._folder = f"{os.path.realpath(folder)}/"
         self._scratch = (f"{Path.cwd()}/",) if is_confined() else (self._folder,)
         self._missed: dict[str, None] = {}
@@ -94,24 +112,29 @@ class ProgramObserver:
         """Files and folders of this machine that the sandbox has kept the program from reading."""
 
     def accessed(self, path: str, *, named: str, opens: bool) -> str | None:
-        if is_available(path, opens=opens):
-            return None
         scene, plain = self._scene, normalized(path)
-        original, counts = scene.original(path), True
+        original, counts, serves = scene.original(path), True, True
+        if is_available(path, opens=opens):
+            if original:
+                self._opened[original] = True
+            return None
         if scene.map and original is None:
             if path == self._folder + named and not named.startswith(STEM):
                 # People run a program in the scene's folder. It also checks for its own output here, without opening it.
                 original, counts = normalized(f"{posixpath.dirname(scene.map.scene)}/{named}"), opens
+                serves = self._serves_relative
             elif not plain.startswith(self._scratch) and (
                 plain.startswith(f"{scene.map.project}/") or os.path.isfile(scene.place(plain))
             ):
-                original = plain
+                original, counts = plain, not f"{plain}/".startswith(self._granted)
         if original is None or scene.map is None:
             if len(self.refused) < _MAX_REFUSED and os.access(path, os.F_OK):
                 self.refused[printable(plain)] = None
             return None
         if os.path.exists(place := scene.place(original)):
-            return place
+            if serves or (opens and os.path.isfile(place) and not _PROBES.search(original)):
+                self._opened[original] = serves or self._opened.get(original, False)
+            return place if serves else None
         name = printable(original)
         is_absent = _PROBES.search(name) or scene.map.lacks(original) or scene.map.lacks(name)
         if counts and not is_absent and len(self._missed) < MAX_MISSES:
@@ -125,6 +148,10 @@ class ProgramObserver:
         """Raises FilesNotUploaded."""
         if self._missed:
             raise FilesNotUploaded(list(self._missed))
+
+    def not_found(self) -> list[str]:
+        """Return the uploaded files that the program has looked for only in its working folder."""
+        return [printable(path) for path, is_found in list(self._opened.items()) if not is_found]
 
     def refused_data(self) -> list[str]:
         """Return the refused files that are no settings of the system or the user, and so may belong to the picture."""

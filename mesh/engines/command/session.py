@@ -8,9 +8,9 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from mesh.engines.command.advice import advice, refusal_warning
-from mesh.engines.command.options import BadArguments, Options, animation_of, chosen
-from mesh.engines.command.process import ProgramRun
+from mesh.engines.command.advice import advice, refusal_warning, relative_warning
+from mesh.engines.command.options import BadArguments, Options, animation_of, chosen, is_shipped
+from mesh.engines.command.process import ProgramRun, frame_number
 from mesh.engines.command.scene_files import STEM, JobPlaces
 from mesh.engines.command.templates import BadArgument, Template, program_name, template_of
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
@@ -19,6 +19,7 @@ from mesh.engines.sandbox.launch import is_confined
 from mesh.model.previews import IMAGE_EXTENSIONS
 from mesh.model.units import Unit
 from mesh.system import files as system_files
+from mesh.system.staging import new_folder
 
 _CHECKED = frozenset(IMAGE_EXTENSIONS) - {".rgb"}
 """Raw pixels also have the extension .rgb, and a black frame of them would count as empty."""
@@ -36,17 +37,23 @@ class OtherOutput(FailedHere):
     """The template {name} writes {here} on this node, but the job expects {expected}. Use the same template on every machine."""
 
 
+class NotOwnTemplate(FailedHere):
+    """The job needs its submitter's own template {name}, but this node has the shipped one. Rename your template on every machine."""
+
+
 class CommandSession(Session):
     def __init__(self, scene: Scene[Options]) -> None:
         """Raises BadArguments if this machine's template does not suit the job, and the errors of `JobPlaces`."""
         self._scene = scene
         self._name = scene.build.name.partition(" ")[0]
         self._template: Template = template_of(scene.build.place)
+        if is_shipped(scene.build.name) and not scene.options.shipped:
+            raise NotOwnTemplate(name=self._name)
         if scene.options.shipped and scene.picture.files != (f"*{self._template.output}",):
             expected = ", ".join(scene.picture.files)
             raise OtherOutput(name=self._name, here=f"*{self._template.output}", expected=expected)
         self._animation = animation_of(scene.options, (scene.frames[0], scene.frames[-1]))
-        self._files = JobPlaces(scene)
+        self._files = JobPlaces(scene, self._template)
         self._run: ProgramRun | None = None
         self._next: int | None = None
         """The frame that the running program finishes next."""
@@ -77,9 +84,7 @@ class CommandSession(Session):
         if self._run:
             self._run.stop()
             system_files.remove_tree(self._run.folder)
-        folder = self._scene.work / str(frames[0])
-        system_files.remove_tree(folder)
-        folder.mkdir()
+        folder = new_folder(self._scene.work)  # something that an earlier run started may still be writing
         command = self._command(frames, folder)
         self._run = ProgramRun(self._name, self._template, command, frames, folder, self._files)
 
@@ -103,7 +108,9 @@ class CommandSession(Session):
         warnings = []
         if refused := run.observer.refused_data():
             warnings.append(refusal_warning(self._name, refused))
-        if run.watch and run.watch.problem:
+        if unseen := run.observer.not_found():
+            warnings.append(relative_warning(self._name, unseen))
+        if run.watch and run.watch.problem and not self._template.scan:
             warnings.append(
                 f"files that were not uploaded go unnoticed on this node, because {run.watch.problem}"
             )
@@ -147,8 +154,10 @@ class CommandSession(Session):
             if file.suffix.lower() in _CHECKED and not is_complete(file):
                 raise ImageCutOff(program=program_name(self._template), file=file.name)
             name = f"*{ending}" if file == frame else _beside(file, run.folder)
-            if self._template.batch > 1:  # the name must not depend on how the frames were grouped
-                name = re.sub(rf"[._-]?(?<!\d)0*{number}(?=\D*\.\w+$)", "", name, count=1)
+            found = frame_number(file) if self._template.batch > 1 and file != frame else None
+            if found and int(found[1]) == number:  # the name must not depend on how the frames were grouped
+                before = name.removesuffix(file.name[found.start(1) :])
+                name = re.sub(r"[._-]$", "", before) + file.name[found.end(1) :]
             while name in names:
                 name = f"*.2{name[1:]}"
             names[name] = file

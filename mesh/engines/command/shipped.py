@@ -79,5 +79,7 @@ def _programs() -> Iterator[tuple[str, str]]:
 
 def _merged(base: Mapping[str, Any], own: Mapping[str, Any]) -> dict[str, Any]:
     both = {key: base[key] | own[key] for key in own if type(base.get(key)) is type(own[key]) is dict}
+    if isinstance(own.get("version"), str):
+        both["version"] = f"{SHIPPED_VERSION}+{own['version']}"
     read = own.get("read", [])
     return {**base, **own, **both, "read": base["read"] + (read if isinstance(read, list) else [read])}

@@ -52,6 +52,7 @@ _KEYS = (
     "whole",
     "scan",
     "watch",
+    "relative_paths",
     "fails_on",
     "options_for",
 )
@@ -123,6 +124,8 @@ class Template:
     """A regular expression. A line of output that contains it fails the frame."""
     options_for: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """Words that follow the program if the scene has this file extension."""
+    relative_paths: bool = False
+    """Uploaded files also appear in the working folder, where many programs look for settings and code."""
 
     def uses(self, placeholder: str) -> bool:
         """Return whether the command has this built-in placeholder."""
@@ -253,6 +256,7 @@ def _read_template(name: str, table: object, *, sandboxed: bool) -> Template:
         watch=reader.value("watch", flag, grants.sandbox),
         fails_on=reader.value("fails_on", _expression, ""),
         options_for=reader.value("options_for", _words_by_extension, {}),
+        relative_paths=reader.value("relative_paths", flag, default=False),
     )
     if template.batch > 1 and not template.uses("end"):
         raise reader.wrong("batch", "`run` has no {end}", "a command that renders from {start} to {end}")

@@ -54,6 +54,8 @@ class InspectedScene:
     is_upload: bool = False
     refused: Plan[Any] | None = None
     """What the engine has planned, if the scene has errors."""
+    late_movie: str = ""
+    """`Engine.movie_name` of a scene that `is_late`."""
 
     @property
     def plan(self) -> Plan[Any] | None:
@@ -76,7 +78,7 @@ class InspectedScene:
     def name(self) -> str:
         if (scanned := self.prepared or self.known) is not None:
             return scanned.name
-        return (self.wish and self.wish.name) or self.target.name or self.target.file.stem
+        return (self.wish and self.wish.name) or self.target.name or self.late_movie or self.target.file.stem
 
     @property
     def frames(self) -> tuple[int, ...]:
@@ -87,6 +89,8 @@ class InspectedScene:
     @property
     def files(self) -> tuple[str, ...]:
         """See `Picture.files`."""
+        if self.late_movie:
+            return (f"*{Path(self.late_movie).suffix}",)
         return self.plan.picture.files if self.plan else self.scanned("files")
 
     @property

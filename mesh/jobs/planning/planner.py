@@ -53,7 +53,7 @@ from mesh.jobs.results.versions import existing_versions, in_version, next_versi
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
 from mesh.jobs.spec.options import ARCHIVE, chosen_scenes, is_container
 from mesh.jobs.spec.parts import check_look, existing_of, look_of, terms_of
-from mesh.jobs.submission import find_build, job_name, prepare, unmet_needs
+from mesh.jobs.submission import FramesUnknown, find_build, job_name, prepare, unmet_needs
 from mesh.model.frames import parse_frames
 from mesh.model.look import Look
 from mesh.model.needs import unmet
@@ -62,12 +62,6 @@ from mesh.system.staging import staging_folder
 if TYPE_CHECKING:  # most requests check nothing out, and update nothing
     from mesh.jobs.inputs.checkouts.working_copies import Checkout, WorkingCopies
     from mesh.jobs.planning.updating import Updater
-
-
-class FramesUnknown(MeshError):
-    """With --wait-for-files, {scene} is read only later, so its frame range is unknown. Specify the frames with --frames."""
-
-    exit_code = ExitCode.USAGE
 
 
 class NoSceneOutput(MeshError):
@@ -168,10 +162,10 @@ class Planner:
             if spec.update:
                 with suppress(MeshError):  # its files may not be complete yet
                     return self._scan(scene, may_prepare=False)
-            if scene.chosen_frames is None and scene.engine.knows_frames:
+            if scene.chosen_frames is None and scene.engine.reads_frames(wish.wish):
                 raise FramesUnknown(scene=file.name)
             job_name(wish)
-            return replace(scene, is_late=True)
+            return replace(scene, is_late=True, late_movie=scene.engine.movie_name(wish.wish))
         return replace(scene, refused=plans[-1] if plans else None)
 
     def _scan(self, scene: InspectedScene, *, may_prepare: bool) -> InspectedScene:

@@ -178,12 +178,15 @@ def _provenance(terms: JobTerms) -> dict[EditName, tuple[str, ...]]:
 
 
 def _options(request: SubmitRequest) -> object:
-    """The job's options, or None if this node does not have its engine. Raises BadFrameSet, BadOptions."""
+    """The job's options, or None if this node does not have its engine. Raises BadFrameSet, BadOptions, BadTerms."""
     renderer = next((one for one in engines() if one.name == request.engine), None)
     if renderer is None:
         return None
     check_frames(renderer, request.frames)
-    return unpack(renderer.options, request.options, renderer.name)
+    options = unpack(renderer.options, request.options, renderer.name)
+    if request.frames and (reason := renderer.why_not_frames(options, request.frames)):
+        raise BadTerms(reason=reason)
+    return options
 
 
 def _progressive(request: SubmitRequest) -> Progressive | None:

@@ -27,6 +27,7 @@ from mesh.system.linux.seccomp import checked, libc
 if TYPE_CHECKING:
     from mesh.system.interface import FileObserver
 
+CAN_WATCH = True
 SYSTEM_PREFIXES: tuple[str, ...] = (
     *("/proc/", "/sys/", "/dev/", "/etc/", "/usr/", "/bin/", "/sbin/", "/lib/", "/lib32/", "/lib64/"),
     *("/snap/", "/app/", "/nix/", "/var/cache/", "/var/lib/", "/var/run/"),

@@ -7,6 +7,7 @@ import subprocess
 import threading
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -69,9 +70,24 @@ def start(
 
 
 def kill(process: subprocess.Popen[bytes]) -> None:
+    """Its descendants end too, if the sandbox allows finding them."""
+    import psutil
+
     from mesh.system.linux.seccomp import end  # loads ctypes, which commands do not need
 
-    end(process)
+    if process.poll() is not None:
+        return
+    family = [process.pid]
+
+    def find_descendants() -> None:
+        with suppress(psutil.Error, OSError):
+            family.extend(child.pid for child in psutil.Process(process.pid).children(recursive=True))
+
+    thread = threading.Thread(target=find_descendants, name="descendants")
+    start_with_access_to_children(thread)
+    thread.join()
+    for pid in family:
+        end(pid)
 
 
 def has_children() -> bool:

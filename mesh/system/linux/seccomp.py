@@ -12,7 +12,6 @@ import errno
 import os
 import signal
 import struct
-import subprocess
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -256,12 +255,13 @@ def _ancestors() -> Iterator[int]:
             process = int(status.rpartition(")")[2].split()[1])
 
 
-def end(process: subprocess.Popen[bytes]) -> None:
-    """Kill a child process, even if the filter denies `kill`."""
-    try:
-        process.kill()
-    except PermissionError:
-        libc().syscall(_TGKILL, process.pid, process.pid, int(signal.SIGKILL))
+def end(pid: int) -> None:
+    """Kill a descendant if it still exists, even if the filter denies `kill`."""
+    with suppress(ProcessLookupError):
+        try:
+            os.kill(pid, signal.SIGKILL)
+        except PermissionError:
+            libc().syscall(_TGKILL, pid, pid, int(signal.SIGKILL))
 
 
 def libc() -> ctypes.CDLL:

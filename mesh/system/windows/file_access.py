@@ -9,6 +9,7 @@ from mesh.system.unwatched import Unwatched
 if TYPE_CHECKING:
     from mesh.system.interface import FileObserver
 
+CAN_WATCH = False
 SYSTEM_PREFIXES: tuple[str, ...] = ()
 
 

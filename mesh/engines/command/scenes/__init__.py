@@ -26,6 +26,11 @@ _READERS = {
 }
 
 
+def has_frames(scene: Path) -> bool:
+    """Return whether a scene of this type specifies its frame range."""
+    return _READERS.get(scene.suffix.lower()) is read_canvas
+
+
 def scan_scene(scene: Path, wish: Wish[Any]) -> SceneScan:
     """A scene of any other type is taken to name no files. Raises UnreadableEdit."""
     scan = SceneScan(wish)

@@ -40,6 +40,8 @@ _RESOURCE = re.compile(
 _NUMBERS = re.compile(r"[-+\d.,:;=~|/x%e\s]*")
 _DECIMAL_COMMA = re.compile(r"(?<=\d),(?=\d)")
 _DOCUMENTS = (".mlt", ".kdenlive", ".xml")
+_WORKING_SUBTITLES = re.compile(r"(?:.*[/\\])?\d{12,}(\{[^}/\\]+\})?(-\d{1,3}(?=[-.]))?[^/\\]*(\.srt|\.ass)")
+"""Kdenlive's temporary copy: the document's id, a sequence, a track and a session. The saved file is named after the project."""
 
 
 def read_project(scan: SceneScan, file: str) -> str:
@@ -48,6 +50,7 @@ def read_project(scan: SceneScan, file: str) -> str:
     scan.size = scan.size or size_of(project.find("profile"))
     originals = dict(_proxies(project))
     _remove_unused(project, file)
+    _end_with_last_clip(project)
     _use_decimal_points(project)
     root = project.get("root", "")
     for service in [one for one in project.iter() if one.tag in _SERVICES]:
@@ -99,6 +102,24 @@ def _remove_unused(project: Element, file: str) -> None:
         parent[:] = [one for one in parent if one.tag != "filter" or _properties(one).get("disable") != "1"]
 
 
+def _end_with_last_clip(project: Element) -> None:
+    """Kdenlive's black background is minutes longer than the edit. Older versions save that as the timeline's length."""
+    by_id = {one.get("id"): one for one in project}
+    timeline = [one for one in project if one.tag in _PLAYABLE][-1]
+    outer, tracks = [timeline], timeline.findall("track")
+    if len(tracks) == 1:  # it only selects a sequence
+        timeline = by_id.get(tracks[0].get("producer"), timeline)
+        outer, tracks = [*outer, *tracks, timeline], timeline.findall("track")
+    black = by_id.get(tracks[0].get("producer")) if len(tracks) > 1 else None
+    if black is None or black.tag not in _CLIPS or timeline.get("out") not in (None, black.get("out")):
+        return
+    if "black_track" in (black.get("id"), _properties(black).get("kdenlive:playlistid")):
+        black.set("out", "0")
+        _set(black, "eof", "continue")
+        for element in outer:
+            element.attrib.pop("out", None)  # melt then measures the longest track
+
+
 def _use_decimal_points(project: Element) -> None:
     """A node may lack the project's locale, and MLT then reads 0,5 as 0."""
     if re.match(r"C\b|POSIX|en|$", project.get("LC_NUMERIC", "")):
@@ -133,11 +154,13 @@ def _relocate(service: Element, scan: SceneScan, file: str, root: str, originals
         assert parts is not None
         path = parts["path"]
         if not is_named:
-            is_file = os.path.isabs(path) and not _TEXT_KEYS.fullmatch(key) and os.path.isfile(path)
-            if not is_file:
+            if not os.path.isabs(path) or _TEXT_KEYS.fullmatch(key) or not scan.exists(path, file, root):
                 continue
-        elif _NO_FILE.fullmatch(path) and not os.path.isfile(scan.places(path, file, root)[0]):
+        elif _NO_FILE.fullmatch(path) and not scan.exists(path, file, root):
             continue
+        is_subtitle_track = kind == "avfilter.subtitles" and "internal_added" in values
+        if is_subtitle_track and (working := _WORKING_SUBTITLES.fullmatch(path)):
+            path = file + "".join(working.groups(""))
         original = originals.get(_in_root(path, root))
         if values.get("shotcut:proxy") == "1" and key.endswith("resource"):
             original = values.get("shotcut:resource")

@@ -19,8 +19,6 @@ from mesh.scenes.pack import on_disk
 from mesh.scenes.project import is_inside
 from mesh.system import paths
 
-COPIES_FILE = ".mesh-copies.json"
-"""The file in a job's tree that holds `SceneScan.copies`."""
 DISK = "/@mesh-disk@"
 """In a copy, this stands for the root of the submitter's file system. A node replaces it by the root of its view."""
 MAX_DOCUMENT_BYTES = 64 << 20
@@ -72,7 +70,8 @@ class SceneScan:
             raise UnreadableEdit(file=os.path.basename(document), reason=reason)
         places = self.places(written, document, root)
         for place in places:
-            if files := self._files_at(place):
+            # The planner refuses a place that the scene may not read, and must not reveal what is there.
+            if files := self._files_at(place) if self._may_read(place) else [place]:
                 self.files |= dict.fromkeys(files)
                 if reader and files == [place] and self._may_read(place):
                     self.follow(place, reader)
@@ -80,6 +79,12 @@ class SceneScan:
             self.patterns[glob.escape(place)] = None
         self.missing[places[-1]] = written
         return None
+
+    def exists(self, written: str, document: str, root: str = "") -> bool:
+        """Return whether a path leads to a file that the scene may read."""
+        return any(
+            self._may_read(one) and os.path.isfile(one) for one in self.places(written, document, root)
+        )
 
     def places(self, written: str, document: str, root: str = "") -> list[str]:
         """Return where a path may lead, best first."""
@@ -91,8 +96,9 @@ class SceneScan:
             named = [local_path(written, volumes)]
         else:
             named = [os.path.join(local_path(start, volumes), written), written, plain]
-        found = dict.fromkeys(self._spelled(os.path.abspath(os.path.join(folder, one))) for one in named)
-        return [place for place in found if self._may_read(place)] or list(found)
+        found = dict.fromkeys(os.path.abspath(os.path.join(folder, one)) for one in named)
+        spelled = dict.fromkeys(map(self._spelled, filter(self._may_read, found)))
+        return list(filter(self._may_read, spelled)) or list(found)
 
     def _spelled(self, place: str) -> str:
         anchor = Path(place).anchor
@@ -103,8 +109,14 @@ class SceneScan:
 
     def _may_read(self, place: str) -> bool:
         access = self._wish.access
-        folders = (access.confined_to or "", *map(os.path.expanduser, access.libraries))
-        return access.confined_to is None or any(is_inside(Path(one), place) for one in folders if one)
+        if access.confined_to is None:
+            return True
+        folder, name = os.path.split(place)
+        path = Path(folder, name[1:] if name.startswith(".all.") else name)  # that is no hidden file
+        folders = [Path(one).expanduser() for one in (access.confined_to, *access.libraries) if one]
+        # Names are compared first, because resolving a path can contact the server that it names.
+        starts = (start(one) for one in folders for start in (os.path.abspath, os.path.realpath))
+        return any(map(path.is_relative_to, starts)) and any(is_inside(one, str(path)) for one in folders)
 
     def _files_at(self, place: str) -> list[str]:
         """A sequence is written as `shot%04d.png`, or as `.all.png` for a whole folder."""

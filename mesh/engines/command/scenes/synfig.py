@@ -3,11 +3,20 @@
 from __future__ import annotations
 
 import os
+import posixpath
 import re
 from xml.etree.ElementTree import Element, tostring
 
-from mesh.engines.command.scenes.scan import SceneScan, UnreadableEdit, parse_xml, read_document, size_of
+from mesh.engines.command.scenes.scan import (
+    DISK,
+    SceneScan,
+    UnreadableEdit,
+    parse_xml,
+    read_document,
+    size_of,
+)
 from mesh.model.frames import MAX_FRAMES
+from mesh.system import paths
 
 _TIME = re.compile(r"(-?\d{1,9}(?:\.\d{1,20})?) *([hmsf]?)")
 _CANVASES = (".sif", ".sifz")
@@ -21,8 +30,9 @@ def read_canvas(scan: SceneScan, file: str) -> str:
     hidden = {id(one) for layer in canvas.iterfind(".//layer[@active='false']") for one in layer.iter()}
     for name in canvas.iterfind(".//param[@name='filename']//string"):
         # Synfig also opens the file of a disabled layer, but renders the same without it.
-        if name.text and (id(name) not in hidden or os.path.isfile(scan.places(name.text, file)[0])):
-            reader = read_canvas if name.text.lower().endswith(_CANVASES) else None
+        if name.text and (id(name) not in hidden or scan.exists(name.text, file)):
+            readers = {".sif": read_canvas, ".sifz": read_canvas, ".lst": _read_sequence}
+            reader = readers.get(os.path.splitext(name.text)[1].lower())
             name.text = scan.add(name.text, file, reader=reader) or name.text
     for element in canvas.iter():
         for key, value in element.items():
@@ -30,6 +40,24 @@ def read_canvas(scan: SceneScan, file: str) -> str:
             if separator and path.lower().endswith(_CANVASES):
                 element.set(key, f"{scan.add(path, file, reader=read_canvas) or path}#{inner}")
     return tostring(canvas, "unicode")
+
+
+def _read_sequence(scan: SceneScan, file: str) -> str:
+    """A list has an image on each line, relative to its own folder. One for lip sync has frames and phonemes instead."""
+    lines = re.split(r"\r\n?|\n", read_document(file).decode("utf-8-sig", "surrogateescape"))
+    is_lip_sync, extension = lines[0] == "MohoSwitch1", "jpg"
+    folder = DISK + paths.portable(os.path.dirname(file))
+    for number, line in enumerate(lines):
+        if not line or line.startswith("FPS "):
+            continue
+        if not is_lip_sync:
+            place = scan.add(line, file)
+            lines[number] = posixpath.relpath(place, folder) if place else line
+        elif " " in line:
+            scan.add(f"{line.partition(' ')[2]}.{extension}", file)
+        elif number:
+            extension = line
+    return "\n".join(lines)
 
 
 def _frames(canvas: Element, file: str) -> tuple[int, ...]:
