@@ -257,10 +257,11 @@ def test_kdenlives_subtitles_are_the_file_beside_the_project(working, saved):
 
 
 @pytest.mark.parametrize("wrapper", ["", '<tractor out="{0}"><track producer="all" out="{0}"/></tractor>'])
-@pytest.mark.parametrize(("out", "expected"), [(30010, {"0"}), (9, {"9", "30010"})])
+@pytest.mark.parametrize(("out", "expected"), [(30010, {"34"}), (9, {"9", "30010"})])
 def test_an_edit_does_not_last_as_long_as_kdenlives_background(wrapper, out, expected):
     Path("cut.kdenlive").write_text(
-        f'<mlt><producer id="black_track" out="30010"/><playlist id="clips"/><tractor id="all" out="{out}">'
+        f'<mlt><producer id="black_track" out="30010"/><playlist id="clips"><blank length="10"/>'
+        f'<entry in="00:00:01.000" out="00:00:01.960"/></playlist><tractor id="all" out="{out}">'
         f'<track producer="black_track"/><track producer="clips"/></tractor>{wrapper.format(out)}</mlt>'
     )
 

@@ -2,6 +2,7 @@
 
 scan       what a scan finds, and how paths are resolved
 mlt        Kdenlive and Shotcut projects
+kdenlive   the length of a Kdenlive timeline
 synfig     Synfig canvases
 ffconcat   ffmpeg's lists of clips
 """

@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterator
 from xml.etree.ElementTree import Element, SubElement, tostring
 
+from mesh.engines.command.scenes.kdenlive import end_with_last_clip
 from mesh.engines.command.scenes.scan import (
     DISK,
     SceneScan,
@@ -50,8 +51,8 @@ def read_project(scan: SceneScan, file: str) -> str:
     scan.size = scan.size or size_of(project.find("profile"))
     originals = dict(_proxies(project))
     _remove_unused(project, file)
-    _end_with_last_clip(project)
     _use_decimal_points(project)
+    end_with_last_clip(project, file)
     root = project.get("root", "")
     for service in [one for one in project.iter() if one.tag in _SERVICES]:
         _relocate(service, scan, file, root, originals)
@@ -100,24 +101,6 @@ def _remove_unused(project: Element, file: str) -> None:
     project[:] = [one for one in project if one in used or one.tag not in (*_PLAYABLE, "consumer")]
     for parent in list(project.iter()):
         parent[:] = [one for one in parent if one.tag != "filter" or _properties(one).get("disable") != "1"]
-
-
-def _end_with_last_clip(project: Element) -> None:
-    """Kdenlive's black background is minutes longer than the edit. Older versions save that as the timeline's length."""
-    by_id = {one.get("id"): one for one in project}
-    timeline = [one for one in project if one.tag in _PLAYABLE][-1]
-    outer, tracks = [timeline], timeline.findall("track")
-    if len(tracks) == 1:  # it only selects a sequence
-        timeline = by_id.get(tracks[0].get("producer"), timeline)
-        outer, tracks = [*outer, *tracks, timeline], timeline.findall("track")
-    black = by_id.get(tracks[0].get("producer")) if len(tracks) > 1 else None
-    if black is None or black.tag not in _CLIPS or timeline.get("out") not in (None, black.get("out")):
-        return
-    if "black_track" in (black.get("id"), _properties(black).get("kdenlive:playlistid")):
-        black.set("out", "0")
-        _set(black, "eof", "continue")
-        for element in outer:
-            element.attrib.pop("out", None)  # melt then measures the longest track
 
 
 def _use_decimal_points(project: Element) -> None:

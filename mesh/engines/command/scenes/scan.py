@@ -113,9 +113,9 @@ class SceneScan:
             return True
         folder, name = os.path.split(place)
         path = Path(folder, name[1:] if name.startswith(".all.") else name)  # that is no hidden file
-        folders = [Path(one).expanduser() for one in (access.confined_to, *access.libraries) if one]
+        folders = [access.confined_to, *(Path(one).expanduser() for one in access.libraries if one)]
         # Names are compared first, because resolving a path can contact the server that it names.
-        starts = (start(one) for one in folders for start in (os.path.abspath, os.path.realpath))
+        starts = (*map(os.path.abspath, folders), *map(os.path.realpath, folders))
         return any(map(path.is_relative_to, starts)) and any(is_inside(one, str(path)) for one in folders)
 
     def _files_at(self, place: str) -> list[str]:
