@@ -178,6 +178,8 @@ class Plan(Generic[Options]):
     patterns: tuple[str, ...] | None = field(default=None, kw_only=True)
     """Where the engine has looked for files, so that a new one there may change the plan. Each is an absolute path, or a pattern
     for `glob`, and a folder stands for all files below it. None means unknown, and `--update` then always inspects the scene."""
+    originals: tuple[Path, ...] = field(default=(), kw_only=True)
+    """Inputs that no output of the job may replace, such as the clips of an edit."""
 
 
 # --- in the renderer process ------------------------------------------------------------------------------
@@ -470,6 +472,10 @@ class Engine(ABC, Generic[Options]):
     def movie_name(self, wish: Wish[Options]) -> str:  # noqa: ARG002 - most render frames
         """The file name of the result if that is a single movie, and otherwise empty. The scene may not exist yet."""
         return ""
+
+    def has_clock(self, wish: Wish[Options]) -> bool:  # noqa: ARG002 - most scenes have their own time
+        """Whether a frame depends on the range of the whole animation, which the option `animation` then specifies."""
+        return False
 
     def why_not_frames(self, options: Options, frames: Sequence[int]) -> str:  # noqa: ARG002 - most render any
         """Why a job with these planned options cannot have these frames, as when it is resubmitted. Otherwise empty."""

@@ -207,7 +207,7 @@ def test_a_linked_subfolder_is_not_left_out_silently(tmp_path: Path, node: dict[
         (("tense=past",), (), "it has no argument named tense (its arguments: word)"),
         (("past",), (), "'past' is not of the form NAME=VALUE"),
         ((), ("maps/*.png",), "No file next to note.txt matches 'maps/*.png'"),
-        ((), ("../*",), "No file next to note.txt matches '../*'"),
+        ((), ("../*.none",), "No file next to note.txt matches '../*.none'"),
         ((), ("/etc/passwd",), "No file next to note.txt matches '/etc/passwd'"),
     ],
 )

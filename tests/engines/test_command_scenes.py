@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import re
+import struct
+from fractions import Fraction
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -12,6 +14,7 @@ import pytest
 from mesh.config.volumes import Volume
 from mesh.control.submission import submit_when_complete
 from mesh.engines.command import Command, Options
+from mesh.engines.command.advice import advice
 from mesh.engines.command.options import TEMPLATE_FOR
 from mesh.engines.command.scenes.scan import DISK
 from mesh.engines.command.shipped import enabled_templates, known_templates, record_of, shipped
@@ -377,3 +380,54 @@ def test_a_list_for_ffmpeg_is_read_with_its_quoting():
     Path("a.ffconcat").write_text("\ufeff# file no.mp4\r\nfile a\\ b.mp4\r\nfile 'it'\\''s.mp4'\r\n", "utf-8")
 
     assert uploaded(prepared("a.ffconcat")) == ["a b.mp4", "it's.mp4"]
+
+
+def test_a_copied_project_names_the_clips_that_it_takes_from_the_original(film):
+    touch("a.mov", "../first/a.mov")
+    edit({"resource": "a.mov"}, head=f'root="{film.parent}/first"')
+    assert f"{film.parent}/first/a.mov and not the files beside it" in prepared().warnings[0]
+    edit({"resource": "a.mov"}, head=f'root="{film}"')
+    assert not prepared().warnings
+
+
+@pytest.mark.parametrize("head", [struct.pack(">I4s", 108, b"mdat"), struct.pack(">I4sQ", 1, b"mdat", 116)])
+def test_a_truncated_clip_is_refused(head):
+    edit({"resource": "a.mp4"})
+    data = struct.pack(">I4s8x", 16, b"ftyp") + head + bytes(100)
+    Path("a.mp4").write_bytes(data + b"a camera's own trailer")
+    assert uploaded(prepared()) == ["a.mp4"]
+    Path("a.mp4").write_bytes(data[:-1])
+    with pytest.raises(MeshError, match=r"a\.mp4 is missing"):
+        prepared()
+
+
+def test_a_canvas_specifies_its_frame_rate():
+    Path("a.sif").write_text('<canvas fps="25.000"/>')
+    plan = prepared("a.sif").plan
+    assert Command().playback(plan.options, plan.generated.get).rate == Fraction(25)
+
+
+def test_povray_is_not_given_a_name_that_it_cannot_open():
+    touch("räum.pov")
+    with pytest.raises(MeshError, match="not ASCII"):
+        prepared("räum.pov")
+    assert prepared("räum.pov", settings={"povray": OWN}).name == "räum"
+
+
+def test_files_above_the_scene_follow_the_rules_for_the_project(film):
+    touch("a.sh", "../lib/c.inc", "../../../../far/d.inc")
+    asked = {"scene": "a.sh", "settings": {"own": OWN}}
+    near, far = (Options("own", extra=(folder,)) for folder in ("../lib", "../../../../far"))
+    assert uploaded(prepared(options=near, **asked)) == ["lib/c.inc"]
+    assert uploaded(prepared(options=far, allow_outside=True, **asked)) == ["far/d.inc"]
+    with pytest.raises(MeshError, match="--allow-outside"):
+        prepared(options=far, **asked)
+    with pytest.raises(MeshError, match="No file next to"):
+        prepared(options=near, confined_to=film, **asked)
+
+
+def test_harmless_probes_do_not_blame_the_sandbox():
+    refused = ["/etc/povray/3.7/povray.conf", "/etc/gnutls/config"]
+    lines = [f"cannot open {refused[0]}: Permission denied", "Parse Error"]
+    assert advice("povray", "It failed.", lines, refused, is_suspect=False) == "It failed."
+    assert "refused" not in advice("own", "It failed.", lines, refused)

@@ -40,6 +40,9 @@ relative_paths = true
 [engines.command.plain]
 run = ["sh", "{scene}", "{output}"]
 output = ".txt"
+[engines.command.clock]
+run = ["sh", "{scene}", "{output}", "{folder}", "{first}-{last}"]
+output = ".txt"
 [engines.command.batch]
 run = ["sh", "{scene}", "{start}", "{end}", "{first}", "{last}"]
 output = ".txt"
@@ -95,6 +98,9 @@ def test_an_edit_is_rendered_and_kept_up_to_date_once_its_template_is_added(mesh
     mesh("submit cut.mlt --wait-for-files -o late")
     assert Path("late/cut.mp4").read_text() == "first take"
     assert "submitted" not in mesh("submit film.toml")
+    assert "Leave out --movie" in mesh("submit cut.mlt --movie m.mov", succeeds=False)
+    mesh("submit cut.mlt --name final -o named")
+    assert Path("named/final.mp4").read_text() == "first take"
     Path("a.mov").write_text("second take")
     assert "a.mov" in mesh("submit film.toml")
     assert Path("out/cut.mp4").read_text() == "second take"
@@ -233,3 +239,56 @@ def test_a_refused_file_is_named_first_or_in_a_warning(mesh, tmp_path):
 
     assert f"on ada: The sandbox refused to read {settings}: add that to `read`" in failed
     assert f"the sandbox refused to read {settings}" in warned
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "own.mlt",
+        "own.mlt --overwrite --wait-for-files",
+        "own.mp4 --engine command --template ffmpeg --overwrite",
+    ],
+)
+def test_an_edit_never_replaces_its_own_clip(mesh, words):
+    Path("own.mp4").write_text("take")
+    Path("own.mlt").write_text('<mlt><producer><property name="resource">own.mp4</property></producer></mlt>')
+
+    refusal = mesh(f"submit {words} -o .", succeeds=False)
+
+    assert "cannot write its result there" in refusal and "Add --" not in refusal
+
+
+def test_an_update_keeps_the_animation_and_the_files_that_the_user_has_confirmed(mesh, node):
+    Path("room.sh").write_text('echo $3 $(cat "$2/../tint.inc") >"$1"')
+    Path("../tint.inc").write_text("red")
+    Path("room.toml").write_text(
+        'file = "room.sh"\nengine = "command"\ntemplate = "clock"\nframes = "1-3"\noutput = "out"\nupdate = true'
+    )
+    mesh("submit room.toml --detach")
+    with node[1].connect() as client:
+        job = client.job("room").status.job
+        assert (
+            "decide on ada"
+            in job_in(
+                wait_for(client, lambda status: "not uploaded" in job_in(status, job).waiting), job
+            ).waiting
+        )
+    mesh("files room --upload ../tint.inc")
+    mesh("submit room.toml")
+    Path("../tint.inc").write_text("blue")
+
+    mesh("submit room.toml --frames 2")
+
+    assert Path("out/room.0002.txt").read_text() == "1-3 blue\n"
+    assert "is waiting for" in mesh("files room --upload ../tint.inc", succeeds=False)
+    plain = "submit room.sh --engine command --template clock --frames 2-3 -o out --with ../tint.inc --update"
+    assert "To keep that, add --animation 1-3" in mesh(plain)
+    assert Path("out/room.0002.txt").read_text() == "2-3 blue\n"
+
+
+def test_a_wrapped_error_is_quoted_whole_with_the_paths_of_the_submitter(mesh):
+    Path("typo.sh").write_text('printf "$0: BROKEN: no\\n matching brace\\nbye\\n"')
+
+    failed = mesh("submit typo.sh --engine command --template batch", succeeds=False)
+
+    assert f"error: {Path.cwd()}/typo.sh: BROKEN: no matching brace." in failed

@@ -133,6 +133,11 @@ def test_povray_renders_the_parts_of_an_animation_on_two_nodes(farm, film, tmp_p
     assert pixels(tmp_path / "farm") == pixels(tmp_path)
     assert len(set(pixels(tmp_path))) == 5
 
+    (film / "shots/typo.pov").write_text("sphere { 0, 1 pigment { Nope } }")
+    failed = farm("ada", "submit", film / "shots/typo.pov", "--on", "ada", "-o", tmp_path, succeeds=False)
+    message = " ".join((failed.stdout + failed.stderr).split())
+    assert "'Nope' found instead" in message and "sandbox" not in message, message
+
 
 def test_synfig_renders_a_canvas_with_its_own_frames_size_and_images(farm, film, tmp_path):
     scene = film / "shots/grow.sifz"
@@ -196,3 +201,15 @@ def test_ffmpeg_joins_a_list_of_clips_and_converts_a_movie(farm, film, tmp_path)
         settings = "-threads 1 -crf 18 -b:a 256k -y alone.mp4"
         alone(tmp_path, "ffmpeg", *options, "-i", scene, *settings.split())
         assert decoded(tmp_path / f"{scene.stem}.mp4") == decoded(tmp_path / "alone.mp4")
+
+    alone(film, "ffmpeg", "-i", "clips/a.mp4", "-map", "0", "-map", "0:a", "-c", "copy", "two.mov")
+    farm("ada", "submit", film / "two.mov", "--engine", "command", "--template", "ffmpeg", "-o", tmp_path)
+    assert (
+        sum(
+            line.endswith(": audio")
+            for line in alone(tmp_path, "ffmpeg", "-i", "two.mp4", "-map", "0", "-f", "framecrc", "-")
+            .decode()
+            .splitlines()
+        )
+        == 2
+    )

@@ -63,7 +63,7 @@ def files(
       mesh files shot --without /mnt/library/logo.png
     """
     with connect() as client:
-        status = client.job(job, changing=bool(upload or without)).status
+        status = (client.newest_version(job) if upload or without else client.job(job)).status
         if not (upload or without):
             _show(status, client.missing_files(status.job), as_json)
             return

@@ -75,6 +75,11 @@ class Command(Engine[Options]):
 
         return movie_name(wish)
 
+    def has_clock(self, wish: Wish[Options]) -> bool:
+        from mesh.engines.command.planning import has_clock
+
+        return has_clock(wish)
+
     def why_not_frames(self, options: Options, frames: Sequence[int]) -> str:
         if options.whole and tuple(frames) != (1,):
             return "the job renders its whole file as one movie, which is its frame 1"

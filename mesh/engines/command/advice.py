@@ -38,6 +38,8 @@ _SIGNS = (
     ),
     (r"(variable|\$\w+).*(not set|unset|missing|not defined)", "add the variable to `env` or `pass_env`"),
 )
+_HARMLESS = re.compile(r"/povray\.conf\b|/locale\.alias\b|/etc/gnutls/")
+"""Programs also try these in a successful run."""
 _MAX_LINE = 500
 _LAST_LINES = 25
 _MAX_REASON_BYTES, _MAX_QUOTE_BYTES = 500, 200
@@ -47,17 +49,20 @@ _MAX_REASON_BYTES, _MAX_QUOTE_BYTES = 500, 200
 def remedy_for(line: str) -> str | None:
     """Return the remedy if a line of output looks like a refusal."""
     found = (remedy for sign, remedy in _SIGNS if re.search(sign, line[:_MAX_LINE], re.IGNORECASE))
-    return next(found, None)
+    return None if _HARMLESS.search(line[:_MAX_LINE]) else next(found, None)
 
 
-def advice(template: str, reason: str, lines: Sequence[str], refused: Sequence[str]) -> str:
+def advice(
+    template: str, reason: str, lines: Sequence[str], refused: Sequence[str], *, is_suspect: bool = True
+) -> str:
     """Return the message for a failure. `lines` is the program's output, and `refused` the paths that it could not read.
 
     A refusal that the program has complained about comes first, because `reason` is often only its consequence. An early
-    complaint does not count, because the program has continued after it.
+    complaint does not count, because the program has continued after it. Without a complaint, the sandbox is mentioned only
+    if it `is_suspect`.
     """
     reason, table = cut_to_bytes(reason, _MAX_REASON_BYTES), _table(template)
-    lines = lines[-_LAST_LINES:]
+    lines, refused = lines[-_LAST_LINES:], [path for path in refused if not _HARMLESS.search(path)]
     output = "\n".join(lines)
     line = next((line for line in reversed(lines) if remedy_for(line)), "")
     # Programs continue without many of the system's settings, so an explicit complaint counts for more.
@@ -67,6 +72,8 @@ def advice(template: str, reason: str, lines: Sequence[str], refused: Sequence[s
     elif line:
         quoted = cut_to_bytes(line.strip(), _MAX_QUOTE_BYTES)
         cause = f'The sandbox probably refused something ("{quoted}"): {remedy_for(line)}'
+    elif not is_suspect:
+        return reason
     else:
         seen = f" The sandbox refused to read {_few(refused[::-1])}." if refused else ""
         settings = "`read`, `write`, `ports`, `env` or `sandbox = false`"

@@ -49,7 +49,7 @@ class Options:
     )
     extra: tuple[str, ...] = option(
         (),
-        "Files, folders or patterns next to SCENE to upload with it. Can be repeated.",
+        "Files, folders or patterns to upload with SCENE, relative to its folder. Can be repeated.",
         flag="with",
         metavar="PATTERN",
     )

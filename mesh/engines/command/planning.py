@@ -13,10 +13,11 @@ from mesh.config.node_files import node_file_test
 from mesh.engines.command.options import BadArguments, Options, animation_of, chosen, template_name
 from mesh.engines.command.scenes import has_frames, scan_scene
 from mesh.engines.command.scenes.scan import SceneScan
-from mesh.engines.command.shipped import is_replaced, known_templates
+from mesh.engines.command.shipped import is_replaced, known_templates, shipped
 from mesh.engines.command.templates import GIVEN, BadArgument, Template
-from mesh.engines.contract import Needed, Plan, Wish
+from mesh.engines.contract import Needed, Plan, Playback, Wish
 from mesh.engines.file_map import COPIES_FILE, FileMap, TreeNames, nothing_outside, take_inventory
+from mesh.engines.playback_files import PLAYBACK_FILE, encode_playback
 from mesh.engines.support.folders import left_out_notes, walk_files
 from mesh.errors import ExitCode, MeshError
 from mesh.model.traits import Picture
@@ -36,7 +37,7 @@ class NoTemplate(MeshError):
 
 
 class NothingLikeIt(MeshError):
-    """No file next to {scene} matches {pattern!r}. Set --with to a name or a pattern inside the scene's folder, such as textures or 'maps/*.png'."""
+    """No file next to {scene} matches {pattern!r}. Set --with to a path or a pattern relative to the scene's folder, such as textures, ../lib or 'maps/*.png'."""
 
     exit_code = ExitCode.USAGE
 
@@ -47,8 +48,18 @@ class NotForTemplate(MeshError):
     exit_code = ExitCode.USAGE
 
 
+class NameNotAscii(MeshError):
+    """The program of the template {template} cannot open {path}, because that path is not ASCII. Rename it."""
+
+    exit_code = ExitCode.USAGE
+
+
 class ClipsMissing(MeshError):
     """{scene} uses {count} that cannot be found: {names}. Restore or relink them, or use --allow-missing to render without them."""
+
+
+class ClipsCutOff(MeshError):
+    """{scene} cannot be rendered, because the end of {names} is missing. Finish or repeat the copy, and submit again."""
 
 
 def plan_job(wish: Wish[Options]) -> Plan[Options]:
@@ -72,10 +83,12 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
     by_hand: dict[str, None] = {}
     for pattern in wish.options.extra:
         try:
-            by_hand |= dict.fromkeys(_like(scene, pattern, skipped))
+            by_hand |= dict.fromkeys(
+                _like(scene, pattern, skipped, may_leave=wish.access.confined_to is None)
+            )
         except MeshError as error:
             problems.append(error)
-    notes, missing = list(left_out_notes(skipped, list(by_hand))), list(scan.missing)
+    notes, missing = [*left_out_notes(skipped, list(by_hand)), *scan.notes()], list(scan.missing)
     if missing and wish.allow_missing:
         notes.append(f"rendering without these missing files: {listed(list(scan.missing.values()))}")
     elif missing:
@@ -83,6 +96,8 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
         problems.append(
             ClipsMissing(scene=scene.name, count=counted(missing, "file"), names=names, wanted=wanted)
         )
+    if template.scan and (cut_off := list(filter(scan.is_cut_off, (str(scene), *scan.files)))):
+        problems.append(ClipsCutOff(scene=scene.name, names=listed(cut_off)))
     sent = dict.fromkeys((str(scene), *by_hand, *scan.files, *(() if wish.allow_missing else missing)))
     home = posixpath.commonpath({posixpath.dirname(paths.portable(file)) for file in sent})
     tree, project = TreeNames(home, (COPIES_FILE,)), project_of(scene, _ABOVE)
@@ -95,6 +110,11 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
         )
         for file in sent
     )
+    if options.shipped and shipped()[name].get("ascii_paths") and not files[0].name.isascii():
+        problems.append(NameNotAscii(template=name, path=files[0].name))
+    generated = {COPIES_FILE: json.dumps(scan.copies).encode()} if scan.copies else {}
+    if scan.rate:
+        generated[PLAYBACK_FILE] = encode_playback(Playback(scan.rate))
     folders, outside = dict.fromkeys(map(os.path.dirname, (str(scene), *scan.files))), {}
     if wish.access.confined_to is not None:  # nobody may be able to answer for its probes later
         project = Path(os.path.abspath(wish.access.confined_to))
@@ -103,7 +123,7 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
         files,
         frames,
         Picture(*(wish.size or scan.size or _SIZE), files=(f"*{template.output}",)),
-        replace(options, needs_view=bool(tree.stored or scan.copies)),
+        replace(options, needs_view=bool(tree.stored or scan.copies or "/" in files[0].name)),
         project=project,
         notes=tuple(notes),
         problems=tuple(problems),
@@ -116,7 +136,8 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
             absent=list(map(paths.portable, missing)),
             inventory=outside | take_inventory(one for one in folders if is_inside(project, one)),
         ),
-        generated={COPIES_FILE: json.dumps(scan.copies).encode()} if scan.copies else {},
+        generated=generated,
+        originals=(scene, *map(Path, scan.files)) if template.scan or template.whole else (),
         patterns=(*(_place(scene, pattern) for pattern in wish.options.extra), *scan.patterns),
     )
 
@@ -124,6 +145,11 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
 def reads_frames(wish: Wish[Options]) -> bool:
     template = known_templates(wish.settings).get(template_name(wish.options, wish.scene))
     return template is not None and template.scan and not template.whole and has_frames(wish.scene)
+
+
+def has_clock(wish: Wish[Options]) -> bool:
+    template = known_templates(wish.settings).get(template_name(wish.options, wish.scene))
+    return template is not None and bool(_animation(template, (1,)))
 
 
 def movie_name(wish: Wish[Options]) -> str:
@@ -172,17 +198,17 @@ def _place(scene: Path, pattern: str) -> str:
     return os.path.normpath(os.path.join(glob.escape(folder), glob.escape(pattern) if is_folder else pattern))
 
 
-def _like(scene: Path, pattern: str, skipped: list[str]) -> list[str]:
+def _like(scene: Path, pattern: str, skipped: list[str], *, may_leave: bool) -> list[str]:
     """Return the files that a pattern of --with names. Adds the folders that it leaves out to `skipped`. Raises NothingLikeIt."""
     folder, inside = scene.parent, PurePath(pattern)
-    if inside.anchor or ".." in inside.parts or not pattern:
+    if inside.anchor or (".." in inside.parts and not may_leave) or not pattern:
         raise NothingLikeIt(scene=scene.name, pattern=pattern)
     if (folder / pattern).is_dir():
         found = sorted(walk_files(str(folder / pattern), skipped.append, hidden=True))
     else:
         found = sorted(str(file) for file in folder.glob(pattern) if file.is_file())
     is_node_file = node_file_test(scene)
-    found = [file for file in found if not is_node_file(file)]
+    found = [file for file in map(os.path.normpath, found) if not is_node_file(file)]
     if not found:
         raise NothingLikeIt(scene=scene.name, pattern=pattern, wanted=[_place(scene, pattern)])
     return found

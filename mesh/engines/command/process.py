@@ -27,6 +27,9 @@ _MAX_LOG_LINES = 200
 _PERCENT = re.compile(r"(\d{1,3}(?:\.\d+)?) ?%|percentage: *(\d{1,3})")
 _OWN_NUMBER = re.compile(rf"{STEM}(?:.*?[._-])??(\d+)(?![^._-])")
 _LAST_NUMBER = re.compile(r"(\d+)\D*$")
+_WRAPPED = re.compile(r" \S")
+"""Starts a line that continues the one before it."""
+_MAX_MESSAGE = 1000
 _POLL_SECONDS = 0.05
 _UNWANTED_SECONDS = 2.0
 """How long a program continues while no frame is requested."""
@@ -61,6 +64,9 @@ class ProgramRun:
         self._control: Control | None = None
         self._wanted_until = time.monotonic() + _UNWANTED_SECONDS
         self._error: Exception | None = None
+        self._message = ""
+        """The last line of output, joined to those that it continues."""
+        self._is_error_open = False
         self._is_given_up = False
         self._fraction = 0.0
         self._may_advise = is_confined()
@@ -122,8 +128,13 @@ class ProgramRun:
         if self._may_advise and remedy_for(line):  # a program that waits for a licence may never exit
             self._may_advise = False
             sys.stderr.write(f"mesh: {advice(self._name, '', [line], ())}\n")
-        if self._template.fails_on and re.search(self._template.fails_on, line) and not self._error:
-            self._error = ErrorPrinted(program=program_name(self._template), line=line.strip().rstrip("."))
+        continues = bool(_WRAPPED.match(line)) and len(self._message) < _MAX_MESSAGE
+        self._message = self._message + line if continues else line
+        is_error = bool(self._template.fails_on and re.search(self._template.fails_on, self._message))
+        self._is_error_open = (continues and self._is_error_open) or (is_error and not self._error)
+        if self._is_error_open:
+            message = self._message.strip().rstrip(".")
+            self._error = ErrorPrinted(program=program_name(self._template), line=message)
         for numbers in _PERCENT.findall(line)[-1:] if is_new else ():
             # One percent of a long movie can take longer than the scheduler waits for progress.
             fraction = float("".join(numbers)) / 100

@@ -69,6 +69,14 @@ class JobPlaces:
         tree = next((tree for tree in self._trees if f"{path}/".startswith(f"{tree}/")), None)
         return normalized(self.map.home + path[len(tree) :]) if tree and self.map else None
 
+    def with_original_paths(self, text: str) -> str:
+        """Replace this node's paths in a program's message by the submitter's."""
+        if self._view:
+            text = text.replace(self._view.root.replace(os.sep, "/") + "/", "/")
+        for tree in self._trees:
+            text = text.replace(f"{tree}/", f"{self.map.home.rstrip('/')}/") if self.map else text
+        return text
+
     def place(self, original: str) -> str:
         """Return where a file of the submitter is if it was uploaded. It is empty if it cannot be here."""
         if self._view:

@@ -95,9 +95,15 @@ class CommandSession(Session):
             files = self._named(run.wait_for(unit, control), run, unit.frame)
         except BaseException as error:
             run.stop()
-            if not (isinstance(error, FailedHere) and is_confined()):
+            if not isinstance(error, FailedHere):
                 raise
-            reason = advice(self._name, str(error), list(run.log), list(run.observer.refused))
+            reason, *lines = map(self._files.with_original_paths, (str(error), *run.log))
+            if is_confined():
+                # A shipped template has rendered its test frame in this sandbox.
+                is_suspect = not is_shipped(self._scene.build.name) or bool(run.observer.refused_data())
+                reason = advice(self._name, reason, lines, list(run.observer.refused), is_suspect=is_suspect)
+            if reason == str(error):
+                raise
             raise FailedHere(reason=reason) from error
         self._next = unit.frame + 1 if unit.frame + 1 in run.frames else None
         self._warn(run, control)

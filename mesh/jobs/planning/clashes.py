@@ -48,6 +48,28 @@ class ReadsOtherVersion(MeshError):
     exit_code = ExitCode.USAGE
 
 
+class ReplacesInput(MeshError):
+    """{name} reads {file}, so it cannot write its result there. Choose another place with {option}."""
+
+    exit_code = ExitCode.USAGE
+
+
+def check_originals(scene: InspectedScene, pattern: OutputPattern) -> None:
+    """Raises ReplacesInput."""
+    job = PlannedJob(scene, pattern, scene.frames)
+    movie = scene.spec.movie and os.path.realpath(scene.spec.movie)
+    for file in scene.plan.originals if scene.plan else scene.late_originals:
+        real = os.path.realpath(file)
+        if (
+            real == movie
+            or job.writes(real)
+            or job.writes(os.path.join(os.path.realpath(file.parent), file.name))
+        ):
+            raise ReplacesInput(
+                name=scene.target.file.name, file=file, option="--movie" if real == movie else "-o"
+            )
+
+
 def check_together(jobs: Sequence[PlannedJob], mistakes: Mistakes) -> None:
     """Add an error to `mistakes` for each kind of clash among the jobs of one request."""
     with mistakes:

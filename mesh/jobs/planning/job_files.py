@@ -57,6 +57,8 @@ def plan_entries(
             if spec is None:
                 continue
             spec = replace(spec, after=(*spec.after, *(name for name in _after(entry) if name not in named)))
+            if "frames" in entry.keys and spec.frames != (frames := ",".join(entry.texts("frames"))):
+                spec = planner.as_part_of(spec, frames)
             after = tuple(job for other in waits_for[entry] for job in jobs.get(other, ()))
             jobs[entry] = [replace(job, after=after) for job in plan(entry, spec, waits_for[entry], found)]
             versioned.update([entry] if spec.new_version and any(job.frames for job in jobs[entry]) else [])

@@ -77,3 +77,24 @@ def bypassed_file_notes(job: PlannedJob) -> Iterator[PlanNote]:
         ):
             text = f"the old files {old} are not replaced. The new ones go to {new.folder}"
             yield PlanNote(NoteKind.OUTPUT, text, job.name)
+
+
+def clock_notes(job: PlannedJob, records: Records) -> Iterator[PlanNote]:
+    """Warn if the job is a part of an animation in its output folder, but takes its own frames for the whole."""
+    scene = job.scene
+    if (
+        not (scene.wish and scene.plan and scene.engine.has_clock(scene.wish.wish))
+        or "animation" in job.spec.options
+    ):
+        return
+    now = scene.engine.result_options(scene.plan.options).get("animation")
+    receipts = records.written_by(os.path.realpath(job.pattern.folder), job.name).values()
+    for recipe in filter(None, map(records.recipe, sorted({receipt.job for receipt in receipts}))):
+        first, _, last = (then := str(recipe.options.get("animation", now))).partition("-")
+        if then != now and int(first) <= min(scene.frames) and max(scene.frames) <= int(last):
+            text = (
+                f"the clock now runs over the frames {now}, but it ran over {then} for the files in {job.pattern.folder}. "
+                f"To keep that, add --animation {then}"
+            )
+            yield PlanNote(NoteKind.OUTPUT, text, scene.name)
+            return

@@ -141,6 +141,9 @@ def _check_encoder(job: PlannedJob, file: str, caller: Caller) -> None:
 
 def _named_movie(job: PlannedJob, output: str, caller: Caller) -> PlannedJob:
     scene, prepared = job.scene, job.scene.prepared
+    if scene.wish and scene.engine.movie_name(scene.wish.wish):
+        reason = f"{scene.target.file.name} is already rendered as a movie. Leave out --movie, and name the file with -o"
+        raise BadMovie(file=output, reason=reason)
     if job.frames != scene.frames:
         reason = "--skip-existing leaves out some of its frames. Use --update instead, or render without --movie and run `mesh encode` on the folder"
         raise BadMovie(file=output, reason=reason)
@@ -149,7 +152,7 @@ def _named_movie(job: PlannedJob, output: str, caller: Caller) -> PlannedJob:
         assert scene.wish is not None
         rate = (
             _ANY_RATE
-            if scene.engine.knows_frames
+            if scene.engine.knows_frames or scene.engine.reads_frames(scene.wish.wish)
             else scene.engine.playback(scene.wish.wish.options, lambda _name: None).rate
         )
         source = FrameSource(job.name, job.frames, Picture(*(job.spec.resolution or _ANY_SIZE)), rate)

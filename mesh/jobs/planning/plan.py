@@ -56,6 +56,8 @@ class InspectedScene:
     """What the engine has planned, if the scene has errors."""
     late_movie: str = ""
     """`Engine.movie_name` of a scene that `is_late`."""
+    late_originals: tuple[Path, ...] = ()
+    """`Plan.originals` of such a movie, as far as they exist already."""
 
     @property
     def plan(self) -> Plan[Any] | None:

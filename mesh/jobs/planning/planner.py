@@ -16,12 +16,13 @@ from mesh.api.client import ApiClient
 from mesh.api.errors import RefusedByNode
 from mesh.config.load import load_config
 from mesh.config.settings import NodeConfig
-from mesh.engines.contract import Engine, Plan
+from mesh.engines.contract import Engine, Plan, Wish
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.kinds.movie.wish import OVERWRITE_IT
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.clashes import (
+    check_originals,
     check_reads,
     check_together,
     inputs_being_replaced,
@@ -29,7 +30,7 @@ from mesh.jobs.planning.clashes import (
     not_yet_written,
 )
 from mesh.jobs.planning.expecting import announce
-from mesh.jobs.planning.kept_frames import bypassed_file_notes, kept_frame_notes
+from mesh.jobs.planning.kept_frames import bypassed_file_notes, clock_notes, kept_frame_notes
 from mesh.jobs.planning.movies import known_movies, plan_movie
 from mesh.jobs.planning.packages import checked_package, with_package
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob, ShotUpdate, scene_notes
@@ -51,7 +52,7 @@ from mesh.jobs.results.ownership import DestinationBusy, FramesComing, MovieComi
 from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.results.versions import existing_versions, in_version, next_version, versions_folder
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
-from mesh.jobs.spec.options import ARCHIVE, chosen_scenes, is_container
+from mesh.jobs.spec.options import ARCHIVE, chosen_scenes, engine_options, is_container
 from mesh.jobs.spec.parts import check_look, existing_of, look_of, terms_of
 from mesh.jobs.submission import FramesUnknown, find_build, job_name, prepare, unmet_needs
 from mesh.model.frames import parse_frames
@@ -104,6 +105,22 @@ class Planner:
     def plan(self, spec: JobSpec, mistakes: Mistakes) -> list[PlannedJob]:
         placed = (self.place(scene, mistakes) for scene in self.inspect(spec, mistakes))
         return [job for job in placed if job is not None]
+
+    def as_part_of(self, spec: JobSpec, frames: str) -> JobSpec:
+        """Return a spec whose frames look as they do in a job of `frames`, if they lie within those."""
+        with suppress(MeshError):  # `plan` reports it
+            renderer = renderer_of(spec)
+            if "animation" in spec.options or not spec.frames:
+                return spec
+            options, settings = (
+                engine_options(renderer, spec, ""),
+                self._config.engines.get(renderer.name, {}),
+            )
+            if all(renderer.has_clock(Wish(file, options, settings=settings)) for file in spec.scenes):
+                whole, part = parse_frames(frames), parse_frames(spec.frames)
+                if min(whole) <= min(part) and max(part) <= max(whole) and len(whole) > 1:
+                    return replace(spec, options={**spec.options, "animation": f"{min(whole)}-{max(whole)}"})
+        return spec
 
     def together(self, jobs: Sequence[PlannedJob], mistakes: Mistakes) -> list[PlannedJob]:
         """Compare all jobs of the request, and return them in the order in which they are submitted."""
@@ -165,7 +182,11 @@ class Planner:
             if scene.chosen_frames is None and scene.engine.reads_frames(wish.wish):
                 raise FramesUnknown(scene=file.name)
             job_name(wish)
-            return replace(scene, is_late=True, late_movie=scene.engine.movie_name(wish.wish))
+            if movie := scene.engine.movie_name(wish.wish):
+                with suppress(MeshError):
+                    plans += filter(None, [self._scan(scene, may_prepare=False).plan])
+            originals = plans[-1].originals if plans else ()
+            return replace(scene, is_late=True, late_movie=movie, late_originals=originals)
         return replace(scene, refused=plans[-1] if plans else None)
 
     def _scan(self, scene: InspectedScene, *, may_prepare: bool) -> InspectedScene:
@@ -269,6 +290,7 @@ class Planner:
                 text += f", and its {part} is {path}" if path else ""
             notes += [] if version else [PlanNote(NoteKind.OUTPUT, text, scene.name)]
         pattern = self._pattern(scene, output)
+        check_originals(scene, pattern)
         frames = scene.frames
         delivers = spec.deliver or spec.update
         if (delivers or not spec.detach) and scene.known is None:
@@ -296,6 +318,7 @@ class Planner:
         job = PlannedJob(scene, pattern, frames, output, destination)
         if scene.known is not None:
             return with_package(known_movies(job), self.caller)
+        notes += clock_notes(job, self.records)
         job = replace(job, notes=(*notes, *bypassed_file_notes(job), *scene_notes(scene)))
         job = with_package(plan_movie(job, self.caller, self._scratch_folder), self.caller)
         return checked_package(job)

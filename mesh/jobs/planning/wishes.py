@@ -81,6 +81,8 @@ def job_wish(scene: InspectedScene, config: NodeConfig, checkout: Checkout | Non
         volumes=config.paths,
         snapshot=Path(spec.snapshot) if spec.snapshot and os.path.isfile(spec.snapshot) else None,
     )
+    if name and not name.lower().endswith((suffix := Path(renderer.movie_name(wish)).suffix).lower()):
+        name += suffix  # a movie job is named after its file
     terms, libraries = scene.terms, config.libraries
     if checkout is not None:
         terms = replace(

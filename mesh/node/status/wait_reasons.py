@@ -190,7 +190,9 @@ class WaitReasons:
         waits = f"{frames_in_words(frames)} {'needs' if len(frames) == 1 else 'need'}"
         who = self.node_name(view.submitter)
         files = "a file that was" if len(paths) == 1 else "files that were"
-        return f"{waits} {files} not uploaded: {first_few(paths)}; {who} uploads what it can confirm by itself; see: {self.command(view, 'files')}"
+        is_template = view.manifest.engine == "command"
+        then = f"decide on {who}" if is_template else f"{who} uploads what it can confirm by itself"
+        return f"{waits} {files} not uploaded: {first_few(paths)}; {then}; see: {self.command(view, 'files')}"
 
     def _off_hours(self, view: JobView) -> str:
         if self.stays_here(view):

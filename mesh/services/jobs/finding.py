@@ -8,6 +8,7 @@ from pathlib import PurePosixPath
 
 from mesh.config.names import composed
 from mesh.config.references import id_prefix, is_id, resolve
+from mesh.jobs.files.restrictions import runs_template
 from mesh.migration.format1_job_ids import former_id
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.status import ENDED, JobState
@@ -138,7 +139,7 @@ def _named(node: Node, pending: PendingJobs, text: str) -> list[JobId]:
             *pending.updates(text),
         ]
         or [job for job in pending.ids() if pending.name(job) == text]
-        or newest(job for job in jobs if _is_scene_of(node, job, text))
+        or newest(job for job in jobs if _is_scene_of(node, job, text) or _is_edit(node, job, text))
     )
 
 
@@ -160,6 +161,14 @@ def _is_scene_of(node: Node, job: JobId, text: str) -> bool:
         and PurePosixPath(manifest.entry).stem == text
         and manifest.name.startswith(f"{text}-")
     )
+
+
+def _is_edit(node: Node, job: JobId, text: str) -> bool:
+    """Whether a template renders the job as one movie, whose name is `text` with its extension."""
+    manifest = node.jobs.manifest(job)
+    if manifest is None or not runs_template(manifest.engine):
+        return False
+    return any(manifest.name == text + file[1:] for file in manifest.picture.files)
 
 
 def _listed_first(node: Node, jobs: list[JobId]) -> list[JobId]:

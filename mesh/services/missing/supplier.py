@@ -31,6 +31,7 @@ from mesh.node.errors import NotYourJob
 from mesh.node.runtime import Node
 from mesh.sched import events as sched
 from mesh.sched.view_types import JobView
+from mesh.services.missing.confirmed import confirmed_before
 from mesh.services.missing.rehearsal import rehearse
 from mesh.services.missing.series import FileSeries, series_of
 from mesh.services.missing.sources import Sources
@@ -191,13 +192,15 @@ class Supplier:
             # A template's program may be anything, so only the user can confirm what it asks for.
             trusted = () if runs_template(view.manifest.engine) else current
             own = {path for one in trusted if one.node == self._node.me for path in one.paths}
+            if runs_template(view.manifest.engine):
+                own = await confirmed_before(self._node, view, frames)
             if await self._answer(view, source, frames, own):
                 return
         if len(current) < len(view.missing):
             self._node.feed(sched.RetryJob(job))
 
     async def _answer(self, view: JobView, source: Source, frames: Mapping[str, int], own: set[str]) -> bool:
-        """Deal with the paths in `frames`, of which this node's renderer has reported `own`. Returns whether the tree changed."""
+        """Deal with the paths in `frames`, of which `own` are confirmed already. Returns whether the tree changed."""
         tree = await read_tree(self._node.disk, view.manifest.scene_root)
         states, present = self._left_to_user[view.job], tree.paths()
         found = await self._look_up(frames, source)

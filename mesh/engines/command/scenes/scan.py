@@ -6,8 +6,11 @@ import glob
 import gzip
 import os
 import re
+import struct
 import zlib
 from collections.abc import Callable
+from contextlib import suppress
+from fractions import Fraction
 from pathlib import Path
 from typing import Any
 from xml.etree import ElementTree
@@ -15,7 +18,7 @@ from xml.etree import ElementTree
 from mesh.config.volumes import local_path
 from mesh.engines.contract import Wish
 from mesh.errors import MeshError
-from mesh.scenes.pack import on_disk
+from mesh.scenes.pack import listed, on_disk
 from mesh.scenes.project import is_inside
 from mesh.system import paths
 
@@ -25,6 +28,8 @@ MAX_DOCUMENT_BYTES = 64 << 20
 _FULL_PATH = re.compile(r"[/\\]|[A-Za-z]:[/\\]")
 _URL = re.compile(r"[A-Za-z][A-Za-z0-9+.-]+://")
 _NUMBER = re.compile(r"%\d*[diu]")
+_BOXED = (".mp4", ".mov", ".m4v", ".m4a")
+_MAX_BOXES = 10_000
 
 
 class UnreadableEdit(MeshError):
@@ -45,6 +50,33 @@ class SceneScan:
         """The text that replaces a document on a node, by the document's portable path."""
         self.size: tuple[int, int] | None = None
         self.frames: tuple[int, ...] = ()
+        self.rate: Fraction | None = None
+        self._passed_over: dict[str, None] = {}
+        """Files that are used although their document has one of the same name beside it."""
+
+    def notes(self) -> list[str]:
+        if not self._passed_over:
+            return []
+        text = (
+            f"the project's `root` is another folder, so it uses {listed(list(self._passed_over))} and not the files beside it, "
+            "as its editor does. To use those, replace the clips in the editor"
+        )
+        return [text]
+
+    def is_cut_off(self, file: str) -> bool:
+        """Return whether an MP4 or QuickTime file is shorter than its boxes state. melt would render a freeze frame."""
+        if not (file.lower().endswith(_BOXED) and self._may_read(file) and os.path.isfile(file)):
+            return False
+        with suppress(OSError, struct.error), open(file, "rb") as opened:
+            size, end = os.path.getsize(file), 0
+            for _ in range(_MAX_BOXES):
+                opened.seek(end)
+                short, kind, long = struct.unpack(">I4sQ", opened.read(16))
+                length = long if short == 1 else short
+                end += length
+                if length < 8 or end > size:  # cameras may append data that is no box
+                    return end > size and kind in (b"mdat", b"moov", b"moof")
+        return False
 
     def follow(self, file: str, reader: Callable[[SceneScan, str], str]) -> None:
         """Read a document once. `reader` returns its copy."""
@@ -73,6 +105,10 @@ class SceneScan:
             # The planner refuses a place that the scene may not read, and must not reveal what is there.
             if files := self._files_at(place) if self._may_read(place) else [place]:
                 self.files |= dict.fromkeys(files)
+                beside = places[-1]
+                if root and self._may_read(beside) and os.path.isfile(beside):
+                    is_same = os.path.realpath(beside) == os.path.realpath(place)
+                    self._passed_over |= {} if is_same else {place: None}
                 if reader and files == [place] and self._may_read(place):
                     self.follow(place, reader)
                 return DISK + paths.portable(place)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import posixpath
 import re
+from contextlib import suppress
 from xml.etree.ElementTree import Element, tostring
 
 from mesh.engines.command.scenes.scan import (
@@ -15,6 +16,8 @@ from mesh.engines.command.scenes.scan import (
     read_document,
     size_of,
 )
+from mesh.errors import MeshError
+from mesh.media.settings import parse_rate
 from mesh.model.frames import MAX_FRAMES
 from mesh.system import paths
 
@@ -27,6 +30,8 @@ def read_canvas(scan: SceneScan, file: str) -> str:
     canvas = parse_xml(read_document(file), file, "canvas")
     if not scan.frames:
         scan.size, scan.frames = size_of(canvas), _frames(canvas, file)
+        with suppress(MeshError):  # only a movie needs it
+            scan.rate = parse_rate(canvas.get("fps", "24")[:30])
     hidden = {id(one) for layer in canvas.iterfind(".//layer[@active='false']") for one in layer.iter()}
     for name in canvas.iterfind(".//param[@name='filename']//string"):
         # Synfig also opens the file of a disabled layer, but renders the same without it.
