@@ -439,7 +439,9 @@ def scribble(scene: Path, text: str) -> list[str]:
 
 
 def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Path, farm: Farm) -> None:
-    words, stages = scribble(tmp_path / "note.txt", "this"), dict[str, None]()
+    note = tmp_path / "film/shots/one/note.txt"  # the pictures must not appear in its project
+    note.parent.mkdir(parents=True)
+    words, stages = scribble(note, "this"), dict[str, None]()
     ours, other = (
         History(str(tmp_path / "sent"), f"/{project}/note", "Scene") for project in ("ours", "other")
     )
@@ -458,7 +460,7 @@ def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Pa
     # What has not changed is not rendered again, and all else is.
     again = Sending(farm, "note", seventh, 7, str(tmp_path / "again"), earlier=[sending])
     assert ended(again.begin()).picture == sending.picture
-    scribble(tmp_path / "note.txt", "that")
+    scribble(note, "that")
     changed = Sending(farm, "note", seventh, 7, str(tmp_path / "changed"), earlier=[sending])
     assert Path(ended(changed.begin()).picture).read_text() == "that is 0007"
 
@@ -485,7 +487,7 @@ def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Pa
     update = [*words, "--frames", "1-2", *output[2:], "--update"]
     current = ended(Animation(farm, "note", update).begin())
     assert (current.trouble, current.job, current.notes[0]) == ("", "", "up to date")
-    scribble(tmp_path / "note.txt", "new")
+    scribble(note, "new")
     (tmp_path / "frames" / "a.04.txt").write_text("by hand")
     stale = ended(Animation(farm, "note", [*words, "--frames", "1-4", *output[2:], "--update"]).begin())
     assert (tmp_path / "frames" / "a.01.txt").read_text() == "new is 0001"
@@ -498,7 +500,7 @@ def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Pa
     # What goes wrong is told as the program tells it, and as the renderer does.
     missing = ended(Sending(farm, "gone", [str(tmp_path / "gone.txt"), *words[1:]], 1, "x").begin())
     assert missing.trouble.startswith(f"There is no scene file {tmp_path}/gone.txt.")
-    failing = Sending(farm, "note", scribble(tmp_path / "note.txt", "fail"), 1, "x").begin()
+    failing = Sending(farm, "note", scribble(note, "fail"), 1, "x").begin()
     assert "Unknown shader 'wood'" in ended(failing).trouble
 
 

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from tests.support.soak import IS_SOAK
+from tests.support.soak import scaled
 from tools.bench import output
 
 
@@ -16,7 +16,7 @@ def test_the_output_benchmark_measures_its_cases(tmp_path) -> None:
     parser = argparse.ArgumentParser()
     output.add_options(parser)
     words = "--alone --runs 1 --sizes 0.05 --frame-mb 1 --busy 0 --idle-seconds 0.2 --cases processor"
-    more = ["flow", "behind", "idle", "job-file"] if IS_SOAK else []
+    more = scaled([], ["flow", "behind", "idle", "job-file"])
 
     cases = output.run(parser.parse_args([*words.split(), *more, f"--folder={tmp_path}"]))
 

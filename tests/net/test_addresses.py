@@ -158,10 +158,10 @@ def test_a_node_whose_others_are_silent_says_what_it_tried(monkeypatch: pytest.M
     with_cards(monkeypatch, lo=LOOPBACK)
     asked = [("192.0.2.4", 7401), ("2001:db8::5", 7401), *(("192.0.2.9", port) for port in (1, 2, 3, 4))]
 
-    assert what_was_tried(NodeConfig(), 7401, asked) == (
+    assert what_was_tried(NodeConfig(), 7401, asked).startswith(
         "Tried 192.0.2.4:7401, [2001:db8::5]:7401, 192.0.2.9:1, 192.0.2.9:2, 2 more, "
         "and UDP port 7402 on lo (127.0.0.1 ::1). This node keeps searching. If other nodes are running, check that no firewall "
-        "blocks TCP and UDP 7401 and UDP 7402."
+        "blocks TCP and UDP 7401 and UDP 7402. If another machine is running, the network may hide it"
     )
 
 

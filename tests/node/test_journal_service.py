@@ -24,7 +24,7 @@ def journal(tmp_path):
         paths=Paths(tmp_path, tmp_path), config=NodeConfig(), me=NodeId(bytes(32)), boot=1, listeners=[]
     )
     node.survived, node.jobs.jobs = lambda _of: nullcontext(), tuple
-    node.core.scheduler.views = node.jobs
+    node.core.scheduler.views, node.absences.sightings = node.jobs, {}
     return JournalService(node)
 
 
