@@ -202,6 +202,8 @@ def test_a_shot_has_one_row_which_mentions_older_jobs_that_have_a_problem_or_wor
         job("garden", 0, 5, state=JobState.PAUSED),
         job("attic", 0, 8, state=JobState.CANCELLED, superseded=True),
         job("attic", 24, 7),
+        job("roof", 24, -1),
+        job("roof", 7, -2, state=JobState.CANCELLED),
     )
 
     assert [(shot[0]["name"], *row_end(shot)) for shot in listed_shots(to_json(mesh_status(jobs=jobs)))] == [
@@ -210,6 +212,7 @@ def test_a_shot_has_one_row_which_mentions_older_jobs_that_have_a_problem_or_wor
         ("kitchen", "current, 1 failed", "ERROR"),
         ("kitchen", "current", "NONE"),
         ("attic", "cancelled", "NONE"),
+        ("roof", "current, 1 cancelled", "NONE"),
     ]
 
 
@@ -439,9 +442,9 @@ def scribble(scene: Path, text: str) -> list[str]:
 
 
 def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Path, farm: Farm) -> None:
-    note = tmp_path / "film/shots/one/note.txt"  # the pictures must not appear in its project
-    note.parent.mkdir(parents=True)
-    words, stages = scribble(note, "this"), dict[str, None]()
+    scene = tmp_path / "film/shots/one/note.txt"  # the pictures must not appear in its project
+    scene.parent.mkdir(parents=True)
+    words, stages = scribble(scene, "this"), dict[str, None]()
     ours, other = (
         History(str(tmp_path / "sent"), f"/{project}/note", "Scene") for project in ("ours", "other")
     )
@@ -460,7 +463,7 @@ def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Pa
     # What has not changed is not rendered again, and all else is.
     again = Sending(farm, "note", seventh, 7, str(tmp_path / "again"), earlier=[sending])
     assert ended(again.begin()).picture == sending.picture
-    scribble(note, "that")
+    scribble(scene, "that")
     changed = Sending(farm, "note", seventh, 7, str(tmp_path / "changed"), earlier=[sending])
     assert Path(ended(changed.begin()).picture).read_text() == "that is 0007"
 
@@ -487,7 +490,7 @@ def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Pa
     update = [*words, "--frames", "1-2", *output[2:], "--update"]
     current = ended(Animation(farm, "note", update).begin())
     assert (current.trouble, current.job, current.notes[0]) == ("", "", "up to date")
-    scribble(note, "new")
+    scribble(scene, "new")
     (tmp_path / "frames" / "a.04.txt").write_text("by hand")
     stale = ended(Animation(farm, "note", [*words, "--frames", "1-4", *output[2:], "--update"]).begin())
     assert (tmp_path / "frames" / "a.01.txt").read_text() == "new is 0001"
@@ -500,7 +503,7 @@ def test_where_no_mesh_runs_it_starts_one_and_the_first_frame_comes(tmp_path: Pa
     # What goes wrong is told as the program tells it, and as the renderer does.
     missing = ended(Sending(farm, "gone", [str(tmp_path / "gone.txt"), *words[1:]], 1, "x").begin())
     assert missing.trouble.startswith(f"There is no scene file {tmp_path}/gone.txt.")
-    failing = Sending(farm, "note", scribble(note, "fail"), 1, "x").begin()
+    failing = Sending(farm, "note", scribble(scene, "fail"), 1, "x").begin()
     assert "Unknown shader 'wood'" in ended(failing).trouble
 
 

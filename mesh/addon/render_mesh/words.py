@@ -248,7 +248,7 @@ def row_end(shot):
     newest, *older = shot
     text = f"{100 * newest['fraction']:.0f} %" if verdict_of(newest) == "running" else verdict_of(newest)
     problems = [verdict_of(job) for job in older if job_icon(job) == "ERROR"]
-    if verdicts := problems or [verdict_of(job) for job in older if job["state"] not in ENDED]:
+    if verdicts := problems or [verdict_of(job) for job in older if job["state"] != "done"]:
         text += f", {verdicts.count(verdicts[0])} {verdicts[0]}"
     return text, "ERROR" if problems else "NONE"
 
