@@ -57,6 +57,7 @@ class EndedRecord:
     forgotten: bool = False
     """Others said so, who have forgotten it."""
     tombstone: Tombstone | None = added(None, Feature.DELETE)
+    is_scene_evictable: bool = added(False)
 
 
 @dataclass(frozen=True, slots=True)

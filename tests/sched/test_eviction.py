@@ -10,6 +10,7 @@ from mesh.model.delivery import DeliveryState
 from mesh.model.features import SUPPORTED, Feature
 from mesh.model.ids import Boot, Digest, NodeId
 from mesh.model.inputs import Inputs
+from mesh.model.progressive import Progressive
 from mesh.model.traits import Traits
 from mesh.model.units import Unit
 from mesh.sched.config import SchedConfig
@@ -92,6 +93,32 @@ def test_a_second_result_of_a_delivered_frame_may_go_but_not_its_retake():
     desk.tell(RerenderFrames(desk.job, "1"))
     desk.learn(whole(1, THREE, epoch=desk.machine.views.rerenders(desk.job)[0].epoch))
     assert desk.allows(THREE) == []
+
+
+def test_an_undelivered_result_that_a_retake_replaces_goes_for_lack_of_room():
+    desk = Submitter(shot())
+    desk.tell(RerenderFrames(desk.job, "1"))
+    assert (desk.allows(ONE, TWO), desk.allows(ONE, TWO, shortage=10**9)) == ([], [ONE])
+
+
+def test_a_progressive_still_has_its_copies_and_a_result_to_confirm():
+    of = shot(frames=1, buckets=16, traits=Traits(samples=4), progressive=Progressive(step=4))
+    sums, picture = ResultFact(Unit(1, 0, 4), ONE, SIZE, 1.0), ResultFact(Unit(1, 4, 5), TWO, SIZE, 1.0, (B,))
+    desk = Submitter(of, Entry(result=sums), Entry(result=picture))
+    views = desk.machine.views
+    assert (list(views.ended_frames(desk.job)[0]), list(views.single_copies(desk.job))) == ([1], [])
+    assert [result.pixels for result in views.final_results(desk.job, 1)] == [TWO]
+    desk.deliver(TWO)
+    assert desk.allows(ONE, TWO) == [TWO]
+
+
+def test_a_node_corrects_a_lack_of_room_that_it_has_reported_in_an_earlier_run():
+    bench = Bench(boot=2)
+    bench.peer(A)
+    job = bench.offered(shot(), by=A)
+    bench.hear(A, LedgerDelta(job, (log_run(ME, Boot(1), 1, [Entry(has_room=False)]),), ()))
+    assert bench.machine.views.ledger_sum(job)[0] == 3, "its scene, the old entry and the correction"
+    assert not bench.machine.views.frame_ledger(job).facts.without_room
 
 
 def test_a_retake_that_the_submitter_has_not_heard_of_stays():
@@ -251,6 +278,21 @@ def test_an_evictable_copy_is_neither_pinned_nor_fetched_after_a_restart():
     again.peer(B)
     again.wait(60)
     assert not [one for one in again.effects if isinstance(one, Pin | Fetch) and one.root == ONE]
+
+
+def test_a_node_asks_about_the_scene_of_a_finished_job_only_until_it_is_released():
+    bench = Bench()
+    bench.tell(Start(0))
+    bench.peer(A)
+    job = bench.offered(of := shot(), by=A)
+    bench.hear(A, JobEdits(job, (Edit(EditName.CANCELLED, b"", 10_000, A, 1),)))
+    assert sent(bench.wait(2), EvictionRequest)[0].roots == (of.scene_root,)
+    assert Unpin(job, of.scene_root, expires=False) in bench.hear(A, EvictionAllowed(job, (of.scene_root,)))
+    again = Bench(boot=2)
+    again.tell(Restore(on_disk(bench.effects)))
+    again.tell(Start(0))
+    again.peer(A)
+    assert sent(again.wait(60), EvictionRequest) == []
 
 
 def test_an_answer_does_not_apply_to_a_newer_result_with_the_same_pixels():

@@ -23,7 +23,7 @@ MUTANTS = (
         "evicted-before-its-delivery",
         "sched/storage/eviction",
         "elif all(map(is_delivered, reversed(facts))):",
-        "else:",
+        "elif True:",
         f"{_EVICTION} -k small_disks",
     ),
     Mutant(

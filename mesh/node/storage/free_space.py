@@ -81,7 +81,7 @@ class FreeSpaceMonitor:
             store.ceiling = min(store.capacity, on_disk)
             if began > self._recent_since + _RECENT_SECONDS:
                 self._old_use, self._recent_use, self._recent_since = self._recent_use, store.tick(), began
-                self._walked = None if used > store.ceiling else self._walked
+                self._walked = None  # a scene's folder or a lease may have gone, which nothing else shows
             # Free space counts in steps of about 2 %, because other programs change it all the time.
             state = used, store.pin_changes, headroom, round(50 * math.log(max(1, free)))
             if state == self._walked or began < self._next_walk:

@@ -105,6 +105,7 @@ class Recovery:
         for record in records:
             if isinstance(record, EndedRecord):
                 job.end.restore(record.unix_ms, forgotten=record.forgotten)
+                job.stored.restore_ended(record)
         runs = [record for record in records if isinstance(record, LogRun)]
         for run in sorted(runs, key=lambda run: (run.author, run.boot, run.first)):
             self._recorder.restore(job, run)

@@ -134,7 +134,7 @@ def named_nodes(job: Job) -> set[NodeId]:
         *nodes_of(job),
         *failures.too_small,
         *failures.no_room,
-        *(job.stored.without_room or ()),
+        *job.stored.without_room,
         *excluded,
         *barred,
     }
@@ -144,7 +144,7 @@ def restriction(job: Job, peer: PeerInfo) -> Obstacle | None:
     """What would keep `peer` out even if it had the right release and renderer."""
     if peer.quarantined:
         return Obstacle.QUARANTINED
-    if peer.full or peer.node in (job.stored.without_room or ()):
+    if peer.full or peer.node in job.stored.without_room:
         return Obstacle.FULL
     nodes, tags = nodes_of(job), tags_of(job)
     if nodes and peer.node not in nodes:

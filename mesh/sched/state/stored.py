@@ -9,7 +9,7 @@ from enum import Enum
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.sched.state.parts import PartState
-from mesh.wire.records import CopyRecord, StoredRecord
+from mesh.wire.records import CopyRecord, EndedRecord, StoredRecord
 
 READING, COPYING = JobId(b"reading"), JobId(b"copying")
 """They stand for the job in the pins of a unit's inputs, and of copies that are being fetched. Those end with the process."""
@@ -104,9 +104,10 @@ class Stored:
     """On the submitter, the frames that count as written to the destination."""
     is_scene_evictable: bool = False
     eviction: EvictionState = field(default_factory=EvictionState)
-    without_room: Collection[NodeId] | None = None
-    """Those of `Facts.without_room` that are current. A node that no longer follows the ledger knows only about itself.
-    None until the job is first settled."""
+    without_room: Collection[NodeId] = ()
+    """Those of `Facts.without_room` that are current. A node that no longer follows the ledger knows only about itself."""
+    reported_room: tuple[bool, bool] | None = None
+    """Whether this node was without room at the last check, and whether the ledger said so afterwards."""
     unpublished: list[StoredRecord] = field(default_factory=list)
     """Rendered in an earlier life; to be copied and published soon after the start."""
     absence: Absence | None = None
@@ -144,6 +145,9 @@ class Stored:
     def restore(self, record: CopyRecord, others: tuple[NodeId, ...]) -> None:
         """Pixels that the disk has had since an earlier life."""
         self.put(record.pixels, Copy(record.size, others, record.is_evictable, record.is_delivered))
+
+    def restore_ended(self, record: EndedRecord) -> None:
+        self.is_scene_evictable = record.is_scene_evictable
 
     def take_up(self, record: StoredRecord) -> None:
         """A unit that an earlier life rendered and did not publish."""

@@ -96,7 +96,7 @@ class Availability:
         core, facts = self._core, job.facts
         if not core.follows(job) or job.cancelled:
             return False
-        if frame is not None and self._correct_holders(job, frame):
+        if frame is not None and frame in job.manifest.frames and self._correct_holders(job, frame):
             return True
         if core.config.away_seconds <= 0 and (frame is not None or not facts.holders.ever_lost):
             return False

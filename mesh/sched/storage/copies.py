@@ -28,6 +28,7 @@ from mesh.wire.ledger import Entry, HolderFact, names_of
 from mesh.wire.records import StoredRecord
 
 _TRIES = 3
+_REFUSAL_SECONDS = 60.0
 
 CopyKey = tuple[JobId, Digest]
 """A job and pixels of it."""
@@ -58,7 +59,7 @@ class Copies:
         """Copies that wait for one of the few places for requests."""
         self._out = 0
         self._refused: dict[tuple[JobId, NodeId], float] = {}
-        """Nodes that could not copy a result of a job, and until when they are not asked for the next."""
+        """Nodes that could not copy a result of a job, and when. Others are asked first for a while."""
         self._incoming: dict[Digest, dict[tuple[JobId, NodeId], CopyPixels]] = {}
         """Pixels that are being fetched to be held here too, and who asked for that: several may have rendered the same."""
 
@@ -140,8 +141,8 @@ class Copies:
             self.pump()
         else:
             now = self._core.now
-            self._refused = {one: until for one, until in self._refused.items() if until > now}
-            self._refused[job.id, sender] = now + self._core.config.settle_seconds
+            self._refused = {one: at for one, at in self._refused.items() if at + _REFUSAL_SECONDS > now}
+            self._refused[job.id, sender] = now
             self._enqueue(key)
 
     def look_for_late(self, job: Job) -> None:
@@ -228,13 +229,14 @@ class Copies:
         if len(pending.tried) >= _TRIES:
             return None
         not_these = {core.me, *pending.tried, *job.stored.copies[pixels].others}
-        not_these.update(
-            node for (of, node), until in self._refused.items() if of == job.id and until > core.now
-        )
+        refused = {node: core.now - at for (of, node), at in self._refused.items() if of == job.id}
+        not_these.update(node for node, age in refused.items() if age < core.config.settle_seconds)
         if job.submitter not in not_these and core.here(job.submitter):
             return job.submitter
         free = [node for node in core.possible_holders(job) if node not in not_these and core.here(node)]
-        chosen = rendezvous(pixels, core.peers.lasting(free) or free, 1)
+        free = core.peers.lasting(free) or free
+        free = [node for node in free if refused.get(node, _REFUSAL_SECONDS) >= _REFUSAL_SECONDS] or free
+        chosen = rendezvous(pixels, free, 1)
         return chosen[0] if chosen else None
 
     # --- the copier's side --------------------------------------------------------------------------

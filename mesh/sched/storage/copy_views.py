@@ -33,8 +33,12 @@ def unconfirmed_frames(job: Job, after: int) -> set[int]:
 
 def final_results(job: Job, frame: int) -> list[JobResult]:
     facts, layout = job.facts, job.layout
-    results = map(facts.result, filter(facts.counts, facts.results_of(layout.place(frame))))
-    return [result for result in results if not layout.has_last_step or result.unit.stop == layout.buckets]
+    indices = filter(facts.counts, facts.results_of(layout.place(frame)))
+    return [
+        facts.result(at)
+        for at in indices
+        if not layout.has_last_step or facts.results[at][1].unit.stop == layout.buckets
+    ]
 
 
 def single_copies(core: Core, job: Job) -> FrameSet:
@@ -44,10 +48,9 @@ def single_copies(core: Core, job: Job) -> FrameSet:
 
     def is_safe(frame: int) -> bool:
         place = layout.place(frame)
-        results = map(facts.result, filter(facts.counts, facts.results_of(place)))
-        safe = (
-            layout.covered_by(*layout.span(one.unit)) for one in results if len({*one.holders} - unsafe) > 1
-        )
+        results = (facts.results[index] for index in facts.results_of(place) if facts.counts(index))
+        copied = (fact for author, fact in results if len({*facts.holders.of(author, fact)} - unsafe) > 1)
+        safe = (layout.covered_by(*layout.span(fact.unit)) for fact in copied)
         return IntervalSet(safe).covers(*layout.bounds(place))
 
     if job.settled or not (core.knows_others or delivered.summary().frames):

@@ -155,10 +155,12 @@ class Eviction:
             if all(_is_piece(job, one) and is_finished(one.unit.frame, one.epoch) for one in facts):
                 yield root
             elif all(map(is_delivered, reversed(facts))):
-                if any(is_useful(one.unit.frame) for one in facts):
-                    if shortage <= 0:
-                        continue
-                    shortage -= facts[0].size
+                is_free = not any(is_useful(one.unit.frame) for one in facts)
+                if is_free or shortage > 0:
+                    shortage -= 0 if is_free else facts[0].size
+                    yield root
+            elif shortage > 0 and all(map(job.facts.is_replaced, facts)):  # or its retake could never start
+                shortage -= facts[0].size
                 yield root
 
     def _is_scene_surplus(self, job: Job, holder: NodeId) -> bool:
@@ -175,8 +177,10 @@ class Eviction:
 
 
 def _has_candidates(job: Job) -> bool:
-    """Nothing can be evicted of a job that has neither delivered frames nor pieces."""
-    return job.layout.has_last_step or job.edits.get(EditName.DELIVERED) is not None
+    """Nothing can be evicted of a job that has no delivered frames, pieces or replaced results."""
+    return (
+        job.layout.has_last_step or bool(job.facts.rerenders) or job.edits.get(EditName.DELIVERED) is not None
+    )
 
 
 def _is_piece(job: Job, fact: ResultFact) -> bool:

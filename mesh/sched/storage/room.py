@@ -44,17 +44,18 @@ class ResultRoom:
         need = max((self._need(job) for job in jobs if job.stored.largest and not job.ended), default=0)
         self.shortage = max(0, self._reserve + min(need, self._space) - (self._space - self._pinned))
         for job in jobs if was_short or self.shortage else ():
-            was_full = self._core.me in (job.stored.without_room or ())
+            was_full = self._core.me in job.stored.without_room
             if self._is_full(job) != was_full or (job.stored.pinned_bytes and not was_short):
                 self._core.touch(job)
 
     def update(self, job: Job) -> None:
-        core, before = self._core, job.stored.without_room
-        is_full, full = self._is_full(job), job.facts.without_room
-        if is_full != (core.me in (full if before is None else before)):
+        core, stored, is_full, full = self._core, job.stored, self._is_full(job), job.facts.without_room
+        # An entry may have no effect, if an earlier run of this node had a later boot number.
+        if is_full != (core.me in full) and stored.reported_room != (is_full, core.me in full):
             self._recorder.append(job, Entry(has_room=not is_full))
-            if not is_full:
-                self.on_freed()
+        if core.me in stored.without_room and not is_full:
+            self.on_freed()
+        stored.reported_room = is_full, core.me in full
         others = (node for node in full if node != core.me and core.follows(job))
         job.stored.without_room = dict.fromkeys((*others, core.me) if is_full else others)
 

@@ -32,6 +32,7 @@ from mesh.wire.effects import DropBlob, Fetch, Pin, RenderEnded, Unpin
 from mesh.wire.fields import MAX_SECONDS
 from mesh.wire.jobs import EditName
 from mesh.wire.ledger import Entry, SceneFact
+from mesh.wire.records import EndedRecord
 
 _HOLDERS = 16
 _AGAIN_SECONDS = 3.0
@@ -112,8 +113,10 @@ class Scenes:
 
     def make_evictable(self, job: Job) -> None:
         """The scene is likely to have a next version, so it stays in the cache like anything that was used recently."""
-        if job.ended:
+        if job.ended and job.end.unix_ms is not None:
             job.stored.is_scene_evictable = True
+            record = EndedRecord(job.end.unix_ms, job.end.forgotten, is_scene_evictable=True)
+            self._core.persist(job.id, ("ended",), record)
             roots = dict.fromkeys((job.manifest.scene_root, job.scene_root))
             self._core.out.extend(Unpin(job.id, root, expires=False) for root in roots)
 

@@ -52,8 +52,9 @@ class Confirmer:
 
     async def confirm(
         self, record: DeliveryRecord, frames: Collection[int], in_thread: InThread
-    ) -> dict[int, bool]:
-        """Check some of these written frames, and return whether each of those is confirmed. Raises DiskFault."""
+    ) -> dict[int, bool | None]:
+        """Check some of these written frames, and return whether each of those is confirmed, or None if its result is being fetched.
+        Raises DiskFault."""
         node, batch, size = self._node, dict[int, list[JobResult]](), 0
         for frame in islice(frames, _FRAMES_AT_ONCE):
             if size < _BYTES_AT_ONCE:
@@ -74,7 +75,7 @@ class Confirmer:
         for root in roots:
             node.disk.leases.end(root)
         confirmed = {result.unit.frame for result in found.confirmed}
-        return {frame: frame in confirmed for frame in batch if frame not in waiting}
+        return {frame: None if frame in waiting else frame in confirmed for frame in batch}
 
     def _check_all(
         self,
@@ -128,13 +129,23 @@ class Confirmer:
         delivered = DeliveredResult(
             head, [(real_file(path), file.size) for path, file in zip(places, table, strict=True)]
         )
-        if not (written := receipts_of(places)):
+        if not (every := receipts_of(places)):
+            # A file that all frames write holds only one of them, so the others cannot be read back.
+            is_own = all(
+                (one := receipts.own(path)) and one.job == record.job.hex() for path, _ in delivered.files
+            )
+            if is_own and all(starmap(_is_unchanged, written.items())):
+                found.add(result, written)
             return
+        written = every
         if not all(starmap(_is_unchanged, written.items())):
             if not delivered.matches(blocks):
                 return
             for path in written:
-                files.sync(Path(path))
+                with suppress(
+                    PermissionError
+                ):  # Windows needs the right to write, and the writer has synced it
+                    files.sync(Path(path))
         found.add(result, written)
         found.readable.append((result.pixels, delivered, blocks))
 

@@ -228,7 +228,7 @@ PackageWriter = Callable[[DeliveryRecord, Callable[[PackageOrder, str], Awaitabl
 """Writes a record's package, and reports its order and its progress meanwhile. Returns False if the folder holds another one."""
 
 InThread = Callable[[Callable[[], None]], Awaitable[None]]
-Confirm = Callable[[DeliveryRecord, Collection[int], InThread], Awaitable[dict[int, bool]]]
+Confirm = Callable[[DeliveryRecord, Collection[int], InThread], Awaitable[dict[int, bool | None]]]
 """See `Confirmer.confirm`."""
 
 

@@ -31,6 +31,7 @@ class FollowUp:
         self._failed: set[int] = set()
         self._pause, self._retry_at = _FIRST_RETRY, math.inf
         self._cursor = 0
+        self._last_checked = -math.inf
         self._announced = ""
         """The written frames that the scheduler knows of."""
         self._next_estimate: int | None = 1
@@ -51,14 +52,17 @@ class FollowUp:
             fresh |= self._failed
             self._failed, self._pause, self._retry_at = set(), 2 * self._pause, math.inf
         batch = sorted(filter(written.__contains__, self._unconfirmed | fresh))
-        self._unconfirmed, outcomes = set(), dict[int, bool]()
+        # Frames whose results are slow to arrive must not keep the others waiting.
+        batch.sort(key=lambda frame: frame <= self._last_checked)
+        self._unconfirmed, outcomes = set(), dict[int, bool | None]()
         try:
             if batch or record.written != self._announced:
                 outcomes = await self._confirm(record, batch, self._in_thread)
                 self._announced = record.written
         finally:
-            self._unconfirmed.update(frame for frame in batch if frame not in outcomes)
-        self._failed.update(frame for frame, is_confirmed in outcomes.items() if not is_confirmed)
+            self._unconfirmed.update(frame for frame in batch if outcomes.get(frame) is None)
+        self._last_checked = next(reversed(outcomes), self._last_checked)
+        self._failed.update(frame for frame, is_confirmed in outcomes.items() if is_confirmed is False)
         self._pause = _FIRST_RETRY if any(outcomes.values()) else self._pause
         if self._failed and self._pause < _LAST_RETRY:
             self._retry_at = min(self._retry_at, trio.current_time() + self._pause)
