@@ -123,8 +123,9 @@ class Client(ApiClient):
         from mesh.engines.protocol import Existing
         from mesh.jobs.results.client_delivery import ClientDelivery, is_destination
         from mesh.jobs.results.collection import Collector, FrameWritten
-        from mesh.jobs.results.destination import destination_of
+        from mesh.jobs.results.destination import check_spares_originals, destination_of
         from mesh.jobs.results.outputs import frames_to_write, parse_output, work_folder
+        from mesh.jobs.results.recipes import Records
         from mesh.model.look import Look
 
         while (page := self.results(job, 0)).picture is None and page.status.state not in ENDED:
@@ -133,6 +134,7 @@ class Client(ApiClient):
         existing = Existing.OVERWRITE if overwrite else Existing.REFUSE
         files = page.picture.files if page.picture else ()
         pattern = parse_output(str(output), status.name, (), status.frames_total, files)
+        check_spares_originals(Records(self.paths).recipe(status.job), pattern, parse_frames(status.frames))
         frames = frames_to_write(pattern, parse_frames(status.frames), existing)
         with work_folder(pattern) as work, WriterClient() as writer:
             collector = Collector(self, writer, status.job, frames, pattern, work, existing=existing)

@@ -34,6 +34,8 @@ STORED_FOLDER = ".mesh-files"
 """The folder of the tree for files that cannot have their own path there."""
 MAX_LISTED = 20_000
 """The most names in an inventory."""
+ABSENT_NOTICE = "\0absent "
+"""Starts a renderer's warning that is not shown. The rest is a path that the map `lacks`, for the job's recipe."""
 MAX_MAP_BYTES = 64 << 20
 _NAMED = 3
 
@@ -78,9 +80,12 @@ class FileMap:
     """The content of some folders, as digests of paths and names, which keep the names private."""
     mapped: dict[str, str] = field(default_factory=dict)
     """The prefixes by which the scene names drives, and shared volumes on other systems, each with the submitter's path."""
+    late: list[str] = field(default_factory=list)
+    """Files that were uploaded because a frame had looked for them. The key is left out if there are none."""
 
     def encode(self) -> bytes:
-        return json.dumps(asdict(self), sort_keys=True, separators=(",", ":")).encode()
+        keys = {key: value for key, value in asdict(self).items() if value or key != "late"}
+        return json.dumps(keys, sort_keys=True, separators=(",", ":")).encode()
 
     def lacks(self, path: str) -> bool:
         """Return whether the submitter is known to have no such file, or wants frames rendered without it."""
@@ -100,7 +105,7 @@ class FileMap:
 def decode_map(data: bytes) -> FileMap:
     """Decode a map that another node may have written. Keys of later releases are ignored. Raises BadFileMap."""
     try:
-        given = json.loads(data)
+        given = {"late": []} | json.loads(data)
         found = FileMap(**{one.name: given[one.name] for one in fields(FileMap) if one.name != "mapped"})
         found.mapped.update(given.get("mapped", {}))
         paths = (
@@ -111,7 +116,7 @@ def decode_map(data: bytes) -> FileMap:
             *found.aliases,
             *found.mapped.values(),
         )
-        lists = (found.absent, found.probed, *found.inventory.values())
+        lists = (found.absent, found.probed, found.late, *found.inventory.values())
         texts = (
             *found.stored.values(),
             *found.aliases.values(),
@@ -189,7 +194,7 @@ class TreeNames:
         self._folders.update(_parents(name.casefold()))
 
 
-def take_inventory(folders: Iterable[str]) -> dict[str, list[str]]:
+def take_inventory(folders: Iterable[str], *, recursive: bool = True) -> dict[str, list[str]]:
     """List these folders and those below them, nearest first, up to MAX_LISTED names. Links are not followed."""
     inventory: dict[str, list[str]] = {}
     queue, room = deque(folders), MAX_LISTED
@@ -206,7 +211,7 @@ def take_inventory(folders: Iterable[str]) -> dict[str, list[str]]:
         room -= len(entries)
         if room >= 0:
             inventory[key] = sorted(_digest(fold(entry.name)) for entry in entries)
-            visible = (entry for entry in entries if not entry.name.startswith("."))
+            visible = (entry for entry in entries if recursive and not entry.name.startswith("."))
             queue += sorted(entry.path for entry in visible if entry.is_dir(follow_symlinks=False))
     return inventory
 

@@ -18,6 +18,8 @@ class SceneAccess:
     """The folder that takes the place of its project, whatever `allow_outside` says."""
     origin: Path | None = None
     """The watched folder or checkout that it comes from, if it may also read outside that."""
+    checkout: Path | None = None
+    """The root of the working copy that it was checked out into. No file can be added from there later."""
 
     @property
     def foreign_folder(self) -> Path | None:

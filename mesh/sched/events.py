@@ -209,6 +209,8 @@ class ReportWarning:
 
     job: JobId
     text: str
+    is_absent_file: bool = False
+    """Whether `text` is only the path of a file that a renderer has looked for in vain. Users do not see those."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -154,6 +154,11 @@ class Views:
     def is_unlisted(self, job_id: JobId) -> bool:
         return self._core.jobs[job_id].edits.number(EditName.UNLISTED) == 1
 
+    def absent_files(self, job_id: JobId) -> Collection[str]:
+        """The paths that the job's renderers have looked for in vain. The collection only grows."""
+        job = self._core.jobs.get(job_id)
+        return job.facts.absent_files.keys() if job else ()
+
     def findings(self, job_id: JobId) -> SubmitterFindings:
         job = self._core.jobs[job_id]
         return findings_in(job.edits, job.submitter)

@@ -73,6 +73,9 @@ class Wishes:
             self._components.thief.look_again()
         elif isinstance(event, ev.ReplaceScene):
             self._replace_scene(job, event)
+        elif isinstance(event, ev.ReportWarning) and event.is_absent_file:
+            if job.facts.takes_absent_file(path := cut_to_bytes(event.text, 1000)):
+                self._components.recorder.append(job, Entry(absent_file=path))
         elif isinstance(event, ev.ReportWarning):
             self._warn(job, event.text)
         elif isinstance(event, ev.ReportThumbnail):

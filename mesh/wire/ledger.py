@@ -218,6 +218,8 @@ class Entry:
     worker: WorkerFact | None = added(None)
     has_room: bool | None = added(None)
     """The author has no disk space for more results of this job, or has some again."""
+    absent_file: Sentence = added("")
+    """A path on the submitter's machine that a renderer has looked for, and that the file map knows to be absent."""
 
 
 @dataclass(frozen=True, slots=True)

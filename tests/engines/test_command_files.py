@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from mesh.config.paths import Paths
 from mesh.engines.command import Command, Options
 from mesh.engines.command.process import frame_number
 from mesh.engines.command.scene_files import JobPlaces, ProgramObserver
@@ -14,8 +15,9 @@ from mesh.engines.command.templates import read_templates, write_template
 from mesh.engines.contract import Build, Scene
 from mesh.engines.file_map import MAP_FILE, FileMap, FilesNotUploaded
 from mesh.errors import MeshError
+from mesh.jobs.results.recipes import Input, JobRecipe, Records
 from mesh.model.traits import Picture
-from mesh.system import file_access
+from mesh.system import file_access, paths
 
 (TEMPLATE,) = read_templates({"a": {"run": ["povray", '+I"{scene}"'], "output": ".png"}}).values()
 
@@ -72,6 +74,19 @@ def test_a_file_in_a_granted_folder_is_not_missed(scene_with, tmp_path):
     with pytest.raises(FilesNotUploaded) as error:
         observer.check()
     assert error.value.paths == ("/film/cache2/c",)
+
+
+def test_only_absent_files_of_the_project_become_inputs(tmp_path):
+    film, job = tmp_path / "film", "a" * 64
+    records = Records(Paths(tmp_path, tmp_path / "data"))
+    left_out = Input("", str(film / "left-out"), "mark")
+    records.save(job, JobRecipe("a", inputs=(left_out,), scan={"probed_folder": str(film)}))
+
+    names = ("tint.inc", "left-out", "../outside", "a\0b")
+    records.add_absent(job, [f"{paths.portable(str(film))}/{name}" for name in names])
+
+    first, second = Records(Paths(tmp_path, tmp_path / "data")).recipe(job).inputs
+    assert (first, second.link, second.exists) == (left_out, str(film / "tint.inc"), False)
 
 
 def test_a_node_does_not_run_the_shipped_template_in_place_of_an_owners(scene_with):

@@ -11,6 +11,8 @@ from xml.etree import ElementTree
 
 import pytest
 
+from mesh.api.terms import JobTerms
+from mesh.config.settings import NodeConfig
 from mesh.config.volumes import Volume
 from mesh.control.submission import submit_when_complete
 from mesh.engines.command import Command, Options
@@ -22,10 +24,17 @@ from mesh.engines.contract import NoBuild, Wish
 from mesh.engines.file_map import COPIES_FILE
 from mesh.engines.options import pack
 from mesh.errors import MeshError
+from mesh.jobs.inputs.checkouts.working_copies import Checkout
+from mesh.jobs.planning.plan import InspectedScene
+from mesh.jobs.planning.targets import SceneTarget
+from mesh.jobs.planning.wishes import job_wish
+from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.options import guess_engine
 from mesh.jobs.submission import JobWish, pending_request, prepare
 from mesh.model.extensible import features_of
 from mesh.model.features import Feature
+from mesh.model.look import Look
+from mesh.model.provenance import SourceRevision
 
 OWN = {"run": ["sh", "{scene}"], "output": ".png"}
 
@@ -380,6 +389,43 @@ def test_a_list_for_ffmpeg_is_read_with_its_quoting():
     Path("a.ffconcat").write_text("\ufeff# file no.mp4\r\nfile a\\ b.mp4\r\nfile 'it'\\''s.mp4'\r\n", "utf-8")
 
     assert uploaded(prepared("a.ffconcat")) == ["a b.mp4", "it's.mp4"]
+
+
+def test_a_list_for_ffmpeg_can_be_rendered_without_a_missing_clip():
+    touch("b.mp4")
+    Path("a.ffconcat").write_text("file a.mp4\n duration 2\noption a b\nstream\nfile b.mp4\ninpoint 1")
+
+    plan = prepared("a.ffconcat", allow_missing=True).plan
+
+    text = json.loads(plan.generated[COPIES_FILE])[plan.file_map.scene]
+    assert text == f"stream\nfile '{DISK}{Path.cwd()}/b.mp4'\ninpoint 1"
+
+
+def test_a_scene_without_a_project_lists_only_its_own_folder(film, monkeypatch):
+    monkeypatch.setenv("HOME", str(film))
+    touch("room.pov", "diary.txt", "private/letter.txt")
+
+    file_map = prepared("room.pov").plan.file_map
+
+    assert file_map.project == file_map.scene
+    lacks = [file_map.lacks(f"{film}/{name}") for name in ("colors.inc", "diary.txt", "private/other.txt")]
+    assert lacks == [True, False, False]
+    assert b"diary" not in file_map.encode()
+
+
+def test_a_checkout_answers_every_probe_itself(film):
+    touch("room.pov", "../../../lib/tint.inc")
+    root = film.parents[2]
+    spec = JobSpec(("room.pov",), str(film))
+    scene = InspectedScene(
+        spec, SceneTarget(film / "room.pov"), Command(), None, JobTerms(), Look(), None, None
+    )
+    checkout = Checkout(root, SourceRevision("git", "film.git", "abc", ""))
+
+    file_map = prepare(job_wish(scene, NodeConfig(), checkout)).plan.file_map
+
+    asked = (film.parent / "x", root / "lib/x", root.parent / "x", root / "lib/tint.inc")
+    assert [file_map.lacks(str(path)) for path in asked] == [True, True, True, False]
 
 
 def test_a_copied_project_names_the_clips_that_it_takes_from_the_original(film):

@@ -6,6 +6,7 @@ A shell script stands in for melt. It writes the content of the project's first 
 from __future__ import annotations
 
 import json
+import struct
 from pathlib import Path
 
 import pytest
@@ -15,7 +16,10 @@ from mesh.config.watch import WatchConfig
 from mesh.jobs.inputs.job_files.reading import parse_job_file
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.model.status import JobState
+from mesh.services.watching.request import WatchRequest
 from mesh.services.watching.restrictions import refusals
+from mesh.services.watching.status import WatchState
+from mesh.services.watching.submission import submit_watched
 from mesh.system import sandbox
 from tests.integration.test_commands import mesh_command
 from tests.support.fake_service import free_port
@@ -43,6 +47,11 @@ output = ".txt"
 [engines.command.clock]
 run = ["sh", "{scene}", "{output}", "{folder}", "{first}-{last}"]
 output = ".txt"
+[engines.command.edit]
+run = ["cp", "{scene}", "{output}"]
+output = ".mp4"
+whole = true
+scan = true
 [engines.command.batch]
 run = ["sh", "{scene}", "{start}", "{end}", "{first}", "{last}"]
 output = ".txt"
@@ -256,6 +265,74 @@ def test_an_edit_never_replaces_its_own_clip(mesh, words):
     refusal = mesh(f"submit {words} -o .", succeeds=False)
 
     assert "cannot write its result there" in refusal and "Add --" not in refusal
+
+
+def test_collecting_an_edit_never_replaces_its_clip(mesh):
+    Path("holiday.mp4").write_text("take")
+    mesh("submit holiday.mp4 --engine command --template edit -o out")
+
+    for options in ("", "--overwrite --deliver"):
+        refusal = mesh(f"collect holiday.mp4 -o . {options}", succeeds=False)
+        assert "cannot write its result there" in refusal and "--overwrite" not in refusal
+
+
+CUT_OFF = struct.pack(">I4s8x", 100, b"mdat")
+
+
+@pytest.mark.parametrize(
+    ("clip", "options", "reason"),
+    [
+        (b"take", "--deliver", "cannot write its result there"),
+        (CUT_OFF, "--deliver --name other", "the end of"),
+    ],
+    ids=["own clip", "cut off"],
+)
+def test_an_edit_that_has_waited_for_its_files_is_checked_again(mesh, node, clip, options, reason):
+    name = "other.mp4" if "other" in options else "awaited.mp4"
+    mesh(
+        f"submit awaited.mp4 --engine command --template edit --wait-for-files --overwrite -o . --detach {options}"
+    )
+    Path("awaited.mp4").write_bytes(clip)
+
+    with node[1].connect() as client:
+        job = client.job(name).status.job
+        wait_for(client, lambda status: reason in job_in(status, job).waiting)
+        client.delete_jobs(job)
+
+    assert Path("awaited.mp4").read_bytes() == clip
+
+
+@pytest.mark.usefixtures("mesh")
+def test_a_watched_edit_waits_for_a_clip_that_is_being_copied(node):
+    config = WatchConfig(str(Path.cwd()), settle_seconds=0, allow_templates=("edit",))
+    text = b'file = "copied.mp4"\nengine = "command"\ntemplate = "edit"\noutput = "out"'
+    request = WatchRequest(config, str(Path.cwd() / "job.toml"), text, "ticket", ())
+    Path("copied.mp4").write_bytes(CUT_OFF)
+
+    status = submit_watched(request, node[1].paths)
+
+    assert status.state is WatchState.WAITING and "the end of" in status.errors[0]
+    Path("copied.mp4").write_bytes(CUT_OFF.ljust(100))
+    assert submit_watched(request, node[1].paths).state is WatchState.SUBMITTED
+
+
+def test_a_file_that_was_looked_for_in_vain_makes_a_shot_stale_by_appearing(mesh, node):
+    Path("tinted.sh").write_text('cat tint.inc never.inc >"$1" 2>/dev/null; echo done >>"$1"')
+    update = "submit tinted.sh --engine command --template plain -o out --update"
+    assert "tint.inc" not in mesh(update) + mesh("show tinted")
+    Path("unrelated.inc").touch()
+    assert "up to date" in mesh(update)
+    Path("tint.inc").write_text("red")
+
+    assert "tint.inc was added" in mesh(f"{update} --detach")
+
+    # Nothing is uploaded unasked. This template cannot serve the file, so its frame must not count as done.
+    with node[1].connect() as client:
+        job = client.job("tinted").status.job
+        wait_for(client, lambda status: "decide on" in job_in(status, job).waiting)
+        mesh("files tinted --upload tint.inc")
+        wait_for(client, lambda status: job_in(status, job).state is JobState.FAILED)
+        assert "set `relative_paths = true`" in client.job(job).failures[0]
 
 
 def test_an_update_keeps_the_animation_and_the_files_that_the_user_has_confirmed(mesh, node):

@@ -18,7 +18,7 @@ from mesh.cli.shared.printed import collect_command, note_if_stale
 from mesh.config.paths import Paths
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode
-from mesh.jobs.results.destination import destination_of
+from mesh.jobs.results.destination import check_spares_originals, destination_of
 from mesh.jobs.results.outputs import Format, OutputPattern, frames_to_write, parse_output
 from mesh.jobs.results.shortfall import ObsoleteFiles, absence_notes
 from mesh.jobs.spec.parts import check_look, existing_of, look_of
@@ -79,6 +79,7 @@ def collect(
     from mesh.cli.following.reports import choose_report
     from mesh.jobs.results.client_delivery import is_destination, own_obsolete, report_present
     from mesh.jobs.results.collection import select_frames
+    from mesh.jobs.results.recipes import Records
 
     mistakes = slips()
     policy, look = Existing.SKIP, Look()
@@ -103,6 +104,7 @@ def collect(
                 pattern = replace(pattern, others=known.beside)
             if output is None:
                 _name_destination(status, pattern, destination.frames)
+            check_spares_originals(Records(Paths.locate()).recipe(status.job), pattern, chosen)
             missing = frames_to_write(pattern, chosen, policy)
     mistakes.tell()
 

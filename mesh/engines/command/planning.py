@@ -59,7 +59,9 @@ class ClipsMissing(MeshError):
 
 
 class ClipsCutOff(MeshError):
-    """{scene} cannot be rendered, because the end of {names} is missing. Finish or repeat the copy, and submit again."""
+    """{scene} cannot be rendered, because the end of {names} is missing. Finish or repeat the copy."""
+
+    kind = "ClipsCutOff"
 
 
 def plan_job(wish: Wish[Options]) -> Plan[Options]:
@@ -115,10 +117,12 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
     generated = {COPIES_FILE: json.dumps(scan.copies).encode()} if scan.copies else {}
     if scan.rate:
         generated[PLAYBACK_FILE] = encode_playback(Playback(scan.rate))
-    folders, outside = dict.fromkeys(map(os.path.dirname, (str(scene), *scan.files))), {}
-    if wish.access.confined_to is not None:  # nobody may be able to answer for its probes later
-        project = Path(os.path.abspath(wish.access.confined_to))
-        folders[str(project)], outside = None, nothing_outside(paths.portable(str(project)))
+    folders, inventory = dict.fromkeys(map(os.path.dirname, (str(scene), *scan.files))), {}
+    if root := wish.access.confined_to or wish.access.checkout:  # no node can answer for its probes later
+        project = Path(os.path.abspath(root))
+        folders[str(project)], inventory = None, nothing_outside(paths.portable(str(project)))
+    elif not is_inside(project, str(scene.parent)):
+        inventory = take_inventory([str(scene.parent)], recursive=False)
     return Plan(
         files,
         frames,
@@ -134,7 +138,7 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
             paths.portable(str(project)),
             stored=tree.stored,
             absent=list(map(paths.portable, missing)),
-            inventory=outside | take_inventory(one for one in folders if is_inside(project, one)),
+            inventory=inventory | take_inventory(one for one in folders if is_inside(project, one)),
         ),
         generated=generated,
         originals=(scene, *map(Path, scan.files)) if template.scan or template.whole else (),

@@ -116,6 +116,8 @@ class ProgramObserver:
         self._folder = f"{os.path.realpath(folder)}/"
         self._scratch = (f"{Path.cwd()}/",) if is_confined() else (self._folder,)
         self._missed: dict[str, None] = {}
+        self.absent: dict[str, None] = {}
+        """Files that the program has looked for, and that the submitter is known not to have."""
         self.refused: dict[str, None] = {}
         """Files and folders of this machine that the sandbox has kept the program from reading."""
 
@@ -144,9 +146,10 @@ class ProgramObserver:
                 self._opened[original] = serves or self._opened.get(original, False)
             return place if serves else None
         name = printable(original)
-        is_absent = _PROBES.search(name) or scene.map.lacks(original) or scene.map.lacks(name)
-        if counts and not is_absent and len(self._missed) < MAX_MISSES:
-            self._missed[name] = None
+        if counts and not _PROBES.search(name):
+            found = self.absent if scene.map.lacks(original) or scene.map.lacks(name) else self._missed
+            if len(found) < MAX_MISSES:
+                found[name] = None
         return None
 
     def may_serve(self, real_path: str) -> bool:

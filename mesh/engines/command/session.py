@@ -14,6 +14,7 @@ from mesh.engines.command.process import ProgramRun, frame_number
 from mesh.engines.command.scene_files import STEM, JobPlaces
 from mesh.engines.command.templates import BadArgument, Template, program_name, template_of
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
+from mesh.engines.file_map import ABSENT_NOTICE
 from mesh.engines.payloads.complete import is_complete
 from mesh.engines.sandbox.launch import is_confined
 from mesh.model.previews import IMAGE_EXTENSIONS
@@ -58,6 +59,8 @@ class CommandSession(Session):
         self._next: int | None = None
         """The frame that the running program finishes next."""
         self._warned: set[str] = set()
+        self._absences_sent = 0
+        """How many of the running program's absent files have been reported."""
         self._command(range(1, 2), Path())
 
     def render(self, unit: Unit, control: Control) -> Files:
@@ -87,6 +90,7 @@ class CommandSession(Session):
         folder = new_folder(self._scene.work)  # something that an earlier run started may still be writing
         command = self._command(frames, folder)
         self._run = ProgramRun(self._name, self._template, command, frames, folder, self._files)
+        self._absences_sent = 0
 
     def _collect(self, unit: Unit, control: Control) -> Files:
         run, self._next = self._run, None
@@ -105,12 +109,19 @@ class CommandSession(Session):
             if reason == str(error):
                 raise
             raise FailedHere(reason=reason) from error
+        late = set(self._files.map.late if self._files.map else ())
+        if unseen := [path for path in run.observer.not_found() if path in late]:
+            run.stop()  # the user has confirmed that the frame needs them
+            raise FailedHere(reason=relative_warning(self._name, unseen))
         self._next = unit.frame + 1 if unit.frame + 1 in run.frames else None
         self._warn(run, control)
         log = [run.log.popleft() for _ in range(len(run.log))]
         return Files(unit, tuple(files), "\n".join(log))
 
     def _warn(self, run: ProgramRun, control: Control) -> None:
+        for path in list(run.observer.absent)[self._absences_sent :]:
+            self._absences_sent += 1
+            control.warn(ABSENT_NOTICE + path)
         warnings = []
         if refused := run.observer.refused_data():
             warnings.append(refusal_warning(self._name, refused))

@@ -14,6 +14,7 @@ from mesh.engines.file_map import STORED_FOLDER, fold
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.kinds.movie.wish import BadMovie
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob
+from mesh.jobs.results.destination import ReplacesInput
 from mesh.jobs.results.outputs import Format, OutputPattern
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.versions import version_numbers, versions_of, without_versions
@@ -45,12 +46,6 @@ class ReadsOtherVersion(MeshError):
     --after to keep that version."""
 
     kind = "ReadsOtherVersion"
-    exit_code = ExitCode.USAGE
-
-
-class ReplacesInput(MeshError):
-    """{name} reads {file}, so it cannot write its result there. Choose another place with {option}."""
-
     exit_code = ExitCode.USAGE
 
 

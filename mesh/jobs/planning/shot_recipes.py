@@ -14,7 +14,7 @@ from typing import Any
 
 from mesh.api.convert import Json, to_json
 from mesh.config.node_files import node_file_test
-from mesh.engines.contract import Engine
+from mesh.engines.contract import Engine, Plan
 from mesh.engines.file_map import is_temporary
 from mesh.engines.options import pack
 from mesh.engines.support.folders import walk_files
@@ -27,6 +27,7 @@ from mesh.jobs.spec.options import FIELDS
 from mesh.model.frames import format_frames
 from mesh.model.progressive import Progressive
 from mesh.model.traits import Picture
+from mesh.system import paths as system_paths
 from mesh.system.changes import change_times_ns
 
 
@@ -73,9 +74,19 @@ def shot_recipe(job: PlannedJob, records: Records) -> JobRecipe:
         "is_copy": scene.is_upload or spec.checks_out or scene.wish is None,
         "patterns": prepared.patterns or (),
         "surplus": _surplus(job, records, prepared.patterns or (), inputs, prepared.scanned_ns),
+        "originals": sorted({*map(os.path.realpath, plan.originals), *map(real_file, plan.originals)}),
+        "probed_folder": _probed_folder(plan),
     }
     options = result_options(prepared.engine, plan.options, plan.picture, prepared.terms.progressive)
     return JobRecipe(prepared.name, options, inputs, folder, scan=to_json(scan))
+
+
+def _probed_folder(plan: Plan[Any]) -> str:
+    """The folder in which a renderer's failed look-ups count as inputs. A scene without a project has its own folder."""
+    if plan.file_map is None:
+        return ""
+    project = system_paths.native(plan.file_map.project)
+    return os.path.dirname(project) if plan.file_map.project == plan.file_map.scene else project
 
 
 def part_recipe(job: PlannedJob, output: Path, records: Records) -> JobRecipe:

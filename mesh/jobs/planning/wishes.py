@@ -89,6 +89,7 @@ def job_wish(scene: InspectedScene, config: NodeConfig, checkout: Checkout | Non
             terms, source=replace(checkout.source, path=file.relative_to(checkout.root).as_posix())
         )
         libraries = (*libraries, str(checkout.root))
+        wish = replace(wish, access=replace(wish.access, checkout=checkout.root))
     return JobWish(
         renderer,
         wish,

@@ -6,18 +6,40 @@ import os
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from mesh.engines.protocol import Existing
-from mesh.errors import MeshError
-from mesh.jobs.results.outputs import DEFAULT_FOLDER, Format
+from mesh.errors import ExitCode, MeshError
+from mesh.jobs.results.outputs import DEFAULT_FOLDER, Format, OutputPattern, name_key
 from mesh.model.delivery import Destination
 from mesh.model.look import Look
+
+if TYPE_CHECKING:
+    from mesh.jobs.results.recipes import JobRecipe
 
 
 class LeadsOutside(MeshError):
     """{path} leads outside {folder}, where this job must write its files. Choose a place inside, without links that leave it."""
 
     kind = "LeadsOutside"
+
+
+class ReplacesInput(MeshError):
+    """{name} reads {file}, so it cannot write its result there. Choose another place with {option}."""
+
+    exit_code = ExitCode.USAGE
+
+
+def check_spares_originals(recipe: JobRecipe | None, pattern: OutputPattern, frames: Sequence[int]) -> None:
+    """Raises ReplacesInput if one of these frames would replace a file of the job's `Plan.originals`."""
+    if recipe is None:
+        return
+    folder = name_key(os.path.realpath(pattern.folder))
+    for file in recipe.scan.get("originals", ()):
+        parent, name = os.path.split(file)
+        frame = pattern.frame_of(name) if name_key(parent) == folder else None
+        if frame is not None and (frame in frames or "#" not in pattern.stem):
+            raise ReplacesInput(name=recipe.name, file=file, option="-o")
 
 
 def check_within(output: Path, folder: str | Path) -> None:

@@ -29,6 +29,7 @@ from mesh.jobs.results.digests import Digests, mark_at
 from mesh.jobs.results.receipts import FileReceipt, Receipts
 from mesh.lazy.dataclasses import dataclass
 from mesh.system import files
+from mesh.system import paths as system_paths
 
 _DRAFT = "draft-"
 _KEY = re.compile(f"({_DRAFT})?[0-9a-f]{{64}}")
@@ -146,6 +147,22 @@ class Records:
             if recipe := self._file(job).read_if_intact():
                 merged = {one[:2]: one for one in (*recipe.inputs, *inputs)}
                 self._file(job).write(replace(recipe, inputs=tuple(merged.values())))
+
+    def add_absent(self, job: str, reported: Iterable[str]) -> None:
+        """Record portable paths that a renderer has looked for in vain, even if the files have appeared since. Raises OSError.
+
+        Any member can report a path, so only those count that lie in the folder which the planner has named.
+        """
+        recipe = self.recipe(job)
+        if recipe is None or not (folder := recipe.scan.get("probed_folder")):
+            return
+        known, found = {one.link or one.path for one in recipe.inputs}, []
+        for path in (os.path.normpath(system_paths.native(one)) for one in reported if "\0" not in one):
+            if path not in known and Path(path).is_relative_to(folder):
+                receipt = self.receipts.newest(real := os.path.realpath(path))
+                found.append(Input("", real, receipt_ms=receipt.unix_ms if receipt else 0, link=path))
+        if found:
+            self.update_inputs(job, found)
 
     def add_digests(self, job: str) -> None:
         """Raises OSError."""

@@ -17,6 +17,7 @@ from mesh.blocks.errors import BadRecipe, BlockAbsent, BlockCorrupt, DiskFault, 
 from mesh.blocks.split import FRAMES_FILE
 from mesh.config.aside import make_folder
 from mesh.engines.contract import Build
+from mesh.engines.file_map import ABSENT_NOTICE
 from mesh.engines.hosting.events import (
     EngineAsked,
     EngineDone,
@@ -329,6 +330,9 @@ class RenderExecutor:
                 return RenderProgress(running.job, running.unit, attempt, fraction)
             case EnginePreparing(attempt=attempt):
                 return RenderPreparing(running.job, running.unit, attempt)
+            case EngineWarned(sentence=sentence) if sentence.startswith(ABSENT_NOTICE):
+                path = sentence.removeprefix(ABSENT_NOTICE)
+                self._answer(ReportWarning(running.job, path, is_absent_file=True))
             case EngineWarned(sentence=sentence, of_unit=True):
                 self._answer(ReportWarning(running.job, sentence))
                 self._warn(running.job, sentence)

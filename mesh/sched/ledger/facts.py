@@ -43,6 +43,7 @@ from mesh.wire.ledger import (
 
 FIRST_LIFE = Boot(0)
 _MAX_WARNINGS = 20
+_MAX_ABSENT_FILES = 10_000
 
 
 @dataclass(slots=True)
@@ -87,6 +88,8 @@ class Facts:
         self._room_boots: dict[NodeId, Boot] = {}
         self.warnings: dict[str, NodeId] = {}
         """The first warnings of renderers, each with the node that reported it."""
+        self.absent_files: dict[str, None] = {}
+        """The first paths that renderers have looked for in vain. Any member may have named them."""
         self.thumbnails: list[tuple[NodeId, ThumbnailFact]] = []
         self.changed_frames = array("i")
         """Gains a frame whenever it may have become done or failed, or may have stopped being so."""
@@ -166,9 +169,14 @@ class Facts:
                 self.without_room[author] = None
         elif entry.thumbnail is not None:
             self.thumbnails.append((author, entry.thumbnail))
+        elif self.takes_absent_file(entry.absent_file):
+            self.absent_files[entry.absent_file] = None
         elif entry.warning.isprintable() and entry.warning and len(self.warnings) < _MAX_WARNINGS:
             self.warnings.setdefault(entry.warning, author)
         return change
+
+    def takes_absent_file(self, path: str) -> bool:
+        return bool(path) and path not in self.absent_files and len(self.absent_files) < _MAX_ABSENT_FILES
 
     def parts_of(self, node: NodeId) -> int:
         """Return the mask of the scene's parts that a node holds."""

@@ -20,6 +20,7 @@ from mesh.config.paths import Paths
 from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
 from mesh.jobs.results.collection import FrameWritten, select_frames
+from mesh.jobs.results.destination import check_spares_originals
 from mesh.jobs.results.outputs import disk_error, name_key
 from mesh.jobs.results.ownership import Owners, PendingWriter
 from mesh.jobs.results.recipes import Records
@@ -173,7 +174,7 @@ class Deliveries:
         """Sets or changes a job's destination. Frames whose files are missing there are written again.
 
         Raises NotSubmittedHere, BadDestination, BadOutput, OutputExists, UnwritableFolder, DestinationBusy,
-        OwnerNotRecorded, HomeUnwritable.
+        OwnerNotRecorded, HomeUnwritable, ReplacesInput.
         """
         view = self._host.view(job)
         if view.submitter != self._host.me and job not in self._deliverers:
@@ -182,6 +183,10 @@ class Deliveries:
             await self._restore_package(old, old.record.package)
             return
         record = await self._locate(job, view.manifest, destination)
+        pattern, frames = record.place.pattern, record.chosen(view.manifest.frames)
+        await in_own_thread(
+            lambda: check_spares_originals(self._depot.records().recipe(job.hex()), pattern, frames)
+        )
         async with self._changing.setdefault((job, name_key(record.place.real_folder)), trio.Lock()):
             await self._install(await self._prepare(await self._with_progress(record), view.manifest))
 

@@ -45,6 +45,8 @@ class VerdictTracker:
         self._due = set(self._traces)
         self._undigested: list[JobId] = []
         self._is_digesting = False
+        self._absences: dict[JobId, int] = {}
+        """How many of a job's absent files have been passed to its recipe."""
         self._tracing: dict[bool, trio.Lock] = defaultdict(trio.Lock)
         """By whether the jobs read a shared volume, which may hang."""
         self._rest_until = 0.0
@@ -85,6 +87,10 @@ class VerdictTracker:
         self._undigested.append(job)
         self._due.add(job)
 
+    async def _add_absent(self, job: JobId, paths: Iterable[str]) -> None:
+        with suppress(OSError):
+            await in_own_thread(partial(self._records().add_absent, job.hex(), paths))
+
     async def _digest(self) -> None:
         """Read the inputs of new jobs, so that a file that is only copied or touched later does not count as changed."""
         try:
@@ -123,6 +129,10 @@ class VerdictTracker:
         if self._undigested and not self._is_digesting:
             self._is_digesting = True
             nursery.start_soon(self._digest)
+        for job in self._traces:
+            if len(absent := self._views.absent_files(job)) > (known := self._absences.get(job, 0)):
+                self._absences[job] = len(absent)
+                nursery.start_soon(self._add_absent, job, list(absent)[known:])
         self.publish()
         if self._due and now >= self._rest_until:
             for on_share in (False, True):
@@ -167,6 +177,7 @@ class VerdictTracker:
             if self._views.manifest(job) is None:
                 if job not in self._due and found is not None:
                     del self._traces[job]
+                    self._absences.pop(job, None)
                 continue
             old, deliverer = self._views.findings(job), self._deliverers.get(job)
             cause, name = (old.cause, old.name) if found is None else self._cause(job, found)

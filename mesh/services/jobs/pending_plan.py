@@ -23,13 +23,18 @@ from mesh.engines.sandbox.launch import node_environment
 from mesh.errors import MeshError
 from mesh.jobs.files.extra import find_extra
 from mesh.jobs.planning.caller import Caller
-from mesh.jobs.planning.clashes import check_reads, inputs_being_replaced, newer_version_notes
+from mesh.jobs.planning.clashes import (
+    check_originals,
+    check_reads,
+    inputs_being_replaced,
+    newer_version_notes,
+)
 from mesh.jobs.planning.movies import plan_movie
 from mesh.jobs.planning.packages import with_package
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob, scene_notes
 from mesh.jobs.planning.submitting import attach_movie, attach_package, draft_recipe
 from mesh.jobs.planning.targets import SceneTarget
-from mesh.jobs.results.outputs import parse_output
+from mesh.jobs.results.outputs import DEFAULT_FOLDER, parse_output
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.recipes import Records
 from mesh.jobs.spec.job_spec import JobSpec
@@ -72,7 +77,7 @@ def plan_arrived(
 ) -> PlannedJob:
     """Its output was checked when it was submitted. `earlier` are the jobs that it comes after.
 
-    Raises ReadsOldFrames, ReadsOtherVersion, and every error of the scene or its movie.
+    Raises ReadsOldFrames, ReadsOtherVersion, ReplacesInput, and every error of the scene or its movie.
     """
     spec = (
         with_terms(JobSpec(detach=True), request.terms)
@@ -110,6 +115,9 @@ def plan_arrived(
     for error in inputs_being_replaced(scene, owners, partial(_progressing_jobs, paths)):
         raise error
     pattern = parse_output(spec.output, scene.name, (), len(scene.frames), scene.files)
+    if prepared.plan.originals:
+        output = destination.output if destination else spec.output or f"{request.folder}/{DEFAULT_FOLDER}"
+        check_originals(scene, parse_output(output, scene.name, (), len(scene.frames), scene.files))
     job = PlannedJob(scene, pattern, scene.frames, spec.output, request.terms.destination, notes=tuple(notes))
     caller = node_caller(config, paths, lambda _spec: ApiClient.connect(paths))
     return with_package(plan_movie(job, caller, scratch_folder), caller)

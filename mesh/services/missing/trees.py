@@ -57,6 +57,7 @@ async def extend_tree(
                 entries.append(TreeEntry(names.add(path), *await disk.put_file(Path(local))))
             except OSError as error:
                 raise CannotUpload(path=local, reason=error.strerror) from error
-    file_map = replace(old, stored=old.stored | names.stored, absent=[*old.absent, *absent])
+    late = [*old.late, *(path for path in files if path not in present)]
+    file_map = replace(old, stored=old.stored | names.stored, absent=[*old.absent, *absent], late=late)
     entries.append(TreeEntry(MAP_FILE, *await disk.put_bytes(file_map.encode())))
     return await disk.put_tree(tuple(entries))

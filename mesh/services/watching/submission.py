@@ -45,6 +45,8 @@ class StillWritten(MeshError):
 
 
 _TEMPORARY = (StillWritten.kind, FileChanged.kind, DiskFull.kind)
+_CUT_OFF = "ClipsCutOff"
+"""The kind of an engine's error about a file whose copy may still be under way."""
 
 
 class WatchedSubmission:
@@ -98,10 +100,10 @@ class WatchedSubmission:
 
     def _prepare(self, job: JobWish) -> Prepared:
         """Mark the scene as somebody else's, even if it may use files outside the folder."""
-        origin = Path(self._request.config.folder).expanduser()
-        if source := job.terms.source:  # the root of its checkout
-            origin = job.wish.scene.parents[source.path.count("/")]
-        return prepare(replace(job, wish=replace(job.wish, access=SceneAccess(origin=origin))))
+        checkout = job.wish.access.checkout
+        origin = checkout or Path(self._request.config.folder).expanduser()
+        access = SceneAccess(origin=origin, checkout=checkout)
+        return prepare(replace(job, wish=replace(job.wish, access=access)))
 
     def _status(
         self, state: WatchState, errors: Iterable[str], jobs: Sequence[WatchedJob] = ()
@@ -150,7 +152,10 @@ class WatchedSubmission:
         if not spec.checks_out:
             self._remember(spec.scenes)
             waits = waits or not all(scene.exists() for scene in spec.scenes)
-        placed = [self._place(entry, scene, mistakes) for scene in self._planner.inspect(spec, mistakes)]
+        scenes = self._planner.inspect(spec, mistakes)
+        problems = (problem for scene in scenes if scene.refused for problem in scene.refused.problems)
+        waits = waits or any(problem.kind == _CUT_OFF for problem in problems)
+        placed = [self._place(entry, scene, mistakes) for scene in scenes]
         self._expects_files |= waits and bool(mistakes)
         return [job for job in placed if job is not None]
 
