@@ -13,7 +13,7 @@ from mesh.engines.registry import TEST_GROUP
 class _PassSession(CommandSession):
     def render(self, unit, control):
         done = super().render(unit, control)
-        (frame,) = (self._scene.work / str(unit.frame)).glob("*.png")
+        (frame,) = (file.content for file in done.files if file.name == "*.png")
         return replace(done, files=(File(f"mask.{unit.frame:04}.png", frame.read_bytes()), *done.files))
 
 
