@@ -49,7 +49,7 @@ def test_a_job_on_a_full_disk_waits_and_goes_on_once_there_is_room(ada: Computer
         )
     # then the node says so to whoever looks, and what its job waits for
     assert "no room on its disk" in ada.does("mesh nodes")
-    assert "the job continues when one does" in ada.does("mesh show scene")
+    assert "ada has no disk space for more frames" in ada.does("mesh show scene")
     # and once there is room the job ends by itself, with every frame
     limit_disk(ada, resource.RLIM_INFINITY)
     ada.does("mesh collect scene -o frames")

@@ -111,6 +111,10 @@ class ProgramObserver:
         self._granted = tuple(
             f"{normalized(one)}/" for one in (*template.grants.read, *template.grants.write)
         )
+        self._script_folders = {
+            normalized(os.path.dirname(one)) for one in template.run if os.path.isabs(one)
+        }
+        """Interpreters list the folder of their script, which may lie in the project."""
         self._opened: dict[str, bool] = {}
         """Uploaded files that the program has looked for, each with whether it has found it."""
         self._folder = f"{os.path.realpath(folder)}/"
@@ -136,7 +140,8 @@ class ProgramObserver:
             elif not plain.startswith(self._scratch) and (
                 plain.startswith(f"{scene.map.project}/") or os.path.isfile(scene.place(plain))
             ):
-                original, counts = plain, not f"{plain}/".startswith(self._granted)
+                original = plain
+                counts = plain not in self._script_folders and not f"{plain}/".startswith(self._granted)
         if original is None or scene.map is None:
             if len(self.refused) < _MAX_REFUSED and os.access(path, os.F_OK):
                 self.refused[printable(plain)] = None

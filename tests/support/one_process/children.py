@@ -18,7 +18,7 @@ from unittest.mock import patch
 import trio
 
 from mesh.api.convert import to_json
-from mesh.engines import registry
+from mesh.engines import file_map, registry
 from mesh.engines.contract import Engine
 from mesh.engines.hosting.renderer import Renderer
 from mesh.engines.output import writer
@@ -126,7 +126,8 @@ def _upload_worker(_command, *, cwd: Path, **_options) -> Iterator[SimpleNamespa
     """See `worker.main`."""
 
     def work() -> int:
-        Path(ANSWER_FILE).write_text(json.dumps(to_json(worker._answer())))
+        with patch.object(file_map, "process_folder", lambda prefix: cwd / prefix):  # as in its sandbox
+            Path(ANSWER_FILE).write_text(json.dumps(to_json(worker._answer())))
         return 0
 
     yield SimpleNamespace(exited=partial(run_in_folder, cwd, work))
