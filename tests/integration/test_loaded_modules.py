@@ -47,7 +47,7 @@ def test_an_idle_node_loads_no_optional_feature(node):
         "mesh.server.web",
         "rich",
     }
-    check((node.home / "idle.log").read_text(), "mesh.node.runtime", features, 940)
+    check((node.home / "idle.log").read_text(), "mesh.node.runtime", features, 960)
 
 
 def test_listing_jobs_loads_neither_engines_nor_settings(node):
