@@ -147,18 +147,22 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
 
 
 def reads_frames(wish: Wish[Options]) -> bool:
-    template = known_templates(wish.settings).get(template_name(wish.options, wish.scene))
+    template = _template(wish)
     return template is not None and template.scan and not template.whole and has_frames(wish.scene)
 
 
 def has_clock(wish: Wish[Options]) -> bool:
-    template = known_templates(wish.settings).get(template_name(wish.options, wish.scene))
+    template = _template(wish)
     return template is not None and bool(_animation(template, (1,)))
 
 
 def movie_name(wish: Wish[Options]) -> str:
-    template = known_templates(wish.settings).get(template_name(wish.options, wish.scene))
+    template = _template(wish)
     return f"{wish.scene.stem[:90]}{template.output}" if template and template.whole else ""
+
+
+def _template(wish: Wish[Options]) -> Template | None:
+    return known_templates(wish.settings).get(template_name(wish.options, wish.scene))
 
 
 def _animation(template: Template, frames: tuple[int, ...]) -> str:

@@ -190,10 +190,10 @@ class Supplier:
         frames = {path: one.frame for one in reversed(current) for path in one.paths if path not in states}
         if frames and (source := self._source(view)):
             # A template's program may be anything, so only the user can confirm what it asks for.
-            trusted = () if runs_template(view.manifest.engine) else current
-            own = {path for one in trusted if one.node == self._node.me for path in one.paths}
             if runs_template(view.manifest.engine):
                 own = await confirmed_before(self._node, view, frames)
+            else:
+                own = {path for one in current if one.node == self._node.me for path in one.paths}
             if await self._answer(view, source, frames, own):
                 return
         if len(current) < len(view.missing):
