@@ -17,6 +17,7 @@ from mesh.jobs.planning.plan import InspectedScene, PlannedJob
 from mesh.jobs.results.destination import ReplacesInput
 from mesh.jobs.results.outputs import Format, OutputPattern
 from mesh.jobs.results.ownership import Owners
+from mesh.jobs.results.receipts import real_file
 from mesh.jobs.results.versions import version_numbers, versions_of, without_versions
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import parse_frames
@@ -55,11 +56,7 @@ def check_originals(scene: InspectedScene, pattern: OutputPattern) -> None:
     movie = scene.spec.movie and os.path.realpath(scene.spec.movie)
     for file in scene.plan.originals if scene.plan else scene.late_originals:
         real = os.path.realpath(file)
-        if (
-            real == movie
-            or job.writes(real)
-            or job.writes(os.path.join(os.path.realpath(file.parent), file.name))
-        ):
+        if real == movie or job.writes(real) or job.writes(real_file(file)):
             raise ReplacesInput(
                 name=scene.target.file.name, file=file, option="--movie" if real == movie else "-o"
             )
