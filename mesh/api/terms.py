@@ -54,6 +54,10 @@ class JobTerms:
     """A time of day, or a date and time in ISO 8601. Without an offset, it is in the node's time zone."""
     recipe: str = ""
     """Names the record of the job's files and options that the planner has saved in the node's data folder."""
+    in_order: bool = False
+    """Queue the job behind its user's unfinished jobs of the same priority and category."""
+    queued_with: str = ""
+    """Any text. The user's jobs that share it, and have the same priority and category, run in the order of their submission."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,3 +81,5 @@ class JobChange:
     frame_timeout: float | None = None
     max_nodes: int | None = None
     start_at: str | None = None
+    first: bool = False
+    """Move the job to the front of its queue."""

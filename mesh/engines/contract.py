@@ -383,6 +383,8 @@ class Engine(ABC, Generic[Options]):
     """True if only child programs, and never the renderer process itself, run a scene's code. Programs started by
     `mesh.engines.support.programs.run` can then read their own `/proc/self`, which Blender and GPU drivers need.
     """
+    runs_side_by_side: ClassVar[bool] = False
+    """A node may start several of its sessions for one CPU job, if one leaves cores idle. That must need no further licence."""
     takes_snapshots: ClassVar[bool] = False
     """Its `plan` inspects `Wish.snapshot` in place of the scene file."""
     retraces: ClassVar[bool] = False

@@ -105,6 +105,8 @@ class Feature(IntEnum):
     """The node lets no claim of a dormant job expire, and compares its jobs by a checksum. No job needs this."""
     SHIPPED_TEMPLATES = 1 << 41
     """The node knows the templates that come with mesh, and the first and last frame of a template's animation."""
+    QUEUES = 1 << 44
+    """The node renders the jobs of a queue in their order (docs/design/queues.md). No job needs this."""
 
 
 SUPPORTED: int = sum(Feature)

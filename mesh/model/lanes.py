@@ -7,6 +7,9 @@ from collections.abc import Iterable
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.manifest import Manifest
 
+OPEN_JOBS = 2
+"""The scenes that a lane keeps open. The process that was not used for longest ends for another."""
+
 
 @dataclass(frozen=True, slots=True)
 class Lanes:

@@ -18,6 +18,7 @@ from mesh.model.live_status import LiveStatus
 from mesh.model.previews import LatestFrame
 from mesh.model.progressive import ProgressiveStatus
 from mesh.model.provenance import SourceRevision
+from mesh.model.queues import QueueStatus
 from mesh.model.transfer import TransferStatus
 from mesh.model.verdict import Verdict, judge
 from mesh.model.words import duration
@@ -367,6 +368,10 @@ class JobStatus:
     """A newer version has some of the same frames."""
     verdict_ms: int = 0
     """If the submitting machine is off, when it last reported on the job. Otherwise 0."""
+    queue: QueueStatus | None = None
+    """Set while the job is in a queue with others."""
+    awaits_turn: bool = False
+    """`waiting` only says that other jobs go first, so the job needs no attention."""
 
     DERIVED_FIELDS = ("verdict", "verdict_reason", "folded")
 
@@ -379,13 +384,25 @@ class JobStatus:
         return judge((self.movie or self).state, self)[1]
 
     @property
+    def seconds_left(self) -> float | None:
+        """The estimated time until the job ends, including its wait in a queue."""
+        return self.queue.seconds_left if self.queue and self.queue.place > 1 else self.eta_seconds
+
+    @property
+    def is_queued(self) -> bool:
+        """Whether it waits for nothing but the jobs ahead in its queue."""
+        return self.awaits_turn and self.queue is not None and self.queue.waits
+
+    @property
     def folded(self) -> bool:
         """Whether lists for people leave the job out in favour of a newer version."""
         return self.superseded and (self.movie or self).state in ENDED and self.delivery not in UNDER_WAY
 
-    def command(self, action: str) -> str:
+    def command(self, action: str, options: str = "") -> str:
         """The command that applies `action` to the job, and the node to run it on if this one may not."""
-        return f"mesh {action} {self.short}" + (f" (on {self.steered_on})" if self.steered_on else "")
+        return f"mesh {action} {self.short} {options}".strip() + (
+            f" (on {self.steered_on})" if self.steered_on else ""
+        )
 
     @property
     def sample_rows(self) -> list[tuple[str, ...]]:

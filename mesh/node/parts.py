@@ -246,6 +246,7 @@ class NodeParts(ABC):
             room=self._stores.room,
             earlier=EarlierResults(self.me, self.disk, self.blob_waiters, self.core.scheduler.reuse_advice),
         )
+        self.rendering.counts.fixed = self.config.frames_at_once
         traffic = RelayTraffic(self._rate_with_other_sites, lambda: self._transport.flows)
         self._announcer = Announcer(
             self.presence,

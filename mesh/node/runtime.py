@@ -194,6 +194,8 @@ class Node(NodeParts):
             await trio.sleep(1)
             with self._internal_errors.survived(timeouts):
                 timeouts.tick(self.rendering.host.lanes)
+            with self._internal_errors.survived(self.rendering):
+                self.rendering.count_renderers(self.jobs.frames_ahead)
             if second % KEYS_SECONDS == 1 and self.local_member.look_at_keys():
                 self.revision.bump()
             if second == MEETING_SECONDS and not self.identity.is_pool_worker:  # a worker has no journal

@@ -159,6 +159,16 @@ class SetCapacity:
 
 
 @dataclass(frozen=True, slots=True)
+class SetRenderers:
+    """The processor, or each graphics card, now renders `count` frames of a job at once. Surplus units start again later."""
+
+    job: JobId
+    count: int
+    restart: bool = False
+    """All running units start again, because their renderers have too many threads."""
+
+
+@dataclass(frozen=True, slots=True)
 class ActOnJob:
     """Write one register of a job, from any node with the right: the node has checked that."""
 

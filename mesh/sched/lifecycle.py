@@ -176,6 +176,7 @@ class Lifecycle:
         self._sources.forget(job)
         del core.jobs[job.id]
         core.awake.pop(job.id, None)
+        core.renderers.pop(job.id, None)
         core.allowance.free(job)
         core.touched.pop(job.id, None)
         core.out.append(Unpin(job.id))

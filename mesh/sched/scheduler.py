@@ -74,6 +74,7 @@ SchedEvent = (
     | ev.PeerVanished
     | ev.Removed
     | ev.SetCapacity
+    | ev.SetRenderers
     | ev.ActOnJob
     | ev.RetryJob
     | ev.RerenderFrames
@@ -323,6 +324,8 @@ class Scheduler:
                 | ev.ResultsDelivered()
             ):
                 self._wishes.hear(event)
+            case ev.SetRenderers():
+                self._components.runner.set_renderers(event)
             case ev.DiskDamaged():
                 core.wake((Alarm.SCRUB,), core.now + core.config.settle_seconds)
             case ev.DiskRoom(free):

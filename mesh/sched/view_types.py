@@ -13,6 +13,7 @@ from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
 from mesh.model.progressive import Progressive, StillStage, StopReason
 from mesh.model.provenance import SourceRevision
+from mesh.model.queues import QueueStatus
 from mesh.model.reuse import ReuseSummary
 from mesh.model.status import JobState
 from mesh.model.units import Unit
@@ -268,3 +269,7 @@ class JobView:
     still: StillView | None = None
     controls: JobControls = NO_CONTROLS
     scouting: ScoutStatus | None = None
+    queue: QueueStatus | None = None
+    queued_with: str = ""
+    """This and the next are as in `JobTerms`."""
+    in_order: bool = False

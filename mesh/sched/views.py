@@ -15,8 +15,9 @@ from mesh.model.rerenders import Rerender
 from mesh.model.reuse import is_copy
 from mesh.sched.eligibility import NodeGroup, node_groups
 from mesh.sched.events import PeerInfo
+from mesh.sched.fairness.blockers import Blockers
+from mesh.sched.fairness.forecast import frames_left
 from mesh.sched.fairness.lending import LiveShare, live_share
-from mesh.sched.fairness.queue import Queue
 from mesh.sched.fairness.ranking import is_done, waits_for
 from mesh.sched.frame_ledger import FrameLedger
 from mesh.sched.frame_views import frame_views
@@ -71,7 +72,7 @@ class Views:
     def __init__(self, core: Callable[[], Core]) -> None:
         """`core` is another one after a scheduler has begun anew."""
         self._find_core = core
-        self._queue = Queue(core())
+        self._known_blockers = Blockers(core())
         self._graph = JobGraph(core())
 
     @property
@@ -84,10 +85,11 @@ class Views:
             self._graph = JobGraph(self._core)
         return self._graph
 
-    def _before(self, job: Job) -> QueueView:
-        if not self._queue.is_of(self._core):
-            self._queue = Queue(self._core)
-        return self._queue.before(job)
+    @property
+    def _blockers(self) -> Blockers:
+        if not self._known_blockers.is_of(self._core):
+            self._known_blockers = Blockers(self._core)
+        return self._known_blockers
 
     def jobs(self, engine: str = "") -> tuple[JobId, ...]:
         """All jobs, or those of one engine, newest first."""
@@ -396,7 +398,7 @@ class Views:
         whole_frames = facts.frames_done if follows else done // job.layout.buckets
         if job.settled:
             done, whole_frames = job.layout.total, len(job.manifest.frames)
-        ended = ended_ms(job)
+        ended, queued = ended_ms(job), job.edits.get(EditName.QUEUE)
         holders = [
             node for node in facts.scene_holders if node != job.submitter and node not in job.logs.workers
         ]
@@ -471,6 +473,9 @@ class Views:
             warnings=tuple(facts.warnings.items()),
             controls=job.controls,
             scouting=scout_status(core, job),
+            queue=self._blockers.queue(job),
+            queued_with="".join(queued.words) if queued else "",
+            in_order=bool(queued and queued.number),
         )
 
     def _waits(self, job: Job) -> WaitView:
@@ -535,7 +540,7 @@ class Views:
             if Obstacle.FULL in kept_out
             else (),
             source=inputs.job if inputs and not self._is_readable(inputs.job) else None,
-            behind=self._before(job) if free else QueueView(),
+            behind=self._blockers.before(job) if free else QueueView(),
         )
 
     def _is_readable(self, job_id: JobId) -> bool:
@@ -589,6 +594,14 @@ class Views:
         return next(
             (job.controls.frame_timeout for job in self._core.jobs.values() if attempt in job.work.runs), 0
         )
+
+    def frames_ahead(self, job_id: JobId) -> float:
+        """Estimate how many more frames of a job this node will render."""
+        job = self._core.jobs.get(job_id)
+        if job is None:
+            return 0.0
+        nodes = 1 + len(self._core.other_able(job))
+        return frames_left(job) / min(nodes, job.controls.max_nodes or nodes)
 
     def awaits_copies(self) -> bool:
         """Return whether a result is only on this node, and therefore does not count yet."""

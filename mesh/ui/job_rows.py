@@ -44,6 +44,24 @@ def state_word(job: JobStatus) -> str:
     return job.verdict if job.verdict in (Verdict.OUTDATED, Verdict.RESUBMITTED) else job.state.value
 
 
+def state_cell(job: JobStatus) -> str:
+    """Like `state_word`, with the job's place if it is queued."""
+    word = state_word(job)
+    return job.queue.label if job.queue and job.is_queued and word == job.state.value else word
+
+
+def queue_end(job: JobStatus) -> str:
+    if job.queue is None or job.queue.queue_seconds_left is None:
+        return ""
+    return f"the queue of {job.queue.length} jobs ends in about {duration(job.queue.queue_seconds_left)}"
+
+
+def queue_note(job: JobStatus) -> str:
+    """When a queue ends, for its first job only."""
+    is_first = job.queue is not None and job.queue.first == job.job
+    return f"{job.name} goes first, and {queue_end(job)}." if is_first and queue_end(job) else ""
+
+
 def why_outdated(job: JobStatus) -> str:
     """Empty also if that no longer matters, because the job was replaced or cancelled."""
     return job.outdated if job.verdict_reason == job.outdated else ""

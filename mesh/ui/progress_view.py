@@ -64,8 +64,8 @@ def render_progress(
 
 def _left(job: JobStatus) -> str:
     """The remaining time, or the elapsed time if there is no estimate."""
-    if job.eta_seconds is not None:
-        return f"{duration(job.eta_seconds)} left"
+    if job.seconds_left is not None:
+        return f"{duration(job.seconds_left)} left"
     return f"{duration(job.elapsed_seconds)} so far"
 
 

@@ -32,7 +32,8 @@ from mesh.ui.job_rows import (
     machines_cell,
     machines_note,
     name_cells,
-    state_word,
+    queue_note,
+    state_cell,
     why_outdated,
 )
 from mesh.ui.live_lines import live_lines
@@ -171,14 +172,14 @@ def _reasons(jobs: Sequence[JobStatus], width: int, most: int | None) -> list[st
 
 
 def _reason(job: JobStatus) -> str:
-    if job.waiting:
+    if job.waiting and not job.is_queued:
         return ". ".join(filter(None, (f"{job.name} is waiting: {job.waiting}", machines_note(job))))
     if job.delivery_waiting:
         return f"{job.name} is not delivered yet: {job.delivery_waiting}"
     if why_outdated(job):
         return f"{job.name} is outdated: {job.outdated}"
     notes = ". ".join(filter(None, (job.reuse_summary, machines_note(job))))
-    return notes and f"{job.name}: {notes}"
+    return f"{job.name}: {notes}" if notes else queue_note(job)
 
 
 def _by_interest(nodes: Sequence[NodeStatus]) -> list[NodeStatus]:
@@ -336,7 +337,7 @@ def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0, selected:
         if width >= _WIDEST:
             cells.append(f"{job.usage:.1f}" if job.usage > 0 else "")
         cells += [machines_cell(job)] * with_machines
-        cells += [Text(state_word(job), style)]
+        cells += [Text(state_cell(job), style)]
         if narrow:
             cells += [percent(job.fraction)]
         else:
@@ -344,7 +345,7 @@ def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0, selected:
                 bar(job.fraction, 20 if wide else 6 if delivers else 12, style), " ", percent(job.fraction)
             )
             delivered = [Text(delivered_cell(job), delivered_style(job))] if delivers else []
-            cells += [done, frames, *delivered, duration(job.eta_seconds)]
+            cells += [done, frames, *delivered, duration(job.seconds_left)]
         table.add_row(*cells, style="reverse" if job.job == selected else None)
     return _with_rest(widened(table, width), hidden, "job")
 

@@ -96,6 +96,8 @@ class RenderEnded:
     seconds: float = 0.0
     load_seconds: float = 0.0
     """For the first unit after the scene was opened: the time spent unpacking and opening it."""
+    preparing_seconds: float = 0.0
+    """The part of `seconds` before the first sample."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -68,6 +68,9 @@ class EditName(OpenEnum):
     MAX_NODES = "max-nodes", Feature.JOB_CONTROLS  # number
     START_AT = "start-at", Feature.JOB_CONTROLS  # words: the Unix time in milliseconds; none for no wait
     VERDICT = "verdict", Feature.VERDICTS  # see `mesh/sched/ledger/verdict.py`
+    # words: the name of its request, if that has several jobs; number: 1 to wait for all of its user's earlier jobs
+    QUEUE = "queue", Feature.QUEUES
+    FIRST = "first", Feature.QUEUES  # nothing: the job with the newest write is the first of its queue
 
 
 REVIVING = (EditName.RETRY, EditName.RERENDER, EditName.CONTINUE)
@@ -88,6 +91,7 @@ BOOKKEEPING = frozenset(
         EditName.OUTDATED,
         EditName.OVERWRITTEN,
         EditName.VERDICT,
+        EditName.QUEUE,
     }
 )
 """The registers that nodes write by themselves. They are not part of a job's history."""

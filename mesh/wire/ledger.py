@@ -283,6 +283,8 @@ class ClaimSet:
     activities: Annotated[tuple[Activity, ...], AtMost(16)] = ()
     seat: Counter = added(0, Feature.JOB_CONTROLS)
     """The number of the node's seat in a job with a machine limit, or 0."""
+    lanes: Annotated[int, Range(1, 4096)] = added(1)
+    """The units that it renders at once, each at `speed`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,7 +14,7 @@ from mesh.engines.blender.builds import Found, _offered
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.contract import Build
 from mesh.engines.hosting.events import EngineDone, EngineWarned
-from mesh.engines.hosting.hosts import EngineHosts
+from mesh.engines.hosting.hosts import EngineHosts, Sharing
 from mesh.engines.options import pack
 from mesh.model.lanes import places_for
 from mesh.model.manifest import Manifest
@@ -99,3 +99,38 @@ def test_what_is_rendered_at_once_depends_on_the_job_and_on_who_owns_the_cards(t
     assert lanes(replace(job(), traits=Traits(in_order=True))) == 0, "its frames come out of each other"
     assert lanes(job(), devices=["cuda:1"]) == 0
     assert lanes(job(), together=True) == 0
+
+
+def test_renderers_that_share_the_processor_divide_its_threads_and_end_for_the_next_job(
+    tmp_path: Path,
+) -> None:
+    (tmp_path / "shot.blend").write_text(json.dumps({"threads": "told"}))
+    on_cpu = replace(job((1, 2, 3, 4)), needs=(), options=pack(Options()))
+
+    async def body(hosts: EngineHosts, listener: Listener) -> None:
+        async def threads(*frames: int) -> list[bytes]:
+            for frame in frames:
+                sharing = Sharing(len(frames), len(frames))
+                hosts.render(Attempt(frame), on_cpu, Unit(frame, 0, 1), tmp_path, sharing=sharing)
+            assert sum(host.busy for host in hosts.lanes) == len(frames)
+            return [(await listener.next()).payload.split()[-2] for _ in frames]
+
+        assert [await threads(1), await threads(2, 3), await threads(4)] == [[b"2"], [b"1", b"1"], [b"2"]]
+        assert hosts.lanes[1].pid is None
+
+    with_cards(tmp_path, body)
+
+
+def test_large_frames_that_are_packed_beside_the_next_one_arrive_whole_and_in_order(tmp_path: Path) -> None:
+    (tmp_path / "shot.blend").write_text(json.dumps({"1": "large", "2": "large", "3": "fail"}))
+    on_cpu = replace(job(), needs=(), options=pack(Options()))
+
+    async def body(hosts: EngineHosts, listener: Listener) -> None:
+        for frame in on_cpu.frames:
+            hosts.render(Attempt(frame), on_cpu, Unit(frame, 0, 1), tmp_path)
+        for digit in (b"1", b"2"):
+            assert (await listener.next()).payload.read_bytes().endswith(b".png" + digit * 9_000_000)
+        assert "out of memory" in (await listener.next()).reason
+        assert [one.attempt for one in listener.progress if one.fraction == 1] == [1, 2]
+
+    with_cards(tmp_path, body)

@@ -27,6 +27,7 @@ from mesh.model.units import Unit
 from mesh.node.rendering.executor import RenderExecutor
 from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.free_space import FreeSpaceMonitor
+from mesh.sched.events import SetRenderers
 from mesh.system import files
 from mesh.wire.effects import Attempt, Render, RenderFailed, RenderPreparing, Together
 from tests.support.engine_lab import hears, sleeping_job
@@ -160,7 +161,7 @@ def test_the_renderer_gets_the_deadline_of_a_progressive_still(tmp_path: Path, m
 
     async def main() -> None:
         made = rendering(tmp_path, [])
-        monkeypatch.setattr(made.host, "render", lambda *arguments: asked.append(arguments[-1]))
+        monkeypatch.setattr(made.host, "render", lambda *arguments: asked.append(arguments[-2]))
         async with trio.open_nursery() as made._nursery:
             made.render(Render(JOB, still, UNIT, Attempt(1), NodeId(bytes(32)), seconds=10.0, time_left=7.0))
 
@@ -189,3 +190,25 @@ def test_an_internal_error_fails_only_the_attempt(tmp_path: Path) -> None:
     (failed,) = heard(tmp_path, wrong=KeyError())
     assert isinstance(failed, RenderFailed) and failed.retryable
     assert failed.reason.startswith("internal error: KeyError in ")
+
+
+def test_a_frame_that_fails_beside_others_is_rendered_again_alone_and_does_not_count(tmp_path: Path) -> None:
+    events: list[object] = []
+
+    async def main() -> None:
+        made, job = rendering(tmp_path, events), replace(sleeping_job(), engine="builtin", frames=(1, 2))
+        made.counts.fixed = made.host.threads = 2
+        async with trio.open_nursery() as made._nursery:
+            for attempt in (1, 2):
+                made.render(Render(JOB, job, UNIT, Attempt(attempt), NodeId(bytes(32))))
+                await trio.testing.wait_all_tasks_blocked()
+                hears(made.host._hosts[0], Failed(attempt, "too large", needs=7))
+
+    trio.run(main)
+    beside, alone = [event for event in events if isinstance(event, Together | RenderFailed)]
+    assert (beside.events[0].unstored, beside.events[0].unit_needs, beside.events[1]) == (
+        True,
+        0,
+        SetRenderers(JOB, 1),
+    )
+    assert (alone.unstored, alone.unit_needs) == (False, 7)

@@ -9,7 +9,7 @@ from mesh.model.ids import Digest
 from mesh.model.lanes import Lanes
 from mesh.model.units import Unit
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import SetCapacity
+from mesh.sched.events import SetCapacity, SetRenderers
 from mesh.sched.ledger.logs import read
 from mesh.wire.copies import CopyPixels, PixelsCopied
 from mesh.wire.effects import (
@@ -124,6 +124,35 @@ def test_a_machine_with_two_cards_has_two_frames_of_a_job_at_once() -> None:
     assert not renders(bench.tell(rendered(second, 1.0)))
     (alone,) = renders(bench.tell(rendered(third, 1.0)))
     assert alone.job == other
+
+
+def with_three_renderers():
+    bench = Bench()
+    job = bench.submit(manifest("film", frames=30, buckets=1))
+    bench.tell(SetRenderers(job, 3))
+    assert [one.unit.frame for one in renders(bench.effects)] == [1, 2, 3]
+    return bench, job
+
+
+def stopped(effects):
+    return sorted(one.unit.frame for one in effects if isinstance(one, StopRender))
+
+
+def test_with_fewer_renderers_the_oldest_frame_continues_and_none_has_failed() -> None:
+    bench, job = with_three_renderers()
+    assert stopped(bench.tell(SetRenderers(job, 1))) == [2, 3]
+    (again,) = renders(bench.tell(rendered(renders(bench.effects)[0], 1.0)))
+    assert again.unit.frame == 2
+    assert not bench.machine.views.job(job).failures
+
+
+def test_a_single_frame_waits_for_one_frame_however_many_run() -> None:
+    bench, _ = with_three_renderers()
+    still = bench.submit(manifest("still", frames=1, buckets=1))
+    bench.wait(30)
+    assert stopped(bench.effects) == [2, 3]
+    (first,) = renders(bench.tell(rendered(renders(bench.effects)[0], 1.0)))
+    assert first.job == still
 
 
 # --- small results ------------------------------------------------------------------------------------------

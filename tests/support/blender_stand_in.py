@@ -70,6 +70,7 @@ for line in requests:
     if request["do"] == "load":
         scene, folder = json.loads(Path(given["file"]).read_text()), Path(given["folder"])
         cards = " ".join([*given["allowed"], *filter(opens, scene.get("reads", ())), *addon.get("marks", ())])
+        cards += f" on {{given['threads']}} threads" * ("threads" in scene)
         loads += 1
         if "only first" in scene and loads > 1:
             say(failed="Error: something is left of the file before")
@@ -97,6 +98,8 @@ for line in requests:
     folder.mkdir(parents=True, exist_ok=True)
     picture = folder / "frame.png"
     picture.write_text("" if act == "empty" else f"{{os.getpid()}} {{frame}} {{cards}}")
+    if act == "large":
+        picture.write_text(str(frame) * 9_000_000)
     memory = int(float(act) * 1e9) if act.replace(".", "").isdigit() else 10**8
     say(done={{"files": [] if act == "nothing" else [["*.png", str(picture)]], "memory": memory}})
 """

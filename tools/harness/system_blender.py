@@ -68,10 +68,10 @@ def blender_mesh(
         yield nodes
 
 
-def configure_blender(home: Path, blender: Path) -> None:
-    """Create the data folder of a node with one thread and this Blender."""
+def configure_blender(home: Path, blender: Path, threads: int = 1) -> None:
+    """Create the data folder of a node with this Blender."""
     home.mkdir(parents=True)
-    (home / "mesh.toml").write_text(f'threads = 1\n[engines.blender]\nprograms = ["{blender}"]\n')
+    (home / "mesh.toml").write_text(f'threads = {threads}\n[engines.blender]\nprograms = ["{blender}"]\n')
 
 
 def wait_for_blender(asked: NodeProcess, idle: str = "") -> None:

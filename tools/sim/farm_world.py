@@ -12,6 +12,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from mesh.model.ids import Digest, JobId, NodeId
+from mesh.model.lanes import OPEN_JOBS
 from mesh.model.manifest import Manifest
 from mesh.model.scene_parts import FileSelection, FrameRange, SceneParts
 from mesh.model.units import Unit
@@ -72,7 +73,11 @@ class FarmWorld:
     scene_too_large: Callable[[int], int] = lambda _host: 0
     """Bytes that a scene takes at least, where a host finds out that it has fewer; 0 where it has enough."""
     opening_seconds: Callable[[int], float] = lambda _host: 0.0
-    """How long an engine is at opening a scene, which it does once in a life; infinite where it hangs then."""
+    """How long an engine is at opening a scene, unless it is still open; infinite where it hangs then."""
+    open_scenes: int = OPEN_JOBS
+    """So many stay open on a host."""
+    loading: float = 0.0
+    """Seconds that all hosts have spent on opening scenes."""
     lies: Callable[[int, Unit], bool] = lambda _host, _unit: False
     """Whether a host makes false pixels of a unit."""
     last_step_seconds: float = 0.5
@@ -101,8 +106,8 @@ class FarmWorld:
     """Seconds all hosts have spent on each job."""
     split: dict[Digest, tuple[FrameRange, ...]] = field(default_factory=dict)
     """The scenes that are split. A disk has each part under the key of its selection."""
-    _opened: dict[tuple[int, int, Digest], float] = field(default_factory=dict)
-    """(host, life, scene) -> when it is open."""
+    _opened: dict[tuple[int, int], dict[Digest, float]] = field(default_factory=dict)
+    """By host and life: when each scene is open. The one that was used last comes last."""
     _engines: dict[int, dict[Attempt, Rendering]] = field(default_factory=dict)
     """What each host's engine has, in its order; it renders the first."""
     _written: dict[int, list[tuple[JobId, tuple[str, ...]]]] = field(default_factory=dict)
@@ -282,8 +287,14 @@ class FarmWorld:
         """Renders, once the scene is open; says until then that it works, unless it hangs."""
         effect = rendering.effect
         seconds = self.opening_seconds(host.place.index)
-        scene = (host.place.index, host.life, effect.manifest.scene_root)
-        left = self._opened.setdefault(scene, simulation.now + seconds) - simulation.now
+        scenes, scene = self._opened.setdefault((host.place.index, host.life), {}), effect.manifest.scene_root
+        if scene not in scenes:
+            rendering.load_seconds = seconds
+            self.loading += seconds
+        scenes[scene] = scenes.pop(scene, simulation.now + seconds)
+        if len(scenes) > self.open_scenes:
+            del scenes[next(iter(scenes))]
+        left = scenes[scene] - simulation.now
         if left == math.inf:
             return
         if left < _ROUNDING:
@@ -341,9 +352,11 @@ class FarmWorld:
         if not self._store(self.disk(host), pixels):
             self._end(simulation, host, rendering, full)
             return
-        seconds = simulation.now - rendering.began
+        seconds = simulation.now - rendering.began - rendering.load_seconds
         measured = seconds if effect.manifest.is_progressive else 0.0
-        simulation.deliver(host, RenderEnded(effect.job, unit, effect.attempt, size, measured))
+        simulation.deliver(
+            host, RenderEnded(effect.job, unit, effect.attempt, size, measured, rendering.load_seconds)
+        )
         self.disk(host).fresh = pixels
         lineage = self.lineage(host.place.index, effect)
         done = RenderDone(effect.job, unit, effect.attempt, pixels, size, seconds, block, lineage=lineage)

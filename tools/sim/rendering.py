@@ -16,6 +16,7 @@ class Rendering:
     """When it came to be rendered, or will."""
     done: int = 0
     """Buckets."""
+    load_seconds: float = 0.0
 
     @property
     def left(self) -> int:

@@ -138,6 +138,11 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
             "Their pixels may differ slightly"
         ),
     )
+    in_order: bpy.props.BoolProperty(
+        name="Queue Behind My Other Jobs",
+        description="Render Animation waits for your unfinished jobs of the same priority, instead of sharing the machines with them",
+        default=True,
+    )
     scout: bpy.props.IntProperty(
         name="Scout Frames",
         description="Render Animation renders this many frames, spread over the shot, and pauses until you resume it. 0 renders all",
@@ -174,6 +179,7 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
         controls = self.control_words("scout", "frame_timeout", "max_nodes", "start_at")
         controls += [f"--name={self.job_name.strip()}"] if self.job_name.strip() else []
         controls += ["--new-version"] if self.new_version else []
+        controls += ["--in-order"] if self.in_order else []
         return [*reuse, *controls, *["--mix-builds"] * self.mix_builds, *self.package_words(output)]
 
     def package_words(self, output):

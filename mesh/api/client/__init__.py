@@ -223,6 +223,8 @@ class ApiClient(
         for name in CONTROL_OPTIONS:
             if getattr(given, name, None) not in (None, getattr(unset, name)):
                 self.require_this_release(f"a job with --{name.replace('_', '-')}", since="0.3.0")
+        if isinstance(given, JobChange) and given.first:
+            self.require_this_release("--first", since="0.4.0")
 
     def invite(self, uses: int, hours: float, role: Role = Role.ARTIST) -> str:
         return self._post(InviteCode, "/v1/invites", InviteRequest(role, uses, hours)).code

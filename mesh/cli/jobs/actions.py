@@ -31,7 +31,7 @@ from mesh.model.status import ENDED, ActivityStatus, FrameStatus, JobState, JobS
 from mesh.model.verdict import Verdict
 from mesh.model.words import duration, harmless, listed, percent, picture, plural
 from mesh.ui.delivered import delivered_cell
-from mesh.ui.job_rows import as_shown, shared_frames_note, state_word, verdict_age, why_outdated
+from mesh.ui.job_rows import as_shown, queue_end, shared_frames_note, state_word, verdict_age, why_outdated
 
 _NEXT_LINE = "\n" + " " * 12
 """Continues a fact below its first line."""
@@ -191,6 +191,9 @@ def _print_job(
         facts["twice"] = (
             f"{plural(job.speculated, 'sample' if still else 'bucket')} also started elsewhere, because a node was slow"
         )
+    if job.queue:
+        move = f"move it to the front with: {job.command('edit', '--first')}" if job.queue.place > 1 else ""
+        facts["queue"] = "; ".join(filter(None, (f"place {job.queue.place}", queue_end(job), move)))
     if job.waiting or job.delivery_waiting:
         facts["waiting"] = "; ".join(filter(None, (job.waiting, job.delivery_waiting)))
     print_facts(job.name, job.short, facts, 9, job.verdicts)
@@ -256,8 +259,8 @@ def _short(job: str) -> str:
 
 
 def _left(job: JobStatus) -> str:
-    if job.eta_seconds is not None:
-        return f"{duration(job.eta_seconds)} left"
+    if job.seconds_left is not None:
+        return f"{duration(job.seconds_left)} left"
     under_way = job.state in (JobState.WAITING, JobState.RUNNING, JobState.PAUSED)
     if under_way and job.waiting:
         return "waiting"

@@ -47,6 +47,7 @@ from mesh.model.words import plural, size
     shell_complete=list_of(complete_jobs, "none"),
     help="Start only after these jobs are done. `none` removes the dependency.",
 )
+@click.option("--first", is_flag=True, help="Move the job to the front of its queue.")
 @spec_options(
     *CONTROL_OPTIONS, **{name: f"{FIELDS[name].help} `none` removes it." for name in CONTROL_OPTIONS}
 )
@@ -59,6 +60,7 @@ def edit(
     on: tuple[str, ...] | None,
     frames: str | None,
     after: tuple[str, ...] | None,
+    first: bool,
     as_json: bool,
     **controls: object,
 ) -> None:
@@ -73,6 +75,7 @@ def edit(
     \b
     Examples:
       mesh edit still-life --priority 4
+      mesh edit still-life --first
       mesh edit still-life --tags gpu,fast
       mesh edit still-life --on render1,render2
       mesh edit still-life --on any --tags ''
@@ -82,13 +85,15 @@ def edit(
       mesh edit still-life --start-at now
     """
     limit = "" if frames == "all" else frames
-    change = JobChange(priority=priority, category=category, tags=tags, on=on, frames=limit, after=after)
+    change = JobChange(
+        priority=priority, category=category, tags=tags, on=on, frames=limit, after=after, first=first
+    )
     change = replace(
         change, **{key.name: value for key, value in typed_values(click.get_current_context(), controls)}
     )
     if change == JobChange() and not slips():
         raise click.UsageError(
-            "Nothing to change. Specify --priority, --category, --tags, --on, --frames, --after, "
+            "Nothing to change. Specify --priority, --category, --tags, --on, --frames, --after, --first, "
             "--scout, --frame-timeout, --max-nodes or --start-at."
         )
     _change(job, change, as_json)
@@ -151,6 +156,11 @@ def _change(job: str, change: JobChange, as_json: bool) -> None:
         print_json(status)
         return
     click.echo(f"{status.name} ({status.short}): {treatment(status)}.")
+    if change.first and status.queue is None:
+        click.echo(
+            "Note: it is in no queue with other jobs now. To give it more machines, raise its --priority.",
+            err=True,
+        )
     if status.waiting:
         click.echo(f"Note: {status.waiting}.", err=True)
 
@@ -158,6 +168,8 @@ def _change(job: str, change: JobChange, as_json: bool) -> None:
 def treatment(job: JobStatus) -> str:
     """Describe a job's scheduling settings in one line, omitting those that have their default."""
     parts = [f"priority {job.priority}"] if job.priority != 1 else []
+    if job.queue and job.queue.place == 1:
+        parts.append("first in its queue")
     if job.category:
         parts.append(f"category {job.category}")
     if job.tags:

@@ -26,6 +26,8 @@ from mesh.ui.job_rows import (
     machines_cell,
     machines_note,
     name_cells,
+    queue_note,
+    state_cell,
     state_word,
     verdict_age,
     why_outdated,
@@ -166,7 +168,8 @@ def _most_wanted(found: Sequence[JobStatus]) -> Sequence[JobStatus]:
 
 def _print_jobs(shown: Sequence[JobStatus]) -> None:
     # Scripts rely on the columns of piped output.
-    with_machines = sys.stdout.isatty() and any(job.machines for job in shown)
+    is_terminal = sys.stdout.isatty()
+    with_machines = is_terminal and any(job.machines for job in shown)
     print_table(
         (
             "job",
@@ -184,12 +187,12 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
             (
                 job.short,
                 name,
-                state_word(job),
+                state_cell(job) if is_terminal else state_word(job),
                 percent(job.fraction),
                 frames_cell(job),
                 delivered_cell(job),
                 str(job.frames_failed),
-                duration(job.eta_seconds),
+                duration(job.seconds_left),
                 job.submitter,
                 *[machines_cell(job)] * with_machines,
             )
@@ -200,7 +203,9 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
     )
     waiting: dict[str, list[JobStatus]] = {}
     for job in shown:
-        if job.waiting:
+        if note := queue_note(job):
+            click.echo(note)
+        if job.waiting and not (is_terminal and job.is_queued):
             waiting.setdefault(job.waiting, []).append(job)
     for reason, alike in waiting.items():
         click.echo(f"{_names(alike)} {'is' if len(alike) == 1 else 'are'} waiting: {reason}.")

@@ -52,6 +52,7 @@ class Blender(Engine[Options]):
     frame_range = range(-1_048_574, 1_048_575)  # Blender clamps other numbers without a warning
     writes_files = True
     renders_in_child = True
+    runs_side_by_side = True
     bakes = True
     takes_snapshots = True
     sums_samples = True

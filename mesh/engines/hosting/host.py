@@ -139,12 +139,13 @@ class EngineHost:
         pieces: Sequence[Path] = (),
         submitter: NodeId | None = None,
         work: SampleWork | None = None,
+        divisor: int = 1,
     ) -> None:
         """Queue a unit, which counts buckets unless there is other `work`. The host takes ownership of the files `pieces`.
 
         The answer is EngineDone or EngineFailed, unless `stop` comes first.
         """
-        task = Task(attempt, unit, manifest, scene_dir, unit.stop, pieces, submitter, work)
+        task = Task(attempt, unit, manifest, scene_dir, unit.stop, pieces, submitter, work, divisor)
         self._tasks[attempt] = task
         self._waiting.append(task)
         self._hand_out()
@@ -230,9 +231,14 @@ class EngineHost:
             task, first = self._waiting[0], self._first
             if self._tasks.get(task.attempt) is task:
                 job = None if first is None else first.job
-                if job is not None and not job.has(task.manifest, task.scene_dir):
+                if job is not None and not (
+                    job.has(task.manifest, task.scene_dir) and job.divisor == task.divisor
+                ):
                     return
-                self._give(task, job or self._open.turn_to(task.manifest, task.scene_dir, task.submitter))
+                self._give(
+                    task,
+                    job or self._open.turn_to(task.manifest, task.scene_dir, task.submitter, task.divisor),
+                )
             self._waiting.popleft()
 
     def _give(self, task: Task, job: OpenJob) -> None:
@@ -246,6 +252,16 @@ class EngineHost:
     def held(self) -> int:
         """Bytes of memory that its renderers have."""
         return self._open.held()
+
+    def worked(self) -> float:
+        """Processor seconds that its renderers have used."""
+        return sum(job.renderer.worked() for job in self._open.jobs)
+
+    @property
+    def is_loading(self) -> bool:
+        """Whether its renderer has yet to finish the first unit of a scene."""
+        first = self._first
+        return first is not None and (first.job is None or not first.job.opened or first.job.load_seconds > 0)
 
     def _held_beside(self) -> int:
         return sum(host.held() for host in self._hosts if host is not self)

@@ -17,6 +17,7 @@ from mesh.engines.contract import Build
 from mesh.engines.hosting.events import EngineDone, EngineEvent, EngineFailed
 from mesh.engines.hosting.host import STOP_SECONDS, EngineHost
 from mesh.engines.hosting.renderer import discard
+from mesh.engines.registry import engine
 from mesh.engines.reuse import Earlier, FindEarlier
 from mesh.engines.work import SampleWork
 from mesh.lazy.dataclasses import dataclass
@@ -26,6 +27,17 @@ from mesh.model.manifest import Manifest
 from mesh.model.status import Stage
 from mesh.model.units import Unit
 from mesh.wire.effects import Attempt
+
+
+@dataclass(frozen=True, slots=True)
+class Sharing:
+    renderers: int = 1
+    """So many render on the processor, or on each graphics card."""
+    divisor: int = 1
+    """The threads are divided by this."""
+
+
+ALONE = Sharing()
 
 
 @dataclass(eq=False, slots=True)
@@ -38,6 +50,7 @@ class _Task:
     pieces: Sequence[Path]
     submitter: NodeId | None
     work: SampleWork | None
+    sharing: Sharing
     lanes: int
     """So many units of its kind are rendered at the same time."""
     limit: int
@@ -56,15 +69,17 @@ class EngineHosts:
         environment: Mapping[str, str] = MappingProxyType({}),
         builds: Mapping[tuple[str, str], Build] = MappingProxyType({}),
     ) -> None:
-        self._spool, self._threads, self._environment, self._builds = spool, threads, environment, builds
+        self._spool, self.threads, self._environment, self._builds = spool, threads, environment, builds
         self._tell = tell
-        self._memory = 0
+        self.memory = 0
         self._tasks: dict[Attempt, _Task] = {}
         """First those that a host has, all of one number of lanes."""
         self._waiting: deque[Attempt] = deque()
         """Those that none has; some of them may have been given up."""
         self._hosts: list[EngineHost] = []
         """By their lanes. The first also has whatever is rendered alone."""
+        self._added: set[int] = set()
+        """The lanes that share a device with a lower one."""
         self._to_run, self._run = trio.open_memory_channel[EngineHost](1 << 16)
         self._host_of(0)
 
@@ -93,7 +108,7 @@ class EngineHosts:
 
     def limit(self, threads: int, memory: int) -> None:
         """Set the threads and the bytes of memory (0 for all) for the renderers that start from now on."""
-        self._threads, self._memory = threads, memory
+        self.threads, self.memory = threads, memory
         for host in self._hosts:
             host.limit(threads, memory)
 
@@ -105,9 +120,31 @@ class EngineHosts:
         for lane in range(self._lanes(guess)):
             self._host_of(lane).start_early(guess, scene_dir, submitter)
 
+    def _build(self, manifest: Manifest) -> Build:
+        return self._builds.get((manifest.engine, manifest.build), Build(manifest.build))
+
     def _lanes(self, manifest: Manifest) -> int:
-        build = self._builds.get((manifest.engine, manifest.build), Build(manifest.build))
-        return max(1, len(places_for(manifest, build.lanes)))
+        return max(1, len(places_for(manifest, self._build(manifest).lanes)))
+
+    def max_renderers(self, manifest: Manifest, on_card: int) -> int:
+        """Each needs a thread."""
+        renderer, most = engine(manifest.engine), max(1, self.threads // self._lanes(manifest))
+        return min(most, on_card) if renderer.uses_gpu(self._build(manifest), manifest.needs) else most
+
+    def may_add_renderers(self, manifest: Manifest) -> bool:
+        """Whether a job may get them without the owner's word. With reuse, a frame is most often copied from the one before."""
+        renderer = engine(manifest.engine)
+        uses_gpu = renderer.uses_gpu(self._build(manifest), manifest.needs)
+        return renderer.runs_side_by_side and not (uses_gpu or manifest.traits.reuses)
+
+    @property
+    def is_loading(self) -> bool:
+        return any(host.is_loading for host in self._hosts)
+
+    def end_idle(self) -> None:
+        """Free the memory of the lanes that have no unit, unless that is all of them."""
+        if self._tasks:
+            self.end_unused()
 
     def render(
         self,
@@ -118,9 +155,12 @@ class EngineHosts:
         pieces: Sequence[Path] = (),
         submitter: NodeId | None = None,
         work: SampleWork | None = None,
+        sharing: Sharing = ALONE,
     ) -> None:
-        lanes = self._lanes(manifest)
-        self._tasks[attempt] = _Task(manifest, unit, scene_dir, pieces, submitter, work, lanes, unit.stop)
+        lanes = self._lanes(manifest) * sharing.renderers
+        self._tasks[attempt] = _Task(
+            manifest, unit, scene_dir, pieces, submitter, work, sharing, lanes, unit.stop
+        )
         self._waiting.append(attempt)
         self._hand_out()
 
@@ -154,22 +194,41 @@ class EngineHosts:
                 lane = self._lane_for(task)
                 if lane is None:
                     return
+                self._end_added(task)
                 task.host = host = self._host_of(lane)
                 host.render(
-                    attempt, task.manifest, task.unit, task.scene_dir, task.pieces, task.submitter, task.work
+                    attempt,
+                    task.manifest,
+                    task.unit,
+                    task.scene_dir,
+                    task.pieces,
+                    task.submitter,
+                    task.work,
+                    task.sharing.divisor,
                 )
                 if task.limit < task.unit.stop:
                     host.shorten(attempt, task.limit)
             self._waiting.popleft()
 
+    def _end_added(self, task: _Task) -> None:
+        """Renderers that were added for another job would keep memory from this one."""
+        for lane in self._added.difference(range(task.lanes)):
+            self._host_of(lane).end_unused()
+            if self._hosts[lane].current is None:
+                self._added.remove(lane)
+        self._added.update(range(task.lanes // task.sharing.renderers, task.lanes))
+
     def _lane_for(self, task: _Task) -> int | None:
         """None while it has to wait. What is rendered alone queues in its host, which has its renderer begin the next at once."""
         first = next(iter(self._tasks.values()))
-        if first.host is not None and first.lanes != task.lanes:
+        is_recount = first.lanes != task.lanes > 1 and first.manifest == task.manifest
+        if first.host is not None and first.lanes != task.lanes and not is_recount:
             return None
         if task.lanes == 1:
             return 0
-        taken = [one.host for one in self._tasks.values()]
+        taken = {one.host for one in self._tasks.values() if one.host}
+        if len(taken) >= task.lanes:
+            return None
         return next((lane for lane in range(task.lanes) if self._host_of(lane) not in taken), None)
 
     def _host_of(self, lane: int) -> EngineHost:
@@ -177,14 +236,14 @@ class EngineHosts:
             number = len(self._hosts)
             host = EngineHost(
                 self._spool / f"lane-{number}" if number else self._spool,
-                self._threads,
+                self.threads,
                 self._hear,
                 self._environment,
                 self._builds,
                 lane=number,
                 hosts=self._hosts,
             )
-            host.limit(self._threads, self._memory)
+            host.limit(self.threads, self.memory)
             self._hosts.append(host)
             self._to_run.send_nowait(host)
         return self._hosts[lane]

@@ -24,12 +24,10 @@ from mesh.engines.protocol import Open
 from mesh.engines.sandbox.launch import with_gpu_access, with_grants
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import NodeId
-from mesh.model.lanes import places_for
+from mesh.model.lanes import OPEN_JOBS, places_for
 from mesh.model.manifest import Manifest
 from mesh.system import resources
 
-OPEN_JOBS = 2
-"""Processes that have a scene open at once; the one not used for longest ends for another."""
 SERIES_SCENES = 8
 """Versions of a scene that one process goes on from. Each stays unpacked until it ends, since it may still read any of them."""
 
@@ -50,6 +48,8 @@ class OpenJob:
     began: float = field(default_factory=time.monotonic)
     load_seconds: float = 0.0
     """How long it took to open, until a finished unit has reported that."""
+    divisor: int = 1
+    """As in `Sharing`."""
 
     def has(self, manifest: Manifest, scene_dir: Path) -> bool:
         return self.manifest == manifest and self.scene_dir == scene_dir
@@ -131,16 +131,24 @@ class OpenJobs:
             self._early[0].renderer.end()
             self._early = None
 
-    def turn_to(self, manifest: Manifest, scene_dir: Path, submitter: NodeId | None) -> OpenJob:
+    def turn_to(
+        self, manifest: Manifest, scene_dir: Path, submitter: NodeId | None, divisor: int = 1
+    ) -> OpenJob:
         """While none has units: the process that has the scene open, or an earlier one of its series, or else a new one. It may
         have the memory that others leave, and these have half at most."""
+        for stale in [one for one in self.jobs if one.divisor != divisor and one.has(manifest, scene_dir)]:
+            self.end(stale)
         if self.jobs and not self._early and self.jobs[-1].has(manifest, scene_dir):
             return self.jobs[-1]  # as after most units: to look at memory, all processes are gone through
         job = next((one for one in self.jobs if one.has(manifest, scene_dir)), None)
         build = self._build(manifest)
-        opening = self._opening(manifest, build, scene_dir, submitter)
+        opening = self._opening(manifest, build, scene_dir, submitter, divisor)
         place = opening.place, opening.gpu, build.grants
-        before = (one for one in self.jobs[::-1] if one.leads_to(manifest, scene_dir, place))
+        before = (
+            one
+            for one in self.jobs[::-1]
+            if one.divisor == divisor and one.leads_to(manifest, scene_dir, place)
+        )
         job = job or next(before, None)
         if job is not None:
             self.jobs.remove(job)
@@ -154,7 +162,7 @@ class OpenJobs:
             renderer = job.renderer if job else self._renderer_for(manifest.engine, build.grants)
             renderer.say(opening)
             earlier = {*job.earlier, job.scene_dir} if job else set()
-            job = OpenJob(manifest, scene_dir, renderer, place, earlier)
+            job = OpenJob(manifest, scene_dir, renderer, place, earlier, divisor=divisor)
         self.jobs.append(job)
         self._share_memory()
         return job
@@ -162,12 +170,14 @@ class OpenJobs:
     def _build(self, manifest: Manifest) -> Build:
         return self._builds.get((manifest.engine, manifest.build), Build(manifest.build))
 
-    def _opening(self, manifest: Manifest, build: Build, scene_dir: Path, submitter: NodeId | None) -> Open:
+    def _opening(
+        self, manifest: Manifest, build: Build, scene_dir: Path, submitter: NodeId | None, divisor: int = 1
+    ) -> Open:
         places = places_for(manifest, build.lanes) or (build.place,)
-        threads = max(1, self._threads // len(places))
+        threads = max(1, self._threads // (len(places) * divisor))
         series = series_folder(manifest, scene_dir)
         reads = build.reads if series is None else (*build.reads, str(series))
-        opening = Open(manifest, str(scene_dir), places[min(self._lane, len(places) - 1)], reads, threads)
+        opening = Open(manifest, str(scene_dir), places[self._lane % len(places)], reads, threads)
         return with_gpu_access(opening, build, submitter)
 
     def held(self) -> int:

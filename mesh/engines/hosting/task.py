@@ -30,6 +30,8 @@ class Task:
     submitter: NodeId | None = None
     """The node that signed the job."""
     work: SampleWork | None = None
+    divisor: int = 1
+    """As in `Sharing`."""
     job: OpenJob | None = None
     """Whose process has it; None while it waits for one."""
     fraction: float | None = None

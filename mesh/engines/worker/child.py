@@ -16,10 +16,11 @@ from collections import deque
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, BinaryIO, NoReturn
 
-from mesh.engines.contract import Build, FailedHere, Files, GivenUp, Scene, Session
+from mesh.engines.contract import Build, FailedHere, File, Files, GivenUp, Scene, Session
 from mesh.engines.file_map import FilesNotUploaded
 from mesh.engines.payloads.finished import pack
 from mesh.engines.payloads.inputs import input_frames
@@ -65,6 +66,9 @@ PROGRESS_SECONDS = 0.2
 
 GATHER_SECONDS = 0.002
 """The least time between two writes of answers."""
+
+LARGE_BYTES = 8 << 20
+"""Packing less than this takes a few milliseconds."""
 
 
 class NotWritten(FailedHere):
@@ -122,6 +126,7 @@ class RendererChild:
         self._attempts: dict[int, Attempt] = {}
         self._open_early: Callable[[Scene[Any]], Session] | None = None
         self._worker: SampleWorker | None = None
+        self._packing: threading.Thread | None = None
 
     def say(self, message: Message) -> None:
         self._to_say.append(frame(message))
@@ -144,6 +149,15 @@ class RendererChild:
         except BrokenPipeError:
             end_all()
 
+    def guarded(self, work: Callable[[], None]) -> None:
+        try:
+            work()
+        except BaseException:  # noqa: BLE001 - the process ends; an orderly end would wait for the reader
+            traceback.print_exc()
+            sys.stderr.flush()
+            self.flush()
+            os._exit(1)
+
     def run(self) -> None:
         """Serves until the node is gone; returns where the scene cannot be opened."""
         threading.Thread(target=self._read, name="requests", daemon=True).start()
@@ -154,6 +168,7 @@ class RendererChild:
         while session is not None:
             asked = self._todo.get()
             if isinstance(asked, Open):
+                self._await_packing()
                 self._job, self._worker = asked, None
                 session = self.open(session)
             else:
@@ -209,45 +224,93 @@ class RendererChild:
         return None
 
     def render(self, session: Session, attempt: Attempt) -> None:
-        request = attempt.request
-        number = request.attempt
-        if attempt.limit() <= request.unit.start:
-            self.say(Stopped(number))
-            return
-        began = time.perf_counter()
+        """Large files are packed on another thread, while the next unit renders. The answers stay in order."""
+        request, began = attempt.request, time.perf_counter()
         try:
-            made, payload = self._result(session, attempt)
-        except GivenUp:
-            self.say(Stopped(number))
-        except FilesNotUploaded as error:
-            self.say(Failed(number, str(error), retryable=False, missing=error.paths))
-        except MeshError as error:
-            self.say(Failed(number, str(error), retryable=isinstance(error, FailedHere)))
-        except MemoryError:
-            found = SceneTooLarge.found(f"Frame {request.unit.frame} of {self._job.manifest.entry}")
-            self.say(Failed(number, str(found), needs=found.least))
+            if attempt.limit() <= request.unit.start:
+                raise GivenUp
+            unit, result = self._result(session, attempt)
+        except (GivenUp, MeshError, MemoryError) as error:
+            self._await_packing()
+            self.say(self._failure(request, error))
+            return
+        self._await_packing()
+        if isinstance(result, Files) and _is_large(result):
+            result, is_aside = _set_aside(result, request.target)
+            if is_aside:
+                self.say(Progress(request.attempt, 1.0))  # so that the node sends the next unit now
+                self._packing = threading.Thread(
+                    target=self.guarded,
+                    args=(partial(self._answer, request, unit, result, began),),
+                    name="packing",
+                    daemon=True,
+                )
+                self._packing.start()
+                return
+        self._answer(request, unit, result, began)
+
+    def _await_packing(self) -> None:
+        if self._packing is not None:
+            self._packing.join()
+
+    def _answer(self, request: RenderUnit, unit: Unit, result: bytes | Payload | Files, began: float) -> None:
+        try:
+            made, payload = _packed(unit, result, request)
+        except (MeshError, MemoryError) as error:
+            self.say(self._failure(request, error))
         else:
             end = made.log.encode(errors="replace")[-MAX_FRAME_LOG:]
             seconds = time.perf_counter() - began
-            self.say(Done(number, made.unit, seconds, payload, end, made.phases, made.lineage, made.reuse))
+            self.say(
+                Done(request.attempt, made.unit, seconds, payload, end, made.phases, made.lineage, made.reuse)
+            )
 
-    def _result(self, session: Session, attempt: Attempt) -> tuple[Files, bytes | None]:
-        """Return a description of what was rendered, and its payload. A long payload is written to the requested file
-        instead. Raises NotWritten and the session's errors."""
+    def _failure(self, request: RenderUnit, error: BaseException) -> Stopped | Failed:
+        number = request.attempt
+        match error:
+            case GivenUp():
+                return Stopped(number)
+            case FilesNotUploaded():
+                return Failed(number, str(error), retryable=False, missing=error.paths)
+            case MeshError():
+                return Failed(number, str(error), retryable=isinstance(error, FailedHere))
+        found = SceneTooLarge.found(f"Frame {request.unit.frame} of {self._job.manifest.entry}")
+        return Failed(number, str(found), needs=found.least)
+
+    def _result(self, session: Session, attempt: Attempt) -> tuple[Unit, bytes | Payload | Files]:
+        """Raises the session's errors."""
         request, picture = attempt.request, self._job.manifest.picture
         if request.work is not None:
             from mesh.engines.worker.sample_worker import SampleWorker
 
             self._worker = self._worker or SampleWorker(session, self._job.manifest)
-            return _packed(*self._worker.answer(request.work, request.unit, request.pieces, attempt), request)
+            return self._worker.answer(request.work, request.unit, request.pieces, attempt)
         if (inputs := self._job.manifest.inputs) is not None:
             frames = input_frames(inputs, request.unit.frame, request.pieces)
-            return _packed(request.unit, session.process(request.unit, frames, attempt), request)
+            return request.unit, session.process(request.unit, frames, attempt)
         if picture.has_last_step and request.unit.start == picture.grid.count:
-            finished = finish(session, picture, request.unit, request.pieces, attempt)
-            return _packed(request.unit, finished, request)
+            return request.unit, finish(session, picture, request.unit, request.pieces, attempt)
         result = session.render(request.unit, attempt)
-        return _packed(result.unit, result, request)
+        return result.unit, result
+
+
+def _is_large(result: Files) -> bool:
+    """A result with a link does not count, because moving the files would break it."""
+    paths = [one.content for one in result.files if isinstance(one.content, Path)]
+    return not any(map(Path.is_symlink, paths)) and sum(path.stat().st_size for path in paths) >= LARGE_BYTES
+
+
+def _set_aside(result: Files, prefix: str) -> tuple[Files, bool]:
+    """Move the files to where the next unit does not delete them. Also returns whether all could be moved."""
+    moved: list[File] = []
+    with suppress(OSError):
+        for file in result.files:
+            old = file.content
+            moved.append(
+                File(file.name, old.rename(f"{prefix}.{len(moved)}") if isinstance(old, Path) else old)
+            )
+    rest = result.files[len(moved) :]
+    return replace(result, files=(*moved, *rest)), not rest
 
 
 def _packed(unit: Unit, result: bytes | Payload | Files, request: RenderUnit) -> tuple[Files, bytes | None]:
@@ -292,11 +355,5 @@ def render() -> NoReturn:
         os._exit(0)  # the node has ended, or had no need of this process
     confine_to(job)
     child = RendererChild(job, sys.stdin.buffer, answers)
-    try:
-        child.run()
-    except BaseException:  # noqa: BLE001 - the process ends; an orderly end would wait for the reader
-        traceback.print_exc()
-        sys.stderr.flush()
-        child.flush()
-        os._exit(1)
+    child.guarded(child.run)
     os._exit(0)

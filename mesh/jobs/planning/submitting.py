@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import secrets
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import field, replace
@@ -63,6 +64,7 @@ class PlanSubmission:
     """Called if any job may exist afterwards, so that no other request gets its version folder."""
     before_sending: Callable[[], None] = lambda: None
     """Called after each upload. If it raises a MeshError, nothing stays submitted."""
+    _queue: str = field(default="", init=False)
 
     @property
     def shown(self) -> list[JobId]:
@@ -77,6 +79,7 @@ class PlanSubmission:
         """
         ids = {job: [job.submitted_as.hex()] for job in plan if job.submitted_as is not None}
         new = [job for job in plan if (job.frames or job.update) and job not in ids]
+        self._queue = secrets.token_hex(8) if len(new) > 1 else ""
         for job in new:
             if job.package is not None:
                 self.client.require_this_release("a job's package", since="0.3.0")
@@ -136,7 +139,7 @@ class PlanSubmission:
             self.held += [job] * is_deferred
             return renders
         self._note_sending()
-        deferred = self.client.submit_pending(deferred_request(job, after, waits)).job.hex()
+        deferred = self.client.submit_pending(deferred_request(job, after, waits, self._queue)).job.hex()
         self.shots[job] = replace(shot, deferred=deferred)
         return [deferred]
 
@@ -153,7 +156,11 @@ class PlanSubmission:
         own = scene.prepared or scene.wish
         assert own is not None, "a planned job is valid"
         terms = replace(
-            own.terms, after=(*own.terms.after, *after), destination=job.destination, ticket=job.spec.ticket
+            own.terms,
+            after=(*own.terms.after, *after),
+            destination=job.destination,
+            ticket=job.spec.ticket,
+            queued_with=job.spec.queued_with or self._queue,
         )
         if scene.prepared is None:
             assert scene.wish is not None

@@ -60,7 +60,9 @@ def awaited_jobs(
     return jobs
 
 
-def deferred_request(job: PlannedJob, after: Sequence[str], waits_for: Sequence[str]) -> PendingRequest:
+def deferred_request(
+    job: PlannedJob, after: Sequence[str], waits_for: Sequence[str], queue: str
+) -> PendingRequest:
     """The request with which the node updates one shot later. `after` are the jobs of the same request that the user has named."""
     scene, spec, target = job.scene, job.spec, job.scene.target
     assert scene.wish is not None
@@ -73,6 +75,7 @@ def deferred_request(job: PlannedJob, after: Sequence[str], waits_for: Sequence[
         deliver=scene.wish.wish.name_after_scene,
         after=(*spec.after, *after),
         start_at=scene.terms.start_at,
+        queued_with=spec.queued_with or queue,
     )
     if not spec.new_version:  # it keeps the version folder that it has been given
         spec = replace(spec, output=job.output or DEFAULT_FOLDER, scene_output=False)

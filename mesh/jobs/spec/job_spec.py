@@ -497,6 +497,13 @@ class JobSpec:
         WRITE,
         before="overwrite",
     )
+    in_order: bool = key(
+        False,
+        "Queue behind your unfinished jobs of the same priority, instead of sharing the machines with them.",
+        NONE,
+        before="after",
+    )
+    queued_with: str = key("", permission=NONE)
 
     def without_movie(self) -> JobSpec:
         return replace(self, movie=None, preset=None, burn_in=False)._without_unused()

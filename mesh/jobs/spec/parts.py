@@ -27,7 +27,7 @@ from mesh.model.words import listed
 _LIMITS = ("time_limit", "noise_limit", "sync_interval")
 _TERMS = (
     *("priority", "category", "tags", "on", "chunk", "order", "after", "paused", "site"),
-    *("destination", "unlisted", "source", "ticket", "mix_builds"),
+    *("destination", "unlisted", "source", "ticket", "mix_builds", "in_order", "queued_with"),
     *CONTROL_OPTIONS,
 )
 """The fields that `JobSpec` and `JobTerms` have in common."""

@@ -146,6 +146,7 @@ _MACHINE_OF_EVENT: dict[type[object], MachineKind] = {
             sched.Removed,
             sched.DiskDamaged,
             sched.DiskRoom,
+            sched.SetRenderers,
             sched.ResultsDelivered,
             sched.Leave,
             sched.Woke,

@@ -224,6 +224,8 @@ class EventFormatter:
             case EditName.AFTER:
                 names = listed(map(self._job, jobs_in(edit)))
                 return f"{who} set {what} to start {f'when {names} is done' if names else 'at once'}"
+            case EditName.FIRST:
+                return f"{who} moved {what} to the front of its queue"
             case EditName.SCOUT:
                 return f"{who} set {what} to render {plural(edit.number, 'scout frame') if edit.number else 'all frames'}"
             case EditName.FRAME_TIMEOUT:

@@ -15,9 +15,9 @@ from mesh.node.runtime import Node
 from mesh.sched.notifications import ResultKnown
 from mesh.system import resources
 
-SHARE = 0.03
+SHARE = 0.005
 """The part of the machine's processor time that thumbnails may take while it renders."""
-BURST_SECONDS = 3.0
+BURST_SECONDS = 0.5
 """How much unused time may be saved up."""
 DELAY_SECONDS = 3.0
 """How long a thumbnail waits while the machine renders. A short job ends before the image libraries are loaded."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
+from mesh.engines.hosting.hosts import ALONE, Sharing
 from mesh.engines.work import FinishSums, SumSamples
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, JobId
@@ -23,6 +24,8 @@ class RunningAttempt:
     """The number of positions in a whole frame."""
     started: bool = False
     """Whether the engine has the unit. Until then, its scene is being unpacked."""
+    sharing: Sharing = ALONE
+    is_rendered: bool = False
     unpack_seconds: float = 0.0
     log: Digest | None = None
     has_all_parts: bool = True

@@ -47,6 +47,7 @@ from mesh.node.rendering.attempt import RunningAttempt
 from mesh.node.rendering.earlier_results import EarlierResults
 from mesh.node.rendering.installed import Installed
 from mesh.node.rendering.merging import merge_sums
+from mesh.node.rendering.renderer_counts import Gauges, RendererCounts
 from mesh.node.rendering.scene_folders import SceneFolders
 from mesh.node.rendering.storing import ResultStorer, ended
 from mesh.node.storage.disk import NodeDisk
@@ -69,6 +70,7 @@ from mesh.wire.effects import (
 _NEEDS_ALL = (
     "a frame may read the caches or sequences of other frames, so this node fetches all files of the scene"
 )
+_FAILED_BESIDE = "frame {frame} failed beside other frames, so this node now renders one at a time: {reason}"
 
 
 class RenderExecutor:
@@ -111,6 +113,7 @@ class RenderExecutor:
         self._builds: dict[tuple[str, str], Build] = {}
         self.offer(engines)
         self.host = EngineHosts(self._pixels, threads, self._hear_all, environment, self._builds)
+        self.counts = RendererCounts(self.host, Gauges(self.host))
         self.new_host = partial(EngineHosts, threads=threads, environment=environment, builds=self._builds)
         """Creates a host for a live session."""
         self.live_folders: Callable[[], set[Path]] = set
@@ -174,6 +177,13 @@ class RenderExecutor:
     def is_working(self) -> bool:
         return bool(self._running) or self.is_lent
 
+    def count_renderers(self, frames_ahead: Callable[[JobId], float]) -> None:
+        """Call this once a second."""
+        jobs = {one.job for one in self._running.values() if one.started and not one.is_rendered}
+        for change in self.counts.tick(jobs, frames_ahead, is_lent=self.is_lent):
+            self._answer(change)
+            self.host.end_idle()
+
     def folder_of(self, manifest: Manifest, submitter: NodeId) -> Path:
         return scene_folder(self._scenes, manifest, submitter)
 
@@ -199,6 +209,7 @@ class RenderExecutor:
         use."""
         roots = needed | {running.scene for running in self._running.values()}
         self._unpacked.keep(roots, self.host.folders | self.live_folders())
+        self.counts.forget(self._cancelled)
 
     def _start(
         self,
@@ -266,7 +277,10 @@ class RenderExecutor:
         manifest, unit = effect.manifest, effect.unit
         if isinstance(running.work, FinishSums):
             unit = Unit(unit.frame, 0, manifest.picture.positions)
-        self.host.render(effect.attempt, manifest, unit, folder, pieces, effect.submitter, running.work)
+        sharing = running.sharing = self.counts.sharing(effect.job, manifest)
+        self.host.render(
+            effect.attempt, manifest, unit, folder, pieces, effect.submitter, running.work, sharing
+        )
         if running.limit < effect.unit.stop:
             self.host.shorten(effect.attempt, running.limit)
 
@@ -323,6 +337,11 @@ class RenderExecutor:
         if isinstance(news, EngineDone) and news.reuse is not None:
             news = replace(news, reuse=replace(news.reuse, parts=running.parts))
             self._storing[news.attempt] = trio.Event()
+        if isinstance(news, EngineDone):
+            running.is_rendered = True
+            self.counts.frame_ended(
+                running.job, news.load_seconds and news.load_seconds + news.phases.preparing
+            )
         match news:
             case EngineAsked(question=question):
                 self._start_for(running, self._offer_earlier, question)
@@ -351,6 +370,13 @@ class RenderExecutor:
                 del self._running[news.attempt]
                 self._warn(running.job, _NEEDS_ALL)
                 self._answer(running.failed(_NEEDS_ALL, needs_all=True))
+            case EngineFailed() if (news.retryable or news.unit_needs) and (
+                alone := self.counts.failed(running.job, running.sharing)
+            ):
+                del self._running[news.attempt]
+                self._warn(running.job, _FAILED_BESIDE.format(frame=running.unit.frame, reason=news.reason))
+                self._answer(Together((running.failed(news.reason, unstored=True), alone)))
+                self.host.end_idle()
             case EngineFailed():
                 self._start_for(running, self._report, news)
         return None

@@ -100,8 +100,9 @@ def _phases(news: EngineDone, running: RunningAttempt) -> UnitPhases:
 
 def ended(news: EngineDone, running: RunningAttempt) -> RenderEnded:
     size = _size_of(news.payload) if isinstance(news.payload, Path) else len(news.payload)
+    phases = _phases(news, running)
     return RenderEnded(
-        running.job, news.unit, news.attempt, size, news.seconds, _phases(news, running).loading
+        running.job, news.unit, news.attempt, size, news.seconds, phases.loading, phases.preparing
     )
 
 

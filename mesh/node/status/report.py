@@ -352,6 +352,8 @@ def job_status(
         reuse_saved_seconds=view.reuse.seconds_saved if view.reuse else 0.0,
         reuse_summary=view.reuse.text(len(manifest.frames)) if view.reuse else "",
         verdict_ms=_last_report_ms(node, view),
+        queue=view.queue,
+        awaits_turn=bool(waiting) and waiting == told.turn(view),
     )
     return with_relations(status, view, node.core.scheduler.views, told)
 

@@ -123,11 +123,22 @@ class WaitReasons:
             )
         if waits.scene:
             return f"no online node has its scene; bring back {self.node_name(view.submitter)}, which submitted it"
-        if waits.source is not None and not view.activities:
+        is_queued = view.queue is not None and view.queue.waits
+        if is_queued and view.failures and not view.frames_done:
+            failure = view.failures[-1]
+            return (
+                f"{self.turn(view)}, but frame {failure.unit.frame} has already failed on "
+                f"{self.node_name(failure.node)}; see why with: mesh logs {short(view.job)}"
+            )
+        if waits.source is not None and not view.activities and not is_queued:
             return self._source(waits.source)
-        if waits.behind != QueueView():
-            return self._behind(view, waits.behind)
-        return self._off_hours(view) if view.state is JobState.WAITING else ""
+        return self.turn(view) or (self._off_hours(view) if view.state is JobState.WAITING else "")
+
+    def turn(self, view: JobView) -> str:
+        """Explain which jobs go first, if any do."""
+        if view.queue is not None and view.queue.waits:
+            return f"it is {view.queue.label}"
+        return "" if view.waits.behind == QueueView() else self._behind(view, view.waits.behind)
 
     def _source(self, job: JobId) -> str:
         """Explain that the job's inputs do not exist yet."""

@@ -1,24 +1,22 @@
-"""Which job goes first on this node: its part in an assignment that every node computes alike.
+"""Which job goes first on this node: urgent ones, then the one whose turn it is, each behind those that it is queued for.
 
-The nodes due to each job (`shares.py`) are chosen by rendezvous hashing, jobs with few possible nodes
-first. So nodes stay with their job, and its scene, for as long as the jobs stay the same. A node whose
-job has no work to be had takes other jobs by Netrender's rating rather than wait.
+A node whose job has no work to be had takes other jobs by Netrender's rating rather than wait.
 """
 
 from __future__ import annotations
 
-import math
-from collections.abc import Hashable
+from collections.abc import Hashable, Iterable, Iterator
 
 from mesh.model.ids import JobId, NodeId
 from mesh.model.status import JobState
+from mesh.sched.fairness.forecast import is_untried, worth_testing
+from mesh.sched.fairness.queues import Queues
 from mesh.sched.fairness.quotas import Quotas
-from mesh.sched.fairness.shares import Demand, due, whole
+from mesh.sched.fairness.turns import Turns
 from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.dependencies import dependencies
 from mesh.sched.state.job import Job
-from mesh.sched.state.peers import rendezvous
 
 _FEW = 32
 """Jobs that are ranked anew whenever anybody asks."""
@@ -40,6 +38,16 @@ def is_done(core: Core, job_id: JobId) -> bool:
     return job is not None and (job.end.forgotten or job.state(core.follows(job)) is JobState.DONE)
 
 
+def queueable(core: Core, jobs: Iterable[Job]) -> list[Job]:
+    """Those that can run now. A user waits for scout frames, and movies and packages follow their shots."""
+    shots = (job for job in jobs if job.manifest.inputs is None or job.manifest.inputs.dedicated)
+    return [
+        job
+        for job in shots
+        if job.open_work() and not (job.ended or job.paused or job.gate.scouts or waits_for(core, job))
+    ]
+
+
 def _is_begun_chain(job: Job) -> bool:
     """Return whether this node has begun a chained job. Any other node would have to start it from the first frame."""
     work = job.work
@@ -50,27 +58,37 @@ class Ranking:
     def __init__(self, core: Core) -> None:
         self._core = core
         self._quotas = Quotas(core)
-        self._key: Hashable = None
-        self._mine: JobId | None = None
+        self._turns = Turns(core, self._quotas)
+        self.queues = Queues(core, ())
+        """As of the last call of `ranked`."""
+        self._served: dict[JobId, float] = {}
+        """When a job's queue was last worked on."""
         self._ranking: list[Job] = []
         self._mine_to_render: list[Job] = []
         self._with_inputs: list[Job] = []
         self._made_for: Hashable = None
+        self._ranked_at = -1
+        """The event during which the ranking was made, unless a job has changed since."""
+        self._queued_for: Hashable = None
         self._good_until = 0.0
         self._is_outdated = False
 
     def note_change(self, job: Job) -> None:
+        self._ranked_at = -1
         self._is_outdated |= job.id in self._core.awake
 
     def ranked(self) -> list[Job]:
         """Jobs that may have work, the most deserving first; where there are very many, as they were a moment ago."""
         core = self._core
         key = (core.peers.version, core.capacity)
+        if key == self._made_for and self._ranked_at == core.events and not core.touched:
+            return self._ranking
         if key != self._made_for or core.now >= self._good_until or len(core.awake) <= _FEW:
             candidates = [job for job in core.awake.values() if not job.ended and not job.paused]
-            self._with_inputs = [job for job in candidates if job.layout.has_inputs]
+            self._queue_up(candidates)
+            self._with_inputs = self.queues.in_order([job for job in candidates if job.layout.has_inputs])
             self._ranking = self._rank([job for job in candidates if not job.layout.has_inputs])
-            self._made_for, self._is_outdated = key, False
+            self._made_for, self._is_outdated, self._ranked_at = key, False, core.events
             self._good_until = core.now + max(0, len(candidates) - _FEW) * _REUSED_SECONDS
             self._mine_to_render = [job for job in self._ranking if core.i_can_render(job)]
         elif self._is_outdated:
@@ -93,114 +111,64 @@ class Ranking:
 
     def _rank(self, jobs: list[Job]) -> list[Job]:
         jobs = [job for job in jobs if self.may_start(job)]
+        mine = self._turns.mine(jobs, self.queues)
         if len(jobs) < 2:
             return jobs
-        mine = self._assigned(jobs)
-        urgent = {job.id for job in jobs if self._starved(job) or _is_begun_chain(job)}
-        ratings = self._ratings(jobs)
-        return sorted(
-            jobs,
+        starved, ratings = {job.id for job in self._starved(jobs)}, self._ratings(jobs)
+        own_queue = self.queues.of(mine) if mine else None
+        jobs.sort(
             key=lambda job: (
-                job.id not in urgent,
-                job.id != mine,
+                job.id not in starved,
+                job is not mine,
+                self.queues.of(job) is not own_queue,
                 ratings[job.id],
                 job.manifest.submitted_ms,
                 job.id,
-            ),
+            )
         )
+        jobs = self.queues.in_order(jobs)
+        # A test frame uses the share of its own queue.
+        tests = {job.id for job in self._to_test(self.queues.of(jobs[0]))}
+        return sorted(jobs, key=lambda job: (not _is_begun_chain(job), job.id not in tests))
 
     def may_start(self, job: Job) -> bool:
         """Whether the job waits neither for its start time nor for another job, and this node may work on it."""
         return not waits_for(self._core, job) and not job.gate.is_early and self.allows(job, self._core.me)
 
-    def _starved(self, job: Job) -> bool:
-        """Whether nobody has worked on it for so long that it goes first: then one result is enough."""
-        limit = self._core.config.starved_seconds
-        return limit > 0 and bool(job.open_work()) and self._core.now - job.replica.worked_at >= limit
+    def is_worth_asking(self, better: Job, job: Job) -> bool:
+        """Whether a free slot should wait for work of a job that is ranked higher, rather than load `job` for one unit."""
+        return self._turns.is_long or self.queues.place(job) > 1 or self.queues.place(better) > 1
 
-    def _assigned(self, jobs: list[Job]) -> JobId | None:
-        """The job that this node is due to."""
-        core = self._core
-        key = (
-            self._turn(),
-            core.peers.version,
-            core.capacity,
-            tuple(
-                (
-                    job.id,
-                    core.priority(job),
-                    core.category(job),
-                    job.edits.brief(),
-                    job.gate.seat,
-                    job.barred.blocked,
-                    job.barred.distrusted,
-                    self._usable(job),
-                    self._first_frames(job),
-                )
-                for job in jobs
-            ),
-        )
-        if key != self._key:
-            self._key = key
-            self._mine = self._assignment(jobs).get(core.me)
-        return self._mine
+    def _starved(self, jobs: list[Job]) -> Iterator[Job]:
+        """Those that nobody has worked on for so long that they go first: then one result is enough. A queue counts as one job.
 
-    def _assignment(self, jobs: list[Job]) -> dict[NodeId, JobId]:
-        """Which node is due to which job."""
-        core = self._core
-        able: dict[JobId, list[NodeId]] = {}
-        for job in jobs:
-            able[job.id] = [node for node in core.other_able(job) if self._quotas.allows(job, node)]
-            if core.i_can_render(job) and self._quotas.allows(job, core.me):
-                able[job.id].append(core.me)
-        everybody = {node for nodes in able.values() for node in nodes}
-        counts = self._counts(jobs, able, len(everybody))
-        assigned: dict[NodeId, JobId] = {}
-        for job in sorted(jobs, key=lambda job: (not job.controls.max_nodes, len(able[job.id]), job.id)):
-            free = [node for node in able[job.id] if node not in assigned]
-            if job.controls.max_nodes:  # its share goes to the lowest seats
-                free = [node for node in free if node == core.me and job.gate.seat <= counts[job.id]]
-            for node in rendezvous(job.id, free, counts[job.id]):
-                assigned[node] = job.id
-        return assigned
+        A node that does not follow a job's ledger hears nothing of the work on it, so it relies on the job's own nodes.
+        """
+        core, limit = self._core, self._core.config.starved_seconds
+        for job in jobs if limit > 0 else ():
+            queue = self.queues.of(job)
+            if self.queues.place(job) < 2 and core.now - self._served_at(queue) >= limit and job.open_work():
+                yield from queue if core.follows(job) or sum(map(self._turns.due, queue)) < 1 else ()
 
-    def _counts(self, jobs: list[Job], able: dict[JobId, list[NodeId]], nodes: int) -> dict[JobId, int]:
-        """How many nodes each job is due: new jobs' first frames before everything else."""
-        core = self._core
-        counts: dict[JobId, int] = {job.id: 0 for job in jobs}
-        left = nodes
-        for job in sorted(jobs, key=lambda job: (-job.manifest.submitted_ms, job.id)):
-            first = min(self._first_frames(job), len(able[job.id]), left)
-            counts[job.id] = first
-            left -= first
-        cap = core.config.job_share * nodes
-        demands = [
-            Demand(
-                job.id,
-                core.priority(job),
-                core.category(job),
-                max(0.0, min(float(self._usable(job)), float(len(able[job.id])), cap) - counts[job.id]),
-            )
-            for job in jobs
-        ]
-        for job_id, more in whole(due(demands, left), self._turn()).items():
-            counts[job_id] += more
-        return counts
+    def _served_at(self, queue: list[Job]) -> float:
+        return max(max(job.replica.worked_at, self._served.get(job.id, 0.0)) for job in queue)
 
-    def _turn(self) -> int:
-        """Which turn it is, by the time of day, which all nodes nearly agree on."""
-        return int(self._core.unix_ms() / (1000 * self._core.config.turn_seconds))
+    def _queue_up(self, jobs: list[Job]) -> None:
+        """Work on any job of a queue counts for the others, also once that job has ended."""
+        jobs = queueable(self._core, jobs) if len(jobs) > 1 else jobs
+        if (key := tuple((job.id, job.edits.brief()) for job in jobs)) == self._queued_for:
+            return
+        for queue in self.queues.queues:
+            self._served |= dict.fromkeys((job.id for job in queue), self._served_at(queue))
+        self._served = {job.id: self._served[job.id] for job in jobs if job.id in self._served}
+        self._queued_for, self.queues = key, Queues(self._core, jobs)
 
-    def _first_frames(self, job: Job) -> int:
-        """Of the frames that a new job gets before all others, how many are still to come."""
-        wanted = self._core.config.first_frames
-        return max(0, wanted - job.facts.frames_done) if wanted else 0
-
-    def _usable(self, job: Job) -> int:
-        """Nodes that could find work in it: rounded, for all nodes are to find the same number."""
-        missing = job.open_work().size
-        usable = 1 << max(0, math.ceil(math.log2(max(1, missing))))
-        return min(usable, job.controls.max_nodes or usable)
+    def _to_test(self, queue: list[Job]) -> Iterator[Job]:
+        """The jobs whose test frame this node is to render."""
+        if len(queue) < 2:
+            return iter(())
+        nodes = max(1, *(len(self._turns.able(job)) for job in queue))
+        return filter(self._turns.is_tester, filter(is_untried, worth_testing(queue, nodes)))
 
     def _ratings(self, jobs: list[Job]) -> dict[JobId, float]:
         """Netrender's ratings from what is known to be running now; the least goes first."""

@@ -36,6 +36,7 @@ _NUMBERS = {
     EditName.SCENE: range(2),
     EditName.OVERWRITTEN: range(2),
     EditName.VERDICT: range(2),
+    EditName.QUEUE: range(2),
     EditName.SCOUT: range(MAX_SCOUTS + 1),
     EditName.FRAME_TIMEOUT: range(MAX_TIMEOUT + 1),
     EditName.MAX_NODES: range(MAX_NODES + 1),
@@ -59,6 +60,7 @@ _WORDS = {
     EditName.OUTDATED: 1,
     EditName.VERDICT: 3,
     EditName.START_AT: 1,
+    EditName.QUEUE: 1,
 }
 _NODES = {EditName.ON: MOST_NODES, EditName.KEEPERS: MOST_NODES}
 """What each register may hold; nothing where it is not named."""

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from itertools import chain
 
 from mesh.model.ids import Digest
+from mesh.sched.events import SetRenderers
 from mesh.sched.fairness.ranking import Ranking
 from mesh.sched.ledger.intervals import Interval, IntervalSet
 from mesh.sched.ledger.sums import SumFacts
@@ -59,6 +61,8 @@ class Runner:
         self._ranking = ranking
         self._parts = parts
         self._stored = stored
+        self._awaited: Job | None = None
+        """The single frame for which others were stopped. It goes next, even if its turn has passed."""
 
     # --- questions ----------------------------------------------------------------------------------
 
@@ -93,6 +97,8 @@ class Runner:
         it does not wait for this node when it has rendered a unit."""
         slots = self._slots
         slots.kept = False
+        if self._core.renderers:
+            self._make_way()
         while slots.idle():
             if self._start_best() is None:
                 return
@@ -112,6 +118,8 @@ class Runner:
         one slot is kept for it while its pieces come."""
         core = self._core
         ranked = self._ranking.renderable()
+        if self._awaited is not None:
+            ranked = sorted(ranked, key=lambda job: job is not self._awaited)
         kept_until = 0.0
         for job in (*self._ranking.with_inputs(), *ranked):
             if job.work.last_steps and self.ready(job):
@@ -126,12 +134,35 @@ class Runner:
             core.wake((Alarm.SEEK,), kept_until)
             if not self._slots.idle():
                 return None
-        for job in ranked:
+        for rank, job in enumerate(ranked):
             if job.work.owned and self.ready(job):
                 span = self.first_to_try(job)
                 if span is not None and self._parts.prepare(job, span[0]):
-                    return self._start_beside(job, span)
+                    return None if self._awaits_better(job, ranked[:rank]) else self._start_beside(job, span)
         return None
+
+    def _awaits_better(self, job: Job, better: list[Job]) -> bool:
+        """Whether the slot waits a moment for work of a job that goes first, which the thief asks for or a keeper assigns."""
+        core, ranking, is_idle = self._core, self._ranking, self._slots.idle()
+        freed_at, last = self._slots.freed
+        since = freed_at if is_idle else core.now
+        if core.now >= since + core.config.steal_seconds:
+            return False
+        unasked = (
+            one for one in better if one.trade.refused_until <= since and ranking.is_worth_asking(one, job)
+        )
+        assigned = (
+            one
+            for one in ranking.queues.ahead(job)
+            if one.manifest.inputs and (one.work.runs or last in (one.id, one.manifest.inputs.job))
+        )
+        waits = any(
+            self.ready(one) and one.open_work().without(one.work.claimed())
+            for one in chain(unasked, assigned)
+        )
+        if waits and is_idle:
+            core.wake((Alarm.SEEK,), since + core.config.steal_seconds)
+        return waits
 
     def _awaits_copy(self, job: Job) -> bool:
         """Return whether the next unit of a job with inputs must wait until the previous result has its second copy.
@@ -198,6 +229,7 @@ class Runner:
     def _start(self, job: Job, span: Interval) -> Run:
         core = self._core
         run = Run(job.id, core.next_attempt(), span[0], span[1], span[1], core.now, core.now)
+        self._awaited = None
         job.work.start(run)
         self.release_last_steps(job)
         job.trade.begun(*span)
@@ -284,6 +316,9 @@ class Runner:
         run = job.work.runs.get(event.attempt)
         if run is not None:
             run.rendered = True
+            if event.load_seconds:
+                job.work.loads += 1
+                job.work.load_seconds = event.load_seconds + event.preparing_seconds
             if event.seconds > 0 and not job.layout.is_last_step(run.start):
                 job.work.count(event.unit.size, event.seconds)
             if job.layout.is_sum(event.unit) and event.unit.stop < run.stop:
@@ -332,6 +367,31 @@ class Runner:
                 run.moved = self._core.now
 
     # --- stopping -----------------------------------------------------------------------------------
+
+    def set_renderers(self, event: SetRenderers) -> None:
+        core = self._core
+        if (job := core.jobs.get(event.job)) is not None:
+            core.renderers[job.id] = event.count
+            self._keep_oldest(job, 0 if event.restart else core.at_once(job))
+            self._slots.advance()
+            core.touch(job)
+
+    def _make_way(self) -> None:
+        """A single frame that a user waits for starts after one frame of each device, however many run side by side."""
+        core, ranking = self._core, self._ranking
+        for first in ranking.renderable()[:1]:
+            is_awaited = (
+                len(first.manifest.frames) == 1 and not ranking.queues.place(first) and not first.work.loads
+            )
+            if is_awaited and self.ready(first) and self.first_to_try(first):
+                for job in core.awake.values():
+                    if (count := core.renderers.get(job.id, 1)) > 1 and job.work.runs:
+                        self._awaited = first
+                        self._keep_oldest(job, core.at_once(job) // count)
+
+    def _keep_oldest(self, job: Job, count: int) -> None:
+        for run in reversed([run for run in job.work.runs.values() if not run.rendered][count:]):
+            self._stop(job, run, keep=True)
 
     def prune(self, job: Job) -> None:
         """Stops units that nobody wants any more, mostly since somebody else has finished them. Where a frame lacks nothing but

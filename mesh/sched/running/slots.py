@@ -28,6 +28,8 @@ class Slots:
         """What the engine has, in the order in which it renders it."""
         self._storing: dict[Attempt, int] = {}
         """Bytes of pixels that are on their way to the disk."""
+        self.freed: tuple[float, JobId | None] = -math.inf, None
+        """When a unit last left the engine, and its job."""
         self.kept = False
         """One is kept free for a last step whose pieces are on their way."""
 
@@ -103,8 +105,13 @@ class Slots:
     def leave(self, attempt: Attempt) -> None:
         """The engine is done with a unit, in whatever way, and begins the next that it has."""
         core = self._core
-        if self._engine.pop(attempt, None) is None:
-            return
+        if (ended := self._engine.pop(attempt, None)) is not None:
+            self.freed = core.now, ended.job
+            self.advance()
+
+    def advance(self) -> None:
+        """The engine begins the units that it has room for."""
+        core = self._core
         for run in islice(self._engine.values(), self._count):
             if run.queued:
                 run.queued = False

@@ -81,6 +81,8 @@ class Core:
         """Logs that nothing more is taken from: this scheduler fails at them (`recovery/sifting.py`), or their author has
         told others something else (`sync/recorder.py`)."""
         self.capacity = SetCapacity(slots=0, engines=())
+        self.renderers: dict[JobId, int] = {}
+        """See `SetRenderers`."""
         self.leaving = False
         self.audits_running = 0
         """Slots taken by audits."""
@@ -99,7 +101,7 @@ class Core:
         core.clock_step_ms = self.clock_step_ms
         core.names, core.gone, core.out_of_reach = dict(self.names), dict(self.gone), dict(self.out_of_reach)
         core.dropped, core.left_out = dict(self.dropped), dict(self.left_out)
-        core.tombstones = dict(self.tombstones)
+        core.tombstones, core.renderers = dict(self.tombstones), dict(self.renderers)
         core.heard, core.unread_until, core.knows_others = self.heard, self.unread_until, self.knows_others
         core.capacity, core.leaving, core.removed = self.capacity, self.leaving, self.removed
         return core
@@ -274,11 +276,11 @@ class Core:
 
     def at_once(self, job: Job) -> int:
         """So many units of the job are rendered here at the same time."""
-        manifest = job.manifest
+        manifest, each = job.manifest, self.renderers.get(job.id, 1)
         for build, lanes in self.capacity.lanes:
             if build == build_for(manifest, self.capacity.engines):
-                return max(self.capacity.slots, len(places_for(manifest, lanes)))
-        return self.capacity.slots
+                return each * max(self.capacity.slots, len(places_for(manifest, lanes)))
+        return each * self.capacity.slots
 
     def i_can_render(self, job: Job) -> bool:
         if self.pooled and not self.live_keepers(job):

@@ -54,9 +54,9 @@ def speed_of(job: Job, node: NodeId, now: float) -> float:
 
 def seconds_to_end(job: Job, missing: int, node: NodeId, now: float) -> float | None:
     """What so many buckets take the nodes that are at work on the job now, `node` being this one; None where none is."""
-    speed = sum(claim.speed for claim in job.replica.claims.values() if claim.activities)
+    speed = sum(claim.speed * claim.lanes for claim in job.replica.claims.values() if claim.activities)
     if job.work.runs:
-        speed += speed_of(job, node, now)
+        speed += speed_of(job, node, now) * max(1, len(job.work.begun()))
     return missing * inverse(speed) if speed > 0 and not job.ended else None
 
 

@@ -25,6 +25,7 @@ class WorkClaim:
     at: float
     """When it was said, on this node's clock."""
     seat: int = 0
+    lanes: int = 1
 
 
 @dataclass(slots=True)

@@ -105,7 +105,7 @@ class LastStep:
 class Work:
     """Written by `running`."""
 
-    __slots__ = ("_sets", "grants", "last_steps", "latest_pace", "rendered", "runs")
+    __slots__ = ("_sets", "grants", "last_steps", "latest_pace", "load_seconds", "loads", "rendered", "runs")
 
     def __init__(self) -> None:
         self._sets = {state: IntervalSet() for state in _HELD}
@@ -117,6 +117,10 @@ class Work:
         """What this node's engine has rendered in this life: known before it is published."""
         self.latest_pace = 0.0
         """Seconds for each position of the unit that it rendered last, or 0."""
+        self.loads = 0
+        """How often the engine has loaded the scene."""
+        self.load_seconds = 0.0
+        """How long that last took, up to the first sample."""
 
     @property
     def owned(self) -> IntervalSet:
@@ -129,6 +133,10 @@ class Work:
     @property
     def granted(self) -> IntervalSet:
         return self._sets[UnitState.GRANTED]
+
+    def begun(self) -> list[Run]:
+        """The units that the engine is rendering, the oldest first."""
+        return [run for run in self.runs.values() if not (run.queued or run.rendered)]
 
     def __bool__(self) -> bool:
         return any(self._sets.values())

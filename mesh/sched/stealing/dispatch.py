@@ -21,7 +21,7 @@ from mesh.model.ids import NodeId
 from mesh.model.inputs import Inputs
 from mesh.model.traits import MAX_PIECES
 from mesh.model.units import Unit
-from mesh.sched.fairness.ranking import Ranking, waits_for
+from mesh.sched.fairness.ranking import Ranking, is_done, waits_for
 from mesh.sched.ledger.chains import unbroken_frames
 from mesh.sched.ledger.inputs import frame_results
 from mesh.sched.ledger.intervals import IntervalSet
@@ -185,12 +185,34 @@ class InputDispatch:
     # --- which node gets a unit ---------------------------------------------------------------------
 
     def _candidates(self, job: Job) -> list[NodeId]:
-        core = self._core
-        nodes = [core.me] * core.i_can_render(job) + list(filter(core.here, core.other_able(job)))
-        nodes = [node for node in nodes if self._ranking.allows(job, node)]
+        nodes = self._allowed(job)
         # These units would go first there, and hold up a chained job that no other node can continue.
         chains = [one for one in self._ranking.ranked() if one.manifest.traits.chained]
+        queues = self._ranking.queues
+        chains = [one for one in chains if queues.place(one) < 2 or one.is_in_progress]
+        for earlier in filter(self._can_use_more, queues.ahead(job)):
+            taken = set(self._allowed(earlier))
+            if not (nodes := [node for node in nodes if node not in taken]):
+                break
         return [node for node in nodes if not any(self._has_work(chain, node) for chain in chains)]
+
+    def _allowed(self, job: Job) -> list[NodeId]:
+        core = self._core
+        nodes = [core.me] * core.i_can_render(job) + list(filter(core.here, core.other_able(job)))
+        return [node for node in nodes if self._ranking.allows(job, node)]
+
+    def _can_use_more(self, job: Job) -> bool:
+        """Whether a job is known to have work that a free node could start."""
+        core = self._core
+        if (
+            not core.follows(job)
+            or job.manifest.traits.in_order
+            or not any(map(core.here, job.facts.scene_holders))
+        ):
+            return False
+        if (inputs := job.manifest.inputs) is not None:
+            return is_done(core, inputs.job) and job.open_work().size > len(job.trade.assigned)
+        return bool(job.lendable()) or any(claim.spare for claim in job.replica.claims.values())
 
     def _has_work(self, job: Job, node: NodeId) -> bool:
         claim = job.replica.claims.get(node)

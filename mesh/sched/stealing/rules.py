@@ -59,7 +59,7 @@ def portion(
     most = stock.chunk * nodes or stock.owned + stock.tail
     dealing = max(nodes, stock.nodes) > 1
     if stock.owned:
-        if not i_render and not dealing and stock.owned <= stock.frame:
+        if not i_render and stock.owned <= (1 if dealing else stock.frame):
             return Portion(owned=min(stock.owned, most))  # it would only lie about
         wish = part * (stock.owned + stock.tail + stock.in_hand)
         few = dealing and wish < _WHOLE * nodes * stock.frame

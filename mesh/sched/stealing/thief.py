@@ -77,6 +77,8 @@ class Thief:
         self._pause = core.config.wait_seconds
         self._waits = 0
         """How often it has begun to wait since something was last worth asking for."""
+        self._skipped = 0
+        """So many of the best jobs have had no work. A request names only a few."""
         self._asked = 0
         self._granted = 0
 
@@ -92,7 +94,7 @@ class Thief:
         """Something changed that makes asking worth while again."""
         self._waits_until = 0.0
         self._pause = self._core.config.wait_seconds
-        self._waits = 0
+        self._waits = self._skipped = 0
         self._refusals = 0
         self._refused_by.clear()
 
@@ -115,16 +117,28 @@ class Thief:
             return
         if not jobs:
             return
-        wants = self._wants(jobs)
-        victim = choose_victim(self._candidates(jobs), core.rng) if self._refusals < _REFUSALS else None
+        self._skipped = 0 if busy_anyway or self._skipped >= len(jobs) else self._skipped
+        rest = jobs[self._skipped :]
+        victim = choose_victim(self._candidates(rest), core.rng) if self._refusals < _REFUSALS else None
         if victim is not None:
-            self._ask(victim.node, wants, self._slots.idle())
+            self._ask(victim.node, self._wants(rest), self._slots.idle())
         elif busy_anyway:
             jobs[0].trade.refused_until = core.now + core.config.wait_seconds
-            self._refusals = 0
-            self._refused_by.clear()
+            self._try_others()
+        elif len(rest) > _WANTS and self._may_ask(owner := rest[_WANTS - 1].submitter):
+            self._ask(owner, self._wants(rest), self._slots.idle())  # it has the jobs that no node has begun
+        elif len(rest) > _WANTS:
+            self._skipped += _WANTS
+            self._try_others()
         elif self._slots.idle():
-            self._wait(wants)
+            self._skipped = 0
+            self._wait(self._wants(jobs))
+
+    def _try_others(self) -> None:
+        self._refusals = 0
+        self._refused_by.clear()
+        if self._slots.idle():
+            self._core.wake((Alarm.SEEK,), self._core.now)
 
     def _peek(self, jobs: list[Job]) -> None:
         """A node that waits and keeps a ledger sees by itself when somebody has come to have work."""

@@ -144,7 +144,7 @@ class Victim:
         )
         if not stock.owned and not pace:
             return []  # nobody knows yet whether cutting pays
-        mine = speed_of(job, core.me, core.now)
+        mine = speed_of(job, core.me, core.now) * core.at_once(job)
         nodes = job.tree.children.get(thief, 1)
         i_render = self._mine_next(job)
         share = portion(stock, mine, want.speed, i_render=i_render, idle=idle, nodes=nodes)

@@ -84,6 +84,7 @@ class Claims:
                     claim.speed,
                     claim.activities,
                     claim.seat,
+                    claim.lanes,
                 )
 
     def mine(self, job: Job) -> ClaimSet:
@@ -103,6 +104,7 @@ class Claims:
             speed_of(job, core.me, core.now),
             activities[:16],
             job.gate.seat,
+            max(1, len(job.work.begun())),
         )
 
     def hear(self, job: Job, sender: NodeId, said: ClaimSet) -> None:
@@ -132,7 +134,7 @@ class Claims:
         spare = min(said.spare, job.layout.total)
         activities = tuple(one for one in said.activities if job.layout.has(one.unit))
         job.replica.claims[said.node] = WorkClaim(
-            said.boot, said.stamp, spans, spare, said.speed, activities, at, said.seat
+            said.boot, said.stamp, spans, spare, said.speed, activities, at, said.seat, said.lanes
         )
         core.touch(job)
         if (core.keeps(job) and sender not in job.keepers) or job.replica.watchers:

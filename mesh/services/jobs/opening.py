@@ -34,6 +34,8 @@ from mesh.services.jobs.steering import BadTerms, Steering
 from mesh.wire.codec import Unencodable, job_id
 from mesh.wire.jobs import EditName
 
+_MAX_QUEUE_NAME = 64
+
 
 class Opening:
     def __init__(
@@ -52,7 +54,9 @@ class Opening:
 
     def check(self, request: CheckRequest | SubmitRequest) -> JobPolicy:
         """Its terms. Raises what `Steering.policy` raises."""
-        texts = (text for words in _provenance(request.terms).values() for text in words)
+        texts = [text for words in _provenance(request.terms).values() for text in words]
+        if len(request.terms.queued_with) > _MAX_QUEUE_NAME or not request.terms.queued_with.isprintable():
+            raise BadTerms(reason=f"its `queued_with` must be at most {_MAX_QUEUE_NAME} printable characters")
         if not all(text.isprintable() and len(text.encode()) <= MAX_SOURCE_TEXT for text in texts):
             raise BadTerms(
                 reason=f"its source and ticket must be printable texts of at most {MAX_SOURCE_TEXT} bytes"
@@ -144,6 +148,11 @@ class Opening:
             await self._deliveries.verdicts.add(job, draft, manifest.build)
             signature = node.rights.sign_job(job, policy)
             node.feed(sched.SubmitJob(job, manifest, node.me, signature, policy, parts))
+            if (queue := request.terms.queued_with) or request.terms.in_order:
+                names = (queue,) if queue else ()
+                node.feed(
+                    sched.ActOnJob(job, EditName.QUEUE, number=int(request.terms.in_order), words=names)
+                )
             if request.terms.unlisted:
                 node.feed(sched.ActOnJob(job, EditName.UNLISTED, number=1))
             if owner:

@@ -92,6 +92,8 @@ class Steering:
                 edits.append(sched.ActOnJob(job, EditName.AFTER, words=words))
         with mistakes:
             edits += _control_edits(job, change)
+        if change.first:
+            edits.append(sched.ActOnJob(job, EditName.FIRST))
         for names, part in (
             (change.exclude, Participation.EXCLUDED),
             (change.include, Participation.INCLUDED),

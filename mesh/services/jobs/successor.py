@@ -105,6 +105,8 @@ def current_terms(old: JobView, after: Iterable[JobId]) -> JobTerms:
         frame_timeout=old.controls.frame_timeout,
         max_nodes=old.controls.max_nodes,
         start_at=start_text(old.controls.start_ms),
+        in_order=old.in_order,
+        queued_with=old.queued_with,
     )
 
 

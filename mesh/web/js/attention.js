@@ -28,7 +28,7 @@ export function attention() {
 /** @param {Api.JobStatus} job */
 function jobProblems(job) {
   const path = `/jobs/${job.job}`;
-  const isPlanned = job.state === "paused" || job.after.length > 0 || job.start_ms > Date.now();
+  const isPlanned = job.awaits_turn || job.state === "paused" || job.after.length > 0 || job.start_ms > Date.now();
   const stuck = (!isPlanned || Boolean(job.scouting?.finished)) && !isHidden(job) && shown(job).waiting;
   const lacking = job.machines?.fixes.some((fix) => ["install", "switch", "mix"].includes(fix.action));
   const looks = job.frames_flagged === 1 ? "looks" : "look";

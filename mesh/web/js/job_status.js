@@ -66,7 +66,23 @@ export function shotOf(job) {
 
 /** @param {Api.JobStatus} job */
 export function verdictBadge(job) {
-  return badge(VERDICTS[job.verdict], capitalised(job.verdict));
+  return queueLabel(job) ? badge("idle", queueLabel(job)) : badge(VERDICTS[job.verdict], capitalised(job.verdict));
+}
+
+/**
+ * Such as "Queued, 3rd", if the job waits for nothing else.
+ * @param {Api.JobStatus} job
+ */
+export function queueLabel(job) {
+  return job.awaits_turn && job.queue?.waits ? capitalised(job.queue.label) : "";
+}
+
+/** @param {Api.JobStatus} job */
+export function queueText({ queue }) {
+  if (!queue) return "";
+  const left = queue.queue_seconds_left;
+  const end = left === null ? "" : `, which ends in about ${duration(Math.ceil(left))}`;
+  return `${queue.place} of ${queue.length} in its queue${end}`;
 }
 
 /**
@@ -111,7 +127,8 @@ export function machinesText({ machines }) {
 /** @param {Api.JobStatus} job */
 export function timeText(job) {
   if (hasEnded(job)) return job.elapsed_seconds ? `took ${duration(job.elapsed_seconds)}` : "";
-  return job.eta_seconds === null ? "" : `${duration(Math.ceil(job.eta_seconds))} left`;
+  const left = job.queue && job.queue.place > 1 ? job.queue.seconds_left : job.eta_seconds;
+  return left === null ? "" : `${duration(Math.ceil(left))} left`;
 }
 
 /**

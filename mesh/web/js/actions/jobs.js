@@ -59,6 +59,13 @@ const ACTIONS = [
     run: (jobs) => act(jobs, "resume", "Resumed"),
   },
   {
+    label: "Move to front",
+    icon: "previous",
+    single: true,
+    applies: (job) => manages(job) && (job.queue?.place ?? 0) > 1,
+    run: (jobs) => act(jobs, "change", "The queue now starts with", { first: true }),
+  },
+  {
     label: "Retry",
     icon: "again",
     // A job that waits for offline machines proposes the command, and any artist may run it.

@@ -8,6 +8,7 @@ import {
   jobProgress,
   latestThumbnailUrl,
   machinesText,
+  queueLabel,
   shotOf,
   shown,
   timeText,
@@ -99,7 +100,7 @@ function listedJobs() {
 function drawName(job) {
   const src = latestThumbnailUrl(shotOf(job) ?? job);
   const message =
-    shown(job).waiting ||
+    (!queueLabel(job) && shown(job).waiting) ||
     job.preparing ||
     job.delivery_waiting ||
     (whyOutdated(job) && `outdated: ${job.verdict_reason}`);

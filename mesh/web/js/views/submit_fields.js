@@ -63,6 +63,7 @@ export function drawFields(project) {
     ),
     h("div.fields", { key: "controls" }, controlFields()),
     checkField("paused", "Start paused"),
+    checkField("share", "Share the machines with my other jobs, instead of queueing an animation behind them"),
     !archive && checkField("missing", MISSING),
     session.allowed.includes("scripts") && checkField("scripts", SCRIPTS),
     mayBeBlender && !archive && checkField("no-scripts", NO_SCRIPTS),
@@ -122,6 +123,7 @@ export function jobSpec(project, form) {
   const stem = given("name") ?? scene.replace(/.*\/|\.[^.]*$/g, "");
   const extension = PRESETS.find(([preset]) => preset === given("preset"))?.[2];
   const top = topOf(scene);
+  const isAnimation = given("frames") ? /\d\s*[-,]/.test(textOf(form, "frames")) : isBlend(scene);
   /** @param {string} use */
   const texts = (use) =>
     (project.subtitles ?? []).filter((_, index) => given(`text-${index}`) === use).map((path) => top + path);
@@ -138,6 +140,7 @@ export function jobSpec(project, form) {
     },
     ...terms(form),
     allow_missing: form.has("missing"),
+    in_order: isAnimation && !form.has("share"),
     mix_builds: form.has("mix"),
     movie: extension && `${stem}${extension}`,
     keep_movie: true,

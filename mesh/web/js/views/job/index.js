@@ -5,6 +5,8 @@ import { farm } from "../../farm.js";
 import {
   framesText,
   jobProgress,
+  queueLabel,
+  queueText,
   shotOf,
   shown,
   timeText,
@@ -156,7 +158,8 @@ function drawMessages(job) {
     ["warn", "Outdated", whyOutdated(job)],
     ["idle", "Replaced", job.verdict === "replaced" ? job.verdict_reason + lost : ""],
     ["idle", `As of ${verdictAge(job)}`, verdictAge(job) && "the machine that submitted this job is off"],
-    ["warn", "Waiting", shown(job).waiting],
+    ["idle", "Queue", job.queue ? `job ${queueText(job)}` : ""],
+    [job.awaits_turn ? "idle" : "warn", "Waiting", queueLabel(job) ? "" : shown(job).waiting],
     ["busy", "Preparing", job.preparing],
     ["warn", "Not saved yet", job.delivery_waiting],
     ["bad", "Last failure", job.frames_failed ? (job.failures.at(-1) ?? "") : ""],

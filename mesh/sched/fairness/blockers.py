@@ -9,9 +9,13 @@ from collections import Counter
 from itertools import chain
 
 from mesh.model.ids import JobId, NodeId
+from mesh.model.queues import QueueStatus
 from mesh.model.status import JobState
 from mesh.sched.events import PeerInfo
+from mesh.sched.fairness.forecast import queue_statuses
+from mesh.sched.fairness.queues import Queues
 from mesh.sched.fairness.quotas import Quotas
+from mesh.sched.fairness.ranking import queueable
 from mesh.sched.state.constraints import obstacle
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
@@ -25,7 +29,7 @@ _TURNS = 2.0
 """A job under way that nobody was at for so many turns waits; before that, it is others' turn."""
 
 
-class Queue:
+class Blockers:
     def __init__(self, core: Core) -> None:
         self._core = core
         self._quotas = Quotas(core)
@@ -34,10 +38,19 @@ class Queue:
         """With the job that each is at, as far as is heard here."""
         self._unheard: tuple[JobId, ...] = ()
         """Jobs under way whose nodes are not heard of here."""
-        self._looked_at = -1
+        self._queues: dict[JobId, QueueStatus] = {}
+        self._looked_at = self._queued_at = -1
 
     def is_of(self, core: Core) -> bool:
         return self._core is core
+
+    def queue(self, job: Job) -> QueueStatus | None:
+        if job.id not in self._core.awake:
+            return None
+        if self._queued_at != self._core.events:
+            queues = Queues(self._core, queueable(self._core, self._core.awake.values()))
+            self._queued_at, self._queues = self._core.events, dict(queue_statuses(queues))
+        return self._queues.get(job.id)
 
     def before(self, job: Job) -> QueueView:
         """Empty where somebody is at work on it or will be at once, and where that is not heard here."""

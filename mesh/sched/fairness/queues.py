@@ -1,0 +1,116 @@
+"""Which jobs wait for which (docs/design/queues.md). A queue changes no share: a waiting job lends its nodes to those ahead."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from mesh.model.ids import JobId
+from mesh.sched.fairness.quotas import user_of
+from mesh.sched.state.core import Core
+from mesh.sched.state.job import Job
+from mesh.wire.jobs import EditName
+
+
+class Queues:
+    """The order among some jobs that can run now."""
+
+    def __init__(self, core: Core, jobs: Iterable[Job]) -> None:
+        self._before: dict[JobId, list[Job]] = {}
+        self._places: dict[JobId, int] = {}
+        self._queue_of: dict[JobId, list[Job]] = {}
+        self.queues: list[list[Job]] = []
+        """Each has at least two jobs, in their order."""
+        self._needed: dict[JobId, tuple[int, int]] = {}
+        """A bake goes before the first shot that reads it."""
+        groups: dict[tuple[str, int, str], list[Job]] = {}
+        for job in jobs:
+            key = user_of(job.manifest), core.priority(job), core.category(job)
+            groups.setdefault(key, []).append(job)
+            if inputs := job.manifest.inputs:
+                self._needed[inputs.job] = min(own := _own_order(job), self._needed.get(inputs.job, own))
+        for group in groups.values():
+            if any(job.edits.get(EditName.QUEUE) for job in group):
+                group.sort(key=self._order)
+                self._link(group)
+                self._gather(group)
+
+    def _order(self, job: Job) -> tuple[tuple[int, int], bool, JobId]:
+        own = _own_order(job)
+        return min(own, self._needed.get(job.id, own)), job.layout.has_inputs, job.id
+
+    def _link(self, jobs: list[Job]) -> None:
+        last_of_request: dict[tuple[str, ...], Job] = {}
+        last_in_order: list[Job] = []
+        since: list[Job] = []
+        for job in jobs:
+            edit = job.edits.get(EditName.QUEUE)
+            if edit and edit.number:
+                before, last_in_order, since = [*last_in_order, *since], [job], []
+            else:
+                before = [one for one in last_in_order if _has_overtaken(one, job)]
+                since.append(job)
+            if edit and edit.words:
+                before += filter(None, [last_of_request.get(edit.words)])
+                last_of_request[edit.words] = job
+            if before:
+                self._before[job.id] = before
+                self._places[job.id] = 1 + max(self._places.setdefault(one.id, 1) for one in before)
+
+    def _gather(self, jobs: list[Job]) -> None:
+        """Split a group into its connected parts."""
+        queue_of, queued = self._queue_of, [job for job in jobs if self.place(job)]
+        for job in queued:
+            queue = queue_of[job.id] = [job]
+            for earlier in self.before(job):
+                if (other := queue_of[earlier.id]) is not queue:
+                    small, queue = sorted((queue, other), key=len)
+                    queue += small
+                    queue_of.update((one.id, queue) for one in small)
+        for queue in [queue_of[job.id] for job in queued if queue_of[job.id][0] is job]:
+            queue.sort(key=self._order)
+            self.queues.append(queue)
+
+    def of(self, job: Job) -> list[Job]:
+        """Its queue, or the job alone."""
+        return self._queue_of.get(job.id) or [job]
+
+    def place(self, job: Job) -> int:
+        """1 for the front of a queue, and 0 for a job that is in none."""
+        return self._places.get(job.id, 0)
+
+    def before(self, job: Job) -> list[Job]:
+        """The jobs directly ahead of it."""
+        return self._before.get(job.id, [])
+
+    def ahead(self, job: Job, seen: set[JobId] | None = None) -> Iterator[Job]:
+        """All jobs ahead of it, the nearest first. They are added to `seen`, and those in it are skipped."""
+        seen, found = set() if seen is None else seen, [job]
+        for later in found:
+            for one in self.before(later):
+                if one.id not in seen:
+                    seen.add(one.id)
+                    found.append(one)
+                    yield one
+
+    def in_order(self, ranked: list[Job]) -> list[Job]:
+        """Move the jobs that each one waits for in front of it."""
+        if not self.queues:
+            return ranked
+        ranks = {job.id: rank for rank, job in enumerate(ranked)}
+        ordered, seen = list[Job](), set[JobId]()
+        for job in ranked:
+            if job.id not in seen:
+                seen.add(job.id)
+                ahead = (one for one in self.ahead(job, seen) if one.id in ranks)
+                ordered += (*sorted(ahead, key=lambda one: (self.place(one), ranks[one.id])), job)
+        return ordered
+
+
+def _own_order(job: Job) -> tuple[int, int]:
+    moved = job.edits.get(EditName.FIRST)
+    return -moved.counter if moved else 0, job.manifest.submitted_ms
+
+
+def _has_overtaken(job: Job, other: Job) -> bool:
+    """Whether `job` was behind `other` before it was moved to the front. A single frame is never held up by that."""
+    return job.manifest.submitted_ms > other.manifest.submitted_ms and len(other.manifest.frames) > 1

@@ -1,0 +1,178 @@
+"""The job that this node is due to: its part in an assignment that every node computes alike.
+
+The nodes due to each job (`shares.py`) are chosen by rendezvous hashing, jobs with few possible nodes first. So nodes stay
+with their job, and its scene, for as long as the jobs stay the same. A node that is due to several jobs takes turns, by the
+clock if changing jobs is cheap, and otherwise at its own, slower pace.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Hashable
+
+from mesh.model.features import Feature
+from mesh.model.ids import JobId, NodeId
+from mesh.model.lanes import OPEN_JOBS
+from mesh.sched.fairness.queues import Queues
+from mesh.sched.fairness.quotas import Quotas
+from mesh.sched.fairness.shares import Demand, due, whole
+from mesh.sched.state.core import Core
+from mesh.sched.state.job import Job
+from mesh.sched.state.peers import rendezvous
+
+LOAD_SHARE = 0.05
+"""The largest part of a turn that loading a scene may take."""
+
+
+class Turns:
+    def __init__(self, core: Core, quotas: Quotas) -> None:
+        self._core = core
+        self._quotas = quotas
+        self._key: Hashable = None
+        self._able: dict[JobId, list[NodeId]] = {}
+        self._first: dict[JobId, int] = {}
+        """The nodes that new jobs get for their first frames, before everything else."""
+        self._dues: dict[JobId, float] = {}
+        self._drawn: dict[int, Job | None] = {}
+        self._tests: dict[JobId, bool] = {}
+        self._turn = 0
+        self._mine: Job | None = None
+        self._since = 0.0
+        """When the turn of `_mine` began."""
+        self.is_long = False
+        """Whether changing jobs costs too much to follow the clock."""
+
+    def due(self, job: Job) -> float:
+        return self._dues.get(job.id, 0.0)
+
+    def able(self, job: Job) -> list[NodeId]:
+        return self._able.get(job.id, [])
+
+    def is_tester(self, job: Job) -> bool:
+        """Whether this is the one node that renders the job's test frame."""
+        core = self._core
+        if job.controls.max_nodes:
+            return job.gate.seat == 1
+        if job.id not in self._tests:
+            older = {peer.node for peer in core.peers.infos() if not peer.features & Feature.QUEUES}
+            nodes = (node for node in self.able(job) if node not in older)
+            self._tests[job.id] = core.me in rendezvous(job.id, nodes, 1)
+        return self._tests[job.id]
+
+    def mine(self, jobs: list[Job], queues: Queues) -> Job | None:
+        core = self._core
+        clock = int(core.unix_ms() / (1000 * core.config.turn_seconds))
+        if len(jobs) < 2:
+            self.is_long = False
+            return self._take(jobs[0] if jobs else None, clock)
+        self._solve(jobs, clock)
+        by_clock, seconds = self._draw(jobs, clock), _change_seconds(jobs, queues) / LOAD_SHARE
+        was_long, self.is_long = self.is_long, seconds > core.config.turn_seconds
+        if not self.is_long:
+            return self._take(by_clock, clock)
+        if not was_long:  # the first long turn goes to the scene that is open
+            self._take(next((job for job in jobs if job.work.runs), by_clock), clock)
+        if by_clock and queues.place(by_clock) < 2 and self._is_awaited(by_clock):
+            return by_clock
+        if core.now >= self._since + seconds:
+            self._mine, self._since = None, core.now
+            self._turn += 1  # steps of the clock could meet the same phase again and again
+        drawn = self._draw(jobs, self._turn)
+        return self._mine if self._stays(drawn, queues) else self._take(drawn, self._turn)
+
+    def _take(self, job: Job | None, turn: int) -> Job | None:
+        if job is not self._mine:
+            self._mine, self._since = job, self._core.now
+        self._turn = turn
+        return job
+
+    def _is_awaited(self, job: Job) -> bool:
+        return len(job.manifest.frames) == 1 or self._first_frames(job) > 0
+
+    def _stays(self, drawn: Job | None, queues: Queues) -> bool:
+        """A turn ends early only for a higher priority, or for a job or queue that is due a whole node."""
+        core, mine = self._core, self._mine
+        if mine is None or core.me not in self.able(mine):
+            return False
+        if drawn is None or drawn is mine:
+            return True
+        return core.priority(drawn) <= core.priority(mine) and sum(map(self.due, queues.of(drawn))) < 0.999
+
+    def _solve(self, jobs: list[Job], clock: int) -> None:
+        core = self._core
+        key = (
+            clock,
+            core.peers.version,
+            core.capacity,
+            tuple(
+                (
+                    job.id,
+                    job.edits.brief(),
+                    job.gate.seat,
+                    job.barred.blocked,
+                    job.barred.distrusted,
+                    _usable(job),
+                    self._first_frames(job),
+                )
+                for job in jobs
+            ),
+        )
+        if key == self._key:
+            return
+        self._key, self._drawn, self._first, self._tests = key, {}, {}, {}
+        able = self._able = {job.id: self._find_able(job) for job in jobs}
+        left = nodes = len({node for some in able.values() for node in some})
+        for job in sorted(jobs, key=lambda job: (-job.manifest.submitted_ms, job.id)):
+            self._first[job.id] = min(self._first_frames(job), len(able[job.id]), left)
+            left -= self._first[job.id]
+        cap = core.config.job_share * nodes
+        demands = [
+            Demand(
+                job.id,
+                core.priority(job),
+                core.category(job),
+                max(0.0, min(_usable(job), len(able[job.id]), cap) - self._first[job.id]),
+            )
+            for job in jobs
+        ]
+        self._dues = due(demands, left)
+
+    def _find_able(self, job: Job) -> list[NodeId]:
+        core = self._core
+        nodes = [*core.other_able(job), *([core.me] if core.i_can_render(job) else [])]
+        return [node for node in nodes if self._quotas.allows(job, node)]
+
+    def _draw(self, jobs: list[Job], turn: int) -> Job | None:
+        if turn not in self._drawn:
+            self._drawn[turn] = self._assigned(jobs, whole(self._dues, turn))
+        return self._drawn[turn]
+
+    def _assigned(self, jobs: list[Job], counts: dict[JobId, int]) -> Job | None:
+        me, able, taken = self._core.me, self._able, set[NodeId]()
+        for job in sorted(jobs, key=lambda job: (not job.controls.max_nodes, len(able[job.id]), job.id)):
+            count = self._first[job.id] + counts[job.id]
+            free = [node for node in able[job.id] if node not in taken] if count else []
+            if job.controls.max_nodes:  # its share goes to the lowest seats
+                free = [node for node in free if node == me and job.gate.seat <= count]
+            taken.update(rendezvous(job.id, free, count))
+            if me in taken:
+                return job
+        return None
+
+    def _first_frames(self, job: Job) -> int:
+        """Of the frames that a new job gets before all others, how many are still to come."""
+        wanted = self._core.config.first_frames
+        return max(0, wanted - job.facts.frames_done) if wanted else 0
+
+
+def _change_seconds(jobs: list[Job], queues: Queues) -> float:
+    """What a change of jobs costs here. It is free while all their scenes stay open."""
+    rivals = [job.work for job in jobs if queues.place(job) < 2]
+    reloaded = rivals if len(rivals) > OPEN_JOBS else [work for work in rivals if work.loads > 1]
+    return max((work.load_seconds for work in reloaded), default=0.0)
+
+
+def _usable(job: Job) -> int:
+    """Nodes that could find work in it: rounded, for all nodes are to find the same number."""
+    usable = 1 << max(0, math.ceil(math.log2(max(1, job.open_work().size))))
+    return min(usable, job.controls.max_nodes or usable)

@@ -1,0 +1,251 @@
+"""The jobs of a request, and those submitted with `--in-order`, run in their order within the share that they have together."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import groupby
+
+import pytest
+
+from mesh.model.controls import JobControls
+from mesh.model.inputs import Inputs
+from mesh.model.lineage import STATE_BYTES
+from mesh.model.policy import JobPolicy
+from mesh.model.queues import QueueStatus
+from mesh.model.traits import Picture, Traits
+from mesh.node.status.wait_reasons import WaitReasons
+from mesh.sched.config import SchedConfig
+from mesh.sched.events import ActOnJob
+from mesh.sched.notifications import UnitStarted
+from mesh.wire.jobs import EditName
+from tools.sim.farm import begin, farm, manifest
+from tools.sim.farm_queues import ends
+
+
+class Night:
+    """A simulated farm whose jobs are named by one letter."""
+
+    def __init__(self, nodes=1, seconds=4.0, load=0.0, **more):
+        self.farm = farm(1, nodes, check_every=50, **more)
+        self.farm.world.bucket_seconds = lambda *_: seconds * self.farm.rng.uniform(0.95, 1.05)
+        self.farm.world.steps, self.farm.world.opening_seconds = 0, lambda _host: load
+        self.jobs = {}
+        begin(self.farm)
+
+    def submit(self, names, frames=8, *, in_order=False, request=None, policy=None, **changes):
+        request = request or (names if len(names) > 1 else "")
+        for name in names:
+            of = replace(manifest(name, frames, 1, submitted_ms=len(self.jobs)), **changes)
+            self.jobs[name] = self.farm.submit(0, of, policy)
+            self.edit(name, EditName.QUEUE, number=int(in_order), words=(request,) if request else ())
+
+    def edit(self, name, register, **values):
+        self.farm.simulation.deliver(self.farm.hosts[0], ActOnJob(self.jobs[name], register, **values))
+        self.wait(0.05)
+
+    def wait(self, seconds):
+        self.farm.simulation.run(self.farm.simulation.now + seconds)
+
+    def frames(self, node=None):
+        """The job of each frame that was started."""
+        names = {job: name for name, job in self.jobs.items()}
+        return "".join(names[one.job] for _, host, one in self.farm.told(UnitStarted) if node in (None, host))
+
+    def order(self, node=None):
+        """The jobs that were worked on, once all have ended."""
+        ends(self.farm, list(self.jobs.values()))
+        return "".join(name for name, _ in groupby(self.frames(node)))
+
+    def view(self, name):
+        return self.farm.scheduler(0).views.job(self.jobs[name])
+
+    def why(self, name):
+        return WaitReasons(lambda _node: "desk", self.farm.scheduler(0).views.job).why(self.view(name))
+
+
+@pytest.mark.parametrize("nodes", [1, 2, 4])
+def test_every_node_takes_the_jobs_of_a_request_in_their_order_and_loads_each_once(nodes):
+    night = Night(nodes, load=1.0, config=SchedConfig(keepers=2))
+    night.submit("abcd", 5 * nodes)
+    assert {"".join(dict.fromkeys(night.order(node))) for node in range(nodes)} == {"abcd"}
+    assert night.farm.world.loading == 4 * nodes
+    assert (times := ends(night.farm, list(night.jobs.values()))) == sorted(times)
+
+
+def test_a_queue_of_single_frames_occupies_more_nodes_than_a_request_for_work_names_jobs(monkeypatch):
+    monkeypatch.setattr("mesh.sched.stealing.thief._WANTS", 2)
+    night = Night(7, seconds=60.0, config=SchedConfig(keepers=2))
+    night.submit("abcdefghi", 1)
+    night.wait(2)
+    assert sorted(night.frames()) == list("abcdefg")
+
+
+@pytest.mark.parametrize(
+    ("second", "waits"),
+    [
+        ({"in_order": True}, True),
+        ({"in_order": True, "submitter": "somebody@laptop"}, True),
+        ({}, False),
+        ({"in_order": True, "submitter": "other@somewhere"}, False),
+        ({"in_order": True, "policy": JobPolicy(priority=2)}, False),
+        ({"in_order": True, "policy": JobPolicy(category="comp")}, False),
+        ({"in_order": True, "policy": JobPolicy(controls=JobControls(scout=2))}, False),
+    ],
+)
+def test_a_job_in_order_waits_only_for_equal_jobs_of_its_user(second, waits):
+    night = Night()
+    night.submit("a", 20)
+    night.submit("b", **second)
+    night.wait(60)
+    assert ("b" not in night.frames()) is waits
+
+
+def test_jobs_that_took_turns_still_do_with_a_job_behind_both():
+    night = Night()
+    night.submit("a", 20)
+    night.submit("b", 20)
+    night.submit("c", in_order=True)
+    order = night.order()
+    assert order.startswith("aba")
+    assert order.index("c") == len(order) - 1
+
+
+@pytest.mark.parametrize("is_one_request", [True, False])
+def test_the_job_that_was_last_moved_to_the_front_goes_first(is_one_request):
+    night = Night()
+    for name in "abcd":
+        night.submit(name, request="r" * is_one_request, in_order=name != "a" and not is_one_request)
+    night.edit("c", EditName.FIRST)
+    night.edit("d", EditName.FIRST)
+    assert [night.view(name).queue.place for name in "abcd"] == [3, 4, 2, 1]
+    assert night.order() == "adcab"
+
+
+def test_a_job_that_cannot_run_holds_up_no_other_and_keeps_its_place():
+    night = Night()
+    night.submit("abc")
+    night.edit("a", EditName.PAUSED, number=1)
+    night.wait(10)
+    night.edit("a", EditName.PAUSED, number=0)
+    assert night.order() == "ababc"
+
+
+@pytest.mark.parametrize("policy", [JobPolicy(tags=("gpu",)), JobPolicy(controls=JobControls(max_nodes=1))])
+def test_machines_that_the_first_job_cannot_use_start_the_next(policy):
+    night = Night(2, tags=lambda host: ("gpu",) * host)
+    night.submit("a", 40, request="r", policy=policy)
+    night.submit("bc", 40, request="r")
+    night.wait(60)
+    assert sorted(night.frames(node)[-10:] for node in (0, 1)) == ["a" * 10, "b" * 10]
+
+
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_shots_that_read_bakes_keep_their_places(nodes):
+    night, files = Night(nodes), Picture(64, 64, files=("*.zip",))
+    night.farm.world.lineage = lambda _host, effect: bytes(2 * STATE_BYTES * effect.manifest.traits.chained)
+    for name in "abc":
+        inputs = None
+        if name != "b":
+            night.submit(
+                name.upper(), 6, request="r", picture=files, traits=Traits(in_order=True, chained=True)
+            )
+            inputs = Inputs(night.jobs[name.upper()], range(1, 7), files, window=1, dedicated=True)
+        night.submit(name, 30 if name == "b" else 6, request="r", picture=files, inputs=inputs)
+    assert [night.view(name).queue.place for name in "AabCc"] == [1, 1, 2, 3, 3]
+    times = ends(night.farm, [night.jobs[name] for name in "abc"])
+    assert times == sorted(times)
+    assert nodes > 1 or night.order() == "AabCc"
+
+
+def test_a_queue_starves_as_a_whole_and_its_later_jobs_do_not():
+    night = Night(config=SchedConfig(starved_seconds=60.0, job_share=1.0))
+    night.submit("z", 200, policy=JobPolicy(priority=1000))
+    night.submit("abcdefgh", 1)
+    night.wait(230)
+    assert night.frames().replace("z", "") == "abc"
+
+
+def test_a_job_knows_its_place_and_when_it_and_its_queue_end():
+    night = Night(seconds=10.0)
+    night.submit("abc", 6)
+    assert night.view("c").queue == QueueStatus(3, 3, True, night.jobs["a"].hex())
+    night.wait(11)
+    assert [night.why(name) for name in "abc"] == ["", "it is queued, 2nd", "it is queued, 3rd"]
+    assert [night.view(name).queue.seconds_left for name in "abc"] == pytest.approx([50, 110, 170], rel=0.06)
+    assert night.view("a").queue.queue_seconds_left == night.view("c").queue.seconds_left
+
+
+def test_places_are_written_as_ordinals():
+    labels = [QueueStatus(place, 200, True, "").label for place in (2, 4, 11, 13, 21, 103, 112)]
+    assert [label.removeprefix("queued, ") for label in labels] == [
+        "2nd",
+        "4th",
+        "11th",
+        "13th",
+        "21st",
+        "103rd",
+        "112th",
+    ]
+
+
+# --- test frames --------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("nodes", [1, 4])
+def test_each_job_of_a_long_queue_renders_one_frame_early(nodes):
+    night = Night(nodes, seconds=10.0, config=SchedConfig(keepers=2))
+    night.submit("abcd", 100 * nodes)
+    night.wait(70)
+    assert sorted(night.frames().replace("a", "")) == ["b", "c", "d"]
+
+
+def test_test_frames_take_at_most_a_tenth_of_the_queue():
+    night = Night(seconds=200.0)
+    night.submit("abcde", 4)
+    night.wait(12.5 * 200)
+    assert night.frames() == "aacaabbbbcccd"
+
+
+def test_a_failed_test_frame_is_reported_while_the_job_is_still_queued():
+    night = Night(seconds=10.0)
+    night.submit("ab", 100)
+    night.farm.world.fails = lambda _host, unit: "no camera" if unit.frame == 1 else None
+    night.wait(60)
+    assert night.why("b").startswith(
+        "it is queued, 2nd, but frame 1 has already failed on desk; see why with: mesh logs"
+    )
+
+
+# --- turns --------------------------------------------------------------------------------------------------
+
+
+def test_separate_heavy_jobs_are_loaded_once_each():
+    night = Night(load=5.0)
+    for name in "abcd":
+        night.submit(name)
+    night.order()
+    assert night.farm.world.loading == 4 * 5.0
+
+
+def test_a_single_frame_does_not_wait_for_the_end_of_a_long_turn():
+    def frames_before(load):
+        night = Night(load=load)
+        for name in "abc":
+            night.submit(name, 500)
+        night.wait(100)
+        before = len(night.frames())
+        night.submit("s", 1)
+        night.wait(80)
+        return night.frames().index("s") - before
+
+    assert frames_before(load=40.0) <= frames_before(load=0.0) + 1  # frames end at other moments
+
+
+def test_a_higher_priority_ends_a_long_turn():
+    night = Night(load=40.0)
+    for name in "abc":
+        night.submit(name, 500)
+    night.wait(100)
+    night.submit("u", 50, policy=JobPolicy(priority=100))
+    night.wait(30)
+    assert night.frames().endswith("u")

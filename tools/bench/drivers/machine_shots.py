@@ -1,0 +1,63 @@
+"""Runs in Blender for `tools.bench machine`: `make FILE KIND VARIANT`, or `render FILE OUTPUT FIRST LAST STEP`."""
+
+import math
+import os
+import sys
+from typing import Any
+
+import bpy
+
+SIZES = {"tracing": (480, 270, 32), "set": (320, 180, 4), "modifiers": (320, 180, 2)}
+"""Width, height and samples. The other kinds are HD at one sample."""
+
+
+def keyed(holder: Any, name: str, last: object) -> None:
+    holder.keyframe_insert(name, frame=-200)
+    setattr(holder, name, last)
+    holder.keyframe_insert(name, frame=600)
+
+
+def build_set(variant: int) -> None:
+    """Separate meshes of 63,000 triangles each."""
+    for number in range(24):
+        angle = (number + variant / 5) * math.tau / 24
+        bpy.ops.mesh.primitive_monkey_add(size=0.9, location=(3 * math.cos(angle), 3 * math.sin(angle), -1))
+        bpy.context.object.modifiers.new("Smooth", "SUBSURF").render_levels = 3
+
+
+def make(file: str, kind: str, variant: str) -> None:
+    bpy.ops.wm.read_factory_settings()
+    scene, cube = bpy.context.scene, bpy.data.objects["Cube"]
+    render, cycles = scene.render, scene.cycles
+    render.engine, cycles.use_adaptive_sampling, cycles.use_denoising = "CYCLES", False, False
+    render.resolution_x, render.resolution_y, cycles.samples = SIZES.get(kind, (1920, 1080, 1))
+    keyed(scene.camera, "location", (8.0, -6.0, 5.5))
+    bpy.ops.mesh.primitive_plane_add(size=60 if kind in SIZES else 6, location=(0, 0, -1.5))
+    if kind == "set":
+        build_set(int(variant))
+    elif kind == "modifiers":
+        cube.modifiers.new("Smooth", "SUBSURF").render_levels = 7
+        keyed(cube.modifiers.new("Reduce", "DECIMATE"), "ratio", 0.1)
+    elif kind == "png":
+        render.image_settings.color_depth = "16"
+    elif kind == "exr":
+        render.image_settings.file_format, render.image_settings.color_depth = "OPEN_EXR_MULTILAYER", "32"
+        for name in ("z", "normal", "position", "diffuse_direct", "diffuse_color", "glossy_direct"):
+            setattr(scene.view_layers[0], f"use_pass_{name}", True)
+    bpy.ops.wm.save_as_mainfile(filepath=file)
+
+
+def render_frames(file: str, output: str, *frames: str) -> None:
+    bpy.ops.wm.open_mainfile(filepath=file)
+    scene = bpy.context.scene
+    scene.render.filepath = os.path.join(output, "f")
+    scene.frame_start, scene.frame_end, scene.frame_step = map(int, frames)
+    bpy.ops.render.render(animation=True)
+
+
+if __name__ == "__main__":
+    if sys.argv[1] == "make":
+        make(*sys.argv[2:])
+    else:
+        render_frames(*sys.argv[2:])
+    os._exit(0)  # the module bpy can crash while Python shuts down
