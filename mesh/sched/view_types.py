@@ -174,6 +174,8 @@ class WaitView:
     """The nodes that `obstacles` counts as HELD."""
     source: JobId | None = None
     """The unfinished job whose results this one reads."""
+    source_lost: bool = False
+    """That job had been delivered, and renders frames again that no node or file has any more."""
 
     @property
     def on_others(self) -> bool:

@@ -43,7 +43,7 @@ from mesh.sched.state.dependencies import dependencies, dependents
 from mesh.sched.state.estimates import seconds_to_end
 from mesh.sched.state.job import Job
 from mesh.sched.state.stored import SceneState
-from mesh.sched.storage.copy_views import final_results, single_copies, unconfirmed_frames
+from mesh.sched.storage.copy_views import final_results, is_restoring, single_copies, unconfirmed_frames
 from mesh.sched.storage.part_copies import lost_parts, uncopied_parts
 from mesh.sched.sync.durations import ended_ms
 from mesh.sched.view_types import (
@@ -540,6 +540,7 @@ class Views:
             if Obstacle.FULL in kept_out
             else (),
             source=inputs.job if inputs and not self._is_readable(inputs.job) else None,
+            source_lost=inputs is not None and is_restoring(core.jobs.get(inputs.job)),
             behind=self._blockers.before(job) if free else QueueView(),
         )
 

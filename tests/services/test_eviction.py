@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import pytest
+from PIL import Image
 
 from mesh.blocks.delivered import DeliveredIndex
 from mesh.control.client import Client
@@ -33,7 +34,11 @@ def content(scene: str, frame: int) -> bytes:
 
 def render(scene: str, frame: str, output: str) -> None:
     rendered.append(int(frame))
-    Path(output).write_bytes(content(Path(scene).read_text(), int(frame)))
+    if output.endswith(".png"):
+        time.sleep(3)  # of the virtual clock
+        Image.new("RGB", (16, 16), (int(frame),) * 3).save(output)
+    else:
+        Path(output).write_bytes(content(Path(scene).read_text(), int(frame)))
 
 
 @dataclass
@@ -96,6 +101,7 @@ def running(tmp_path_factory):
         run = json.dumps([sys.executable, "-IS", __file__, "{scene}", "{frame}", "{output}"])
         (root / machine / "mesh.toml").write_text(
             f'slots = {int(machine == "rack")}\n[engines.command.noise]\nrun = {run}\noutput = ".bin"\n'
+            f'[engines.command.grey]\nrun = {run}\noutput = ".png"\n'
         )
     with (
         one_process(scripts={__file__: render}),
@@ -175,6 +181,17 @@ def test_an_evicted_frame_is_rendered_again_if_its_file_is_gone_changed_or_a_lin
     assert sorted(rendered[4:]) == [1, 2, 3]
     assert said.index("rendered again") < said.index("frame 1 written")
     assert (out / "2.bin").read_bytes() == bytes(FRAME)
+
+
+def test_a_movie_says_first_that_an_evicted_frame_is_rendered_again(farm):
+    with evicting_at_once():
+        job = farm.delivered(
+            "shot", 3, "--deliver", "--template=grey", "--resolution=16x16", "-o", farm.folder / "#.png"
+        )
+    (farm.folder / "2.png").unlink()
+    said = farm.run("desk", "encode", job, "--fps=24", "-o", farm.folder / "shot.mp4")
+    assert rendered[3:] == [2]
+    assert said.index("are rendered again") < said.index("is written to")
 
 
 def test_a_job_that_is_larger_than_all_disks_can_be_collected_after_its_files_were_moved(farm):

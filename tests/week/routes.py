@@ -102,7 +102,7 @@ def by_command(studio: Studio, request: Request, *more: str) -> None:
 
 def by_add_on(studio: Studio, request: Request) -> None:
     """The add-on runs the command, and never waits."""
-    by_command(studio, replace(request, mode=DELIVER), "--json")
+    by_command(studio, replace(request, mode=DELIVER), "--json", "--in-order")
 
 
 def by_job_file(studio: Studio, *requests: Request) -> None:
@@ -140,7 +140,7 @@ def by_page(studio: Studio, request: Request) -> None:
     user = WebUser.of(studio.client(request.machine), "artist")
     archive = zipped({"bg.txt": (studio.folder / request.shot / "bg.txt").read_bytes()})
     project = f"/v1/projects/{user.post('/v1/projects?name=shot.zip', archive).json['id']}"
-    spec = _spec(studio, request) | {"files": ["bg.txt"]}
+    spec = _spec(studio, request) | {"files": ["bg.txt"], "in_order": True}
     del spec["output"]
     answer = user.post(f"{project}/submissions", spec)
     user.post(f"{project}/discard")

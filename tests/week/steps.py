@@ -322,9 +322,11 @@ def retry(studio: Studio, job: Job, mended: bool = True) -> None:
 
 @step(2, job=jobs(lambda job, _: not job.ended and len(job.frames) > 1), priority=(1, 5))
 def edit(studio: Studio, job: Job, priority: int = 1) -> None:
-    """Limit the job to its first frame, or lift that limit."""
+    """Limit the job to its first frame, or lift that limit, and move it to the front of its queue."""
     job.limit = () if job.limit else job.frames[:1]
-    studio.client(job.machine).change(studio.ids[job], JobChange(priority, frames=format_frames(job.limit)))
+    studio.client(job.machine).change(
+        studio.ids[job], JobChange(priority, frames=format_frames(job.limit), first=True)
+    )
 
 
 @step(4, job=jobs(lambda job, _: not job.cancelled and (job.rendered or job.failed)), whole=SOMETIMES)

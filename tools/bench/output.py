@@ -60,9 +60,12 @@ def _flow(farm: OutputFarm, size: float, options: argparse.Namespace) -> Figures
         for count in farm.written(frames):
             peaks = {name: max(peaks[name], clients[name].status().cache_bytes) for name in WORKERS}
             written = count
+        time.sleep(SECONDS_BEHIND)  # the workers hear of the last deliveries
+        final = max(client.status().cache_bytes for client in clients.values())
     case = f"{frames} frames of {options.frame_mb:g} MB, small {'disks' if is_mounted else 'caches'}"
     return {
         f"{case}: delivered": Figure(written, "frames", frames, rate),
+        f"{case}: largest cache at the end": Figure(final / 1e6, "MB", limit / 1e6),
         **{f"{case}: peak cache of {name}": Figure(peaks[name] / 1e6, "MB", limit / 1e6) for name in WORKERS},
     }
 

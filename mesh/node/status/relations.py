@@ -99,7 +99,11 @@ def _movie(status: JobStatus, view: JobView, views: Views, told: WaitReasons) ->
         if state is JobState.WAITING:
             state = segments.state
             shot = segments.waits.source and told.job(segments.waits.source)
-            follows_shot = shot and shot.state not in ENDED and not segments.waits.obstacles
+            follows_shot = (
+                shot
+                and shot.state not in ENDED
+                and not (segments.waits.obstacles or segments.waits.source_lost)
+            )
             waiting = waiting if state is JobState.FAILED else "" if follows_shot else told.why(segments)
     elif state is JobState.WAITING and segments is not None:
         state = JobState.RUNNING

@@ -130,6 +130,8 @@ class WaitReasons:
                 f"{self.turn(view)}, but frame {failure.unit.frame} has already failed on "
                 f"{self.node_name(failure.node)}; see why with: mesh logs {short(view.job)}"
             )
+        if waits.source is not None and waits.source_lost:
+            return f"{self._source(waits.source)}; those that no online machine has in its cache or as unchanged files are rendered again"
         if waits.source is not None and not view.activities and not is_queued:
             return self._source(waits.source)
         return self.turn(view) or (self._off_hours(view) if view.state is JobState.WAITING else "")

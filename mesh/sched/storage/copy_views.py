@@ -7,6 +7,7 @@ from mesh.sched.ledger.intervals import IntervalSet
 from mesh.sched.notifications import JobResult
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
+from mesh.wire.jobs import EditName
 from mesh.wire.ledger import ResultFact
 
 
@@ -65,3 +66,11 @@ def single_copies(core: Core, job: Job) -> FrameSet:
     return FrameSet.of(
         one for one in sorted(doubtful) if one not in delivered and one in finished and not is_safe(one)
     )
+
+
+def is_restoring(job: Job | None) -> bool:
+    """Whether a delivered job is rendering again because a reader has asked for frames that are gone."""
+    if job is None or job.ended:
+        return False
+    wanted = job.edits.get(EditName.WANTED)
+    return wanted is not None and wanted.counter > job.facts.rerenders.newest

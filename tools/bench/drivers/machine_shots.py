@@ -7,7 +7,7 @@ from typing import Any
 
 import bpy
 
-SIZES = {"tracing": (480, 270, 32), "set": (320, 180, 4), "modifiers": (320, 180, 2)}
+SIZES = {"tracing": (480, 270, 16), "set": (320, 180, 4), "modifiers": (320, 180, 2)}
 """Width, height and samples. The other kinds are HD at one sample."""
 
 
@@ -32,7 +32,7 @@ def make(file: str, kind: str, variant: str) -> None:
     render.engine, cycles.use_adaptive_sampling, cycles.use_denoising = "CYCLES", False, False
     render.resolution_x, render.resolution_y, cycles.samples = SIZES.get(kind, (1920, 1080, 1))
     keyed(scene.camera, "location", (8.0, -6.0, 5.5))
-    bpy.ops.mesh.primitive_plane_add(size=60 if kind in SIZES else 6, location=(0, 0, -1.5))
+    bpy.ops.mesh.primitive_plane_add(size={"png": 6, "exr": 11}.get(kind, 60), location=(0, 0, -1.5))
     if kind == "set":
         build_set(int(variant))
     elif kind == "modifiers":
