@@ -26,7 +26,7 @@ from tools.harness.processes import NodeProcess, running_mesh
 from tools.harness.system_blender import configure_blender, set_up, wait_for_blender
 
 _DRIVER = Path(__file__).parent / "drivers" / "machine_shots.py"
-FRAMES = {"tracing": 20, "set": 14, "modifiers": 28, "png": 22, "exr": 16}
+FRAMES = {"tracing": 20, "set": 20, "modifiers": 54, "png": 22, "exr": 16}
 """Blender alone takes about a minute for these on two cores of a 2 GHz Xeon."""
 SPEEDUPS = {"set": 2.0, "modifiers": 1.25}
 QUEUES = {"queue-1": 1, "queue-2": 2}

@@ -39,7 +39,9 @@ def differences(reference: Path, delivered: Path, *, is_exact: bool = True) -> I
 def pixels_in(folder: Path) -> bytes:
     """Return a digest of the folder's images, without their names and metadata."""
     images = (_read_image(folder / name) for name in sorted(_files(folder)))
-    found = [(facts, [pixels.tobytes() for pixels in channels.values()]) for facts, channels in images]
+    found = [
+        (facts, [sha256(one.tobytes()).digest() for one in channels.values()]) for facts, channels in images
+    ]
     return sha256(repr(found).encode()).digest()
 
 

@@ -17,11 +17,11 @@ from mesh.sched.events import SetRenderers
 from mesh.system import resources
 
 MAX_MEASURED, MAX_ON_CARD = 8, 2
-MIN_SPARE = 0.12
+MIN_SPARE = 0.08
 """The part of the threads that must be idle for another renderer to start."""
 MIN_GAIN = 1.05
 """It stays if the cores in use grow by this factor."""
-WINDOW_SECONDS, PAUSE_SECONDS = 1.9, 20.0
+WINDOW_SECONDS, PAUSE_SECONDS = 1.9, 10.0
 """The shortest measurement, and the time after one that has changed nothing."""
 MAX_HELD, PRESSURE_HELD, PRESSURE_FREE = 0.5, 0.75, 0.1
 """Parts of the memory: what all renderers may be expected to hold, and the use or the rest at which only one continues."""
