@@ -20,6 +20,7 @@ from mesh.model.lanes import places_for
 from mesh.model.manifest import Manifest
 from mesh.model.traits import Picture, Traits
 from mesh.model.units import Unit
+from mesh.system import resources
 from mesh.wire.effects import Attempt
 from tests.support.blender_stand_in import write_stand_in
 from tests.support.engine_lab import Listener, environment, sleeping_job
@@ -113,6 +114,8 @@ def test_renderers_that_share_the_processor_divide_its_threads_and_end_for_the_n
                 sharing = Sharing(len(frames), len(frames))
                 hosts.render(Attempt(frame), on_cpu, Unit(frame, 0, 1), tmp_path, sharing=sharing)
             assert sum(host.busy for host in hosts.lanes) == len(frames)
+            allowed = [host._open.jobs[-1].renderer._memory for host in hosts.lanes if host.busy]
+            assert sum(allowed) == resources.machine_memory()
             return [(await listener.next()).payload.split()[-2] for _ in frames]
 
         assert [await threads(1), await threads(2, 3), await threads(4)] == [[b"2"], [b"1", b"1"], [b"2"]]

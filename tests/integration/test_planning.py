@@ -20,6 +20,7 @@ from PIL import Image
 
 from mesh.api.bodies.core import JobAction
 from mesh.api.bodies.exports import ShotPackageRequest
+from mesh.api.client import ApiClient
 from mesh.api.errors import NoNode, TooLarge
 from mesh.api.terms import JobChange
 from mesh.blocks.errors import DiskFull
@@ -131,6 +132,20 @@ def test_editing_a_watched_file_changes_the_priority_of_its_queued_job(node, cli
     assert (second.job, client.job(first.job).status.priority) == (first.job, 7)
     file.save(BG)
     delivered(client, first.job)
+
+
+def test_a_job_that_is_added_to_a_watched_file_joins_its_queue(node, client, monkeypatch):
+    queues, submit = [], ApiClient.submit
+    monkeypatch.setattr(
+        ApiClient,
+        "submit",
+        lambda self, request: queues.append(request.terms.queued_with) or submit(self, request),
+    )
+    file = WatchedFile(node)
+    file.save(f"{BG}paused = true")
+    file.save(f'{BG}paused = true\nin-order = true\n{BG}paused = true\nname = "more"')
+    first, added = queues
+    assert first == added != ""
 
 
 def test_saving_a_watched_file_renders_a_changed_scene_again_and_keeps_a_forgotten_job(node, client):

@@ -121,6 +121,34 @@ def test_the_job_that_was_last_moved_to_the_front_goes_first(is_one_request):
     assert night.order() == "adcab"
 
 
+def test_a_job_that_is_moved_to_the_front_goes_before_those_that_it_took_turns_with():
+    night = Night()
+    night.submit("ab")
+    night.submit("x")
+    night.submit("c", in_order=True)
+    night.edit("x", EditName.FIRST)
+    assert night.order() == "axabc"
+
+
+def test_a_node_that_is_lent_to_two_front_jobs_keeps_to_one_for_its_turn():
+    night = Night(seconds=6.0, load=5.0)
+    night.farm.world.open_scenes, night.farm.world.steps = 1, 4
+    for name in "abcde":
+        night.submit(name, 5 if name > "b" else 40, in_order=name > "b", picture=manifest(buckets=4).picture)
+    night.farm.world.bucket_seconds = lambda *_: 1.5
+    night.wait(300)
+    assert night.farm.world.loading <= 6 * 5.0
+
+
+def test_queued_jobs_get_their_first_frames_and_then_take_no_more_than_their_share():
+    night = Night(config=SchedConfig(first_frames=1))
+    night.submit("z", 100, policy=JobPolicy(priority=10))
+    night.submit("abc", 100)
+    night.wait(200)
+    assert set(night.frames()) == set("zabc")
+    assert night.frames().count("z") > len(night.frames()) / 2
+
+
 def test_a_job_that_cannot_run_holds_up_no_other_and_keeps_its_place():
     night = Night()
     night.submit("abc")
@@ -227,14 +255,15 @@ def test_separate_heavy_jobs_are_loaded_once_each():
     assert night.farm.world.loading == 4 * 5.0
 
 
-def test_a_single_frame_does_not_wait_for_the_end_of_a_long_turn():
+@pytest.mark.parametrize(("frames", "scout"), [(1, 0), (50, 2)])
+def test_single_frames_and_scout_frames_do_not_wait_for_the_end_of_a_long_turn(frames, scout):
     def frames_before(load):
         night = Night(load=load)
         for name in "abc":
             night.submit(name, 500)
         night.wait(100)
         before = len(night.frames())
-        night.submit("s", 1)
+        night.submit("s", frames, policy=JobPolicy(controls=JobControls(scout=scout)))
         night.wait(80)
         return night.frames().index("s") - before
 

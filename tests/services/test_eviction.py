@@ -36,7 +36,7 @@ def render(scene: str, frame: str, output: str) -> None:
     rendered.append(int(frame))
     if output.endswith(".png"):
         time.sleep(3)  # of the virtual clock
-        Image.new("RGB", (16, 16), (int(frame),) * 3).save(output)
+        Image.frombytes("RGB", (160, 160), content(scene, int(frame))).save(output)
     else:
         Path(output).write_bytes(content(Path(scene).read_text(), int(frame)))
 
@@ -186,9 +186,11 @@ def test_an_evicted_frame_is_rendered_again_if_its_file_is_gone_changed_or_a_lin
 def test_a_movie_says_first_that_an_evicted_frame_is_rendered_again(farm):
     with evicting_at_once():
         job = farm.delivered(
-            "shot", 3, "--deliver", "--template=grey", "--resolution=16x16", "-o", farm.folder / "#.png"
+            "shot", 3, "--deliver", "--template=grey", "--resolution=160x160", "-o", farm.folder / "#.png"
         )
     (farm.folder / "2.png").unlink()
+    farm.resize(desk=0, rack=0)  # thumbnails have read the frames again
+    farm.resize(desk=1000, rack=1000)
     said = farm.run("desk", "encode", job, "--fps=24", "-o", farm.folder / "shot.mp4")
     assert rendered[3:] == [2]
     assert said.index("are rendered again") < said.index("is written to")

@@ -29,8 +29,8 @@ MUTANTS = (
     Mutant(
         "waits-behind-nobody",
         "node/status/wait_reasons",
-        "if waits.behind != QueueView():",
-        "if False:",
+        "if view.waits.behind == QueueView() else",
+        "if True else",
         "tests/sched/test_queueing.py",
     ),
     Mutant(

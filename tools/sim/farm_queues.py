@@ -56,7 +56,7 @@ def queue(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
 
     A tenth of the nodes know no queues. The submitter and other nodes die.
     """
-    made, older = night_farm(seed, nodes, log, check_every, load=0.4), range(7, nodes, 10)
+    made, older = night_farm(seed, nodes, log, check_every, load=0.4), range(4, nodes, 10)
     for index in older:
         made.infos[index] = replace(made.infos[index], features=SUPPORTED & ~Feature.QUEUES)
     begin(made)
@@ -95,7 +95,7 @@ def turns(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
 
 
 STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] = {
-    "farm-queue": (8, queue),
+    "farm-queue": (5, queue),
     "farm-turns": (2, turns),
 }
 """By name: the number of nodes by default, and the story."""

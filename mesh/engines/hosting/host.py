@@ -212,6 +212,9 @@ class EngineHost:
     def limit(self, threads: int, memory: int) -> None:
         self._open.limit(threads, memory)
 
+    def share_with(self, renderers: int) -> None:
+        self._open.share_with(renderers)
+
     def end_unused(self) -> None:
         """Kill all processes at once, unless a unit is still wanted."""
         if all(task.stopping for task in self._tasks.values()):

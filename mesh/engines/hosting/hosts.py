@@ -196,6 +196,8 @@ class EngineHosts:
                     return
                 self._end_added(task)
                 task.host = host = self._host_of(lane)
+                for each in self._hosts:
+                    each.share_with(task.sharing.renderers)
                 host.render(
                     attempt,
                     task.manifest,

@@ -90,11 +90,18 @@ class OpenJobs:
         """The process that waits for an expected job, and the request that has set up its sandbox."""
         self._started = 0
         self._memory_limit = 0
+        self._renderers = 1
 
     def limit(self, threads: int, memory: int) -> None:
         """Set the threads and the bytes of memory (0 for all) for the processes that start from now on."""
         self._threads, self._memory_limit = threads, memory
         self.end_early()
+
+    def share_with(self, renderers: int) -> None:
+        """Take at most an equal part of the memory, from now on."""
+        if renderers != self._renderers:
+            self._renderers = renderers
+            self._share_memory()
 
     def _memory(self) -> int:
         return min(resources.machine_memory(), self._memory_limit or sys.maxsize)
@@ -197,7 +204,7 @@ class OpenJobs:
         if self.jobs:
             *others, job = self.jobs
             held = self._held_beside() + sum(one.renderer.held() for one in others)
-            job.renderer.may_have(self._memory() - held)
+            job.renderer.may_have(min(self._memory() - held, self._memory() // self._renderers))
 
     def _renderer_for(self, engine: str, grants: Grants) -> Renderer:
         """A process that has read nothing of anybody's job."""

@@ -52,7 +52,7 @@ from mesh.engines.worker.scene import scene_of
 from mesh.errors import MeshError
 from mesh.model.reuse import is_copy
 from mesh.model.units import Unit
-from mesh.system import processes, resources
+from mesh.system import files, processes, resources
 from mesh.wire.base import Message
 
 if TYPE_CHECKING:  # these load numpy
@@ -305,10 +305,12 @@ def _set_aside(result: Files, prefix: str) -> tuple[Files, bool]:
     moved: list[File] = []
     with suppress(OSError):
         for file in result.files:
-            old = file.content
-            moved.append(
-                File(file.name, old.rename(f"{prefix}.{len(moved)}") if isinstance(old, Path) else old)
-            )
+            if isinstance(file.content, Path):
+                target = Path(f"{prefix}.{len(moved)}").absolute()
+                files.replace(file.content, target)
+                moved.append(File(file.name, target))
+            else:
+                moved.append(file)
     rest = result.files[len(moved) :]
     return replace(result, files=(*moved, *rest)), not rest
 

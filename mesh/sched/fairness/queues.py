@@ -54,21 +54,30 @@ class Queues:
                 last_of_request[edit.words] = job
             if before:
                 self._before[job.id] = before
-                self._places[job.id] = 1 + max(self._places.setdefault(one.id, 1) for one in before)
 
     def _gather(self, jobs: list[Job]) -> None:
         """Split a group into its connected parts."""
-        queue_of, queued = self._queue_of, [job for job in jobs if self.place(job)]
-        for job in queued:
+        queue_of = self._queue_of
+        for job in jobs:
             queue = queue_of[job.id] = [job]
             for earlier in self.before(job):
                 if (other := queue_of[earlier.id]) is not queue:
                     small, queue = sorted((queue, other), key=len)
                     queue += small
                     queue_of.update((one.id, queue) for one in small)
-        for queue in [queue_of[job.id] for job in queued if queue_of[job.id][0] is job]:
-            queue.sort(key=self._order)
-            self.queues.append(queue)
+        for queue in [queue_of[job.id] for job in jobs if queue_of[job.id][0] is job]:
+            if len(queue) > 1:
+                queue.sort(key=self._order)
+                self.queues.append(queue)
+                self._number(queue)
+
+    def _number(self, queue: list[Job]) -> None:
+        """A job that was moved to the front also goes before those that it took turns with."""
+        is_moved = queue[0].edits.get(EditName.FIRST) is not None
+        for job in queue:
+            if is_moved and job is not queue[0] and len(job.manifest.frames) > 1:
+                self._before.setdefault(job.id, queue[:1])
+            self._places[job.id] = 1 + max(map(self.place, self.before(job)), default=0)
 
     def of(self, job: Job) -> list[Job]:
         """Its queue, or the job alone."""

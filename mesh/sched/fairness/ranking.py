@@ -9,6 +9,7 @@ from collections.abc import Hashable, Iterable, Iterator
 
 from mesh.model.ids import JobId, NodeId
 from mesh.model.status import JobState
+from mesh.model.weights import mixed
 from mesh.sched.fairness.forecast import is_untried, worth_testing
 from mesh.sched.fairness.queues import Queues
 from mesh.sched.fairness.quotas import Quotas
@@ -115,6 +116,11 @@ class Ranking:
         if len(jobs) < 2:
             return jobs
         starved, ratings = {job.id for job in self._starved(jobs)}, self._ratings(jobs)
+        early = (
+            {mine.id} if mine and self.queues.place(mine) > 1 and self._turns.first_frames(mine) else set()
+        )
+        if mine and (fronts := [job for job in self.queues.ahead(mine) if self.queues.place(job) == 1]):
+            mine = fronts[mixed(mine.id, self._core.me) % len(fronts)]  # the same one for the whole turn
         own_queue = self.queues.of(mine) if mine else None
         jobs.sort(
             key=lambda job: (
@@ -128,8 +134,8 @@ class Ranking:
         )
         jobs = self.queues.in_order(jobs)
         # A test frame uses the share of its own queue.
-        tests = {job.id for job in self._to_test(self.queues.of(jobs[0]))}
-        return sorted(jobs, key=lambda job: (not _is_begun_chain(job), job.id not in tests))
+        early |= {job.id for job in self._to_test(self.queues.of(jobs[0]))}
+        return sorted(jobs, key=lambda job: (not _is_begun_chain(job), job.id not in early))
 
     def may_start(self, job: Job) -> bool:
         """Whether the job waits neither for its start time nor for another job, and this node may work on it."""
@@ -145,10 +151,13 @@ class Ranking:
         A node that does not follow a job's ledger hears nothing of the work on it, so it relies on the job's own nodes.
         """
         core, limit = self._core, self._core.config.starved_seconds
-        for job in jobs if limit > 0 else ():
-            queue = self.queues.of(job)
-            if self.queues.place(job) < 2 and core.now - self._served_at(queue) >= limit and job.open_work():
-                yield from queue if core.follows(job) or sum(map(self._turns.due, queue)) < 1 else ()
+        queues = {
+            self.queues.of(job)[0].id: self.queues.of(job) for job in jobs if limit > 0 and job.open_work()
+        }
+        for queue in queues.values():
+            is_overdue = core.now - self._served_at(queue) >= limit
+            if is_overdue and (core.follows(queue[0]) or sum(map(self._turns.due, queue)) < 1):
+                yield from queue
 
     def _served_at(self, queue: list[Job]) -> float:
         return max(max(job.replica.worked_at, self._served.get(job.id, 0.0)) for job in queue)

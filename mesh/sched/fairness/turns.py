@@ -72,7 +72,7 @@ class Turns:
             return self._take(by_clock, clock)
         if not was_long:  # the first long turn goes to the scene that is open
             self._take(next((job for job in jobs if job.work.runs), by_clock), clock)
-        if by_clock and queues.place(by_clock) < 2 and self._is_awaited(by_clock):
+        if by_clock and self._is_awaited(by_clock, queues):
             return by_clock
         if core.now >= self._since + seconds:
             self._mine, self._since = None, core.now
@@ -86,8 +86,9 @@ class Turns:
         self._turn = turn
         return job
 
-    def _is_awaited(self, job: Job) -> bool:
-        return len(job.manifest.frames) == 1 or self._first_frames(job) > 0
+    def _is_awaited(self, job: Job, queues: Queues) -> bool:
+        is_still = len(job.manifest.frames) == 1 and queues.place(job) < 2
+        return is_still or bool(job.gate.scouts) or self.first_frames(job) > 0
 
     def _stays(self, drawn: Job | None, queues: Queues) -> bool:
         """A turn ends early only for a higher priority, or for a job or queue that is due a whole node."""
@@ -112,7 +113,7 @@ class Turns:
                     job.barred.blocked,
                     job.barred.distrusted,
                     _usable(job),
-                    self._first_frames(job),
+                    self.first_frames(job),
                 )
                 for job in jobs
             ),
@@ -123,7 +124,7 @@ class Turns:
         able = self._able = {job.id: self._find_able(job) for job in jobs}
         left = nodes = len({node for some in able.values() for node in some})
         for job in sorted(jobs, key=lambda job: (-job.manifest.submitted_ms, job.id)):
-            self._first[job.id] = min(self._first_frames(job), len(able[job.id]), left)
+            self._first[job.id] = min(self.first_frames(job), len(able[job.id]), left)
             left -= self._first[job.id]
         cap = core.config.job_share * nodes
         demands = [
@@ -159,7 +160,7 @@ class Turns:
                 return job
         return None
 
-    def _first_frames(self, job: Job) -> int:
+    def first_frames(self, job: Job) -> int:
         """Of the frames that a new job gets before all others, how many are still to come."""
         wanted = self._core.config.first_frames
         return max(0, wanted - job.facts.frames_done) if wanted else 0

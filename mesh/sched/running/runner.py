@@ -385,7 +385,11 @@ class Runner:
             )
             if is_awaited and self.ready(first) and self.first_to_try(first):
                 for job in core.awake.values():
-                    if (count := core.renderers.get(job.id, 1)) > 1 and job.work.runs:
+                    if (
+                        (count := core.renderers.get(job.id, 1)) > 1
+                        and job.work.runs
+                        and not job.layout.has_inputs
+                    ):
                         self._awaited = first
                         self._keep_oldest(job, core.at_once(job) // count)
 

@@ -32,7 +32,16 @@ _CHANGEABLE = ("priority", "category", "tags", "on", "paused")
 """The keys that are applied to a job that is already on the farm."""
 _CONTROLS = {FIELDS[name].flag: name for name in CONTROL_OPTIONS}
 """These are applied only if they were edited. Otherwise a resumed job would pause again, or wait for the next 19:00."""
-_PERMISSIVE = ("overwrite", "update", "skip-existing", "wait-for-files", "deliver", "detach", "json")
+_PERMISSIVE = (
+    "overwrite",
+    "update",
+    "skip-existing",
+    "wait-for-files",
+    "deliver",
+    "detach",
+    "json",
+    "in-order",
+)
 """The keys that only affect how a job is submitted. Changing them is no reason to render it again."""
 _TAKEN_OVER = (DeliveryState.REPLACED, DeliveryState.PARTIAL)
 
@@ -57,6 +66,8 @@ class JobIdentity:
 class FileHistory:
     def __init__(self, ticket: str, jobs: Sequence[WatchedJob], client: ApiClient) -> None:
         """`ticket` and `jobs` are those of the file's status."""
+        self.queue = _digest(ticket)
+        """The same for all jobs of the file, whichever scan submits them."""
         self._ticket, self._client, self._records = ticket, client, Records.of(client.paths)
         self._known = {job.job: job for job in client.status().jobs}
         # Anybody may have written the status, so it cannot name a job that belongs to no watched file.

@@ -182,7 +182,9 @@ class WatchedSubmission:
         self._remember(others)
         identity = self._history.identify(entry, scene.prepared, others)
         self._identities[identity.ticket], self._entries[identity.ticket] = identity, entry
-        scene = replace(scene, spec=replace(scene.spec, ticket=identity.ticket))
+        scene = replace(
+            scene, spec=replace(scene.spec, ticket=identity.ticket, queued_with=self._history.queue)
+        )
         job = (
             self._planner.place(scene, mistakes)
             if identity.submitted is None or scene.spec.update
