@@ -49,7 +49,9 @@ class Consequences:
             core.wake((Alarm.AWAY, job.id), core.now + core.config.settle_seconds)
         if change.lost is not None:
             self._copies.lost_by(job, author, change.lost)
-        if change.away is not None and core.me in change.away.nodes:
+        # Delivered files that were missed earlier may be back.
+        has_files = core.me == job.submitter and bool(job.stored.written)
+        if change.away is not None and (core.me in change.away.nodes or has_files):
             core.wake((Alarm.SCRUB,), core.now + core.config.settle_seconds)
         if change.audit is not None:
             self._audits.judged(job, author, change.audit)

@@ -27,10 +27,11 @@ from mesh.sched.events import (
     WantFrames,
 )
 from mesh.sched.ledger.delivery import delivery_words
+from mesh.sched.storage.eviction import FETCH_SECONDS
 from mesh.wire.copies import CopyPixels, EvictionAllowed, EvictionRequest, PixelsCopied
 from mesh.wire.effects import BlobFailed, BlobReady, Fetch, Pin, Unpin
 from mesh.wire.jobs import Edit, EditName, JobEdits
-from mesh.wire.ledger import Entry, LedgerDelta, ResultFact, SceneFact
+from mesh.wire.ledger import AwayFact, Entry, LedgerDelta, ResultFact, SceneFact
 from tests.support.sched_bench import ME, A, B, Bench, log_run, on_disk, sent
 from tests.support.soak import few
 from tools.sim.farm import manifest
@@ -106,6 +107,7 @@ def test_a_progressive_still_has_its_copies_and_a_result_to_confirm():
     sums, picture = ResultFact(Unit(1, 0, 4), ONE, SIZE, 1.0), ResultFact(Unit(1, 4, 5), TWO, SIZE, 1.0, (B,))
     desk = Submitter(of, Entry(result=sums), Entry(result=picture))
     views = desk.machine.views
+    desk.peer(B)
     assert (list(views.ended_frames(desk.job)[0]), list(views.single_copies(desk.job))) == ([1], [])
     assert [result.pixels for result in views.final_results(desk.job, 1)] == [TWO]
     desk.deliver(TWO)
@@ -135,8 +137,7 @@ def test_pixels_that_two_frames_share_stay_until_both_are_written():
     assert desk.allows(ONE) == [ONE]
 
 
-@pytest.mark.parametrize("again", [ONE, THREE], ids=["the same pixels", "others"])
-def test_a_frame_that_is_rendered_again_for_a_client_goes_for_lack_of_room(again):
+def rendered_again(again):
     desk = Submitter(shot())
     desk.deliver(ONE)
     desk.tell(BlobFailed(ONE, "its file is gone", (ME, A)))
@@ -144,7 +145,31 @@ def test_a_frame_that_is_rendered_again_for_a_client_goes_for_lack_of_room(again
     desk.wait(2)
     desk.tell(BlobFailed(ONE, "this node has checked", (ME,)))
     desk.learn(whole(1, again), author=B)
+    return desk
+
+
+@pytest.mark.parametrize("again", [ONE, THREE], ids=["the same pixels", "others"])
+def test_a_frame_that_is_rendered_again_for_a_client_goes_for_lack_of_room_or_after_minutes(again):
+    desk = rendered_again(again)
+    desk.peer(B)
     assert (desk.allows(again), desk.allows(again, shortage=1)) == ([], [again])
+    desk.wait(FETCH_SECONDS + 5)
+    assert desk.allows(again) == [again]
+
+
+def test_a_delivered_file_that_is_back_counts_again_when_its_substitute_is_missed():
+    desk = rendered_again(THREE)
+    desk.learn(Entry(away=AwayFact((THREE,), (B,))))
+    assert Fetch(ONE, ()) in desk.wait(2)
+    desk.tell(BlobReady(ONE))
+    assert [one.pixels for one in desk.machine.views.final_results(desk.job, 1)] == [ONE]
+
+
+def test_a_copy_on_a_machine_that_is_offline_is_no_second_copy():
+    desk = Submitter(shot(), whole(1, ONE, holders=(B,)))
+    assert list(desk.machine.views.single_copies(desk.job)) == [1]
+    desk.peer(B)
+    assert not desk.machine.views.single_copies(desk.job)
 
 
 def test_a_retry_leaves_the_delivered_frames_that_only_a_preview_has_missed():

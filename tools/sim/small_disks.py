@@ -18,6 +18,7 @@ from mesh.sched.config import SchedConfig
 from mesh.sched.events import ActOnJob, DiskRoom, ResultsDelivered, WantFrames
 from mesh.sched.ledger.delivery import delivery_words
 from mesh.sched.notifications import JobResult
+from mesh.sched.storage.eviction import FETCH_SECONDS
 from mesh.wire.effects import Fetch
 from mesh.wire.jobs import EditName
 from tools.sim.farm import ENGINE, Farm, begin, farm, manifest
@@ -122,10 +123,14 @@ def small(seed: int, nodes: int, log: Log | None, check_every: int) -> dict[str,
         _turn(made, submitter)
         _check_nothing_is_lost(made, submitter, published)
     seconds = made.simulation.now
+    ledger = made.scheduler(0).views.frame_ledger(job)
+    assert ledger is not None
+    missed = {frame for root, frame in published.items() if root in ledger.facts.holders.ever_lost}
     # The submitter keeps the last copy of a result that its files do not hold, while it has room.
     surplus = disks[not has_files :]
     while pinned := [root for disk in surplus for root in published if disk.pins.get(root)]:
-        assert made.simulation.now < max(seconds, calm_at) + 30, (
+        patience = 2 * FETCH_SECONDS + 30 if all(published[root] in missed for root in pinned) else 30
+        assert made.simulation.now < max(seconds, calm_at) + patience, (
             f"{len(pinned)} delivered frames are still pinned"
         )
         _turn(made, submitter)

@@ -31,7 +31,15 @@ from mesh.model.status import ENDED, ActivityStatus, FrameStatus, JobState, JobS
 from mesh.model.verdict import Verdict
 from mesh.model.words import duration, harmless, listed, percent, picture, plural
 from mesh.ui.delivered import delivered_cell
-from mesh.ui.job_rows import as_shown, queue_end, shared_frames_note, state_word, verdict_age, why_outdated
+from mesh.ui.job_rows import (
+    as_shown,
+    queue_end,
+    shared_frames_note,
+    state_cell,
+    state_word,
+    verdict_age,
+    why_outdated,
+)
 
 _NEXT_LINE = "\n" + " " * 12
 """Continues a fact below its first line."""
@@ -117,7 +125,7 @@ def _print_job(
     job = as_shown(detail.status)
     submitted = datetime.fromtimestamp(job.submitted_ms / 1000).strftime("%Y-%m-%d %H:%M:%S")
     facts = {
-        "state": f"{state_word(job)}, {percent(job.fraction).strip()}",
+        "state": f"{state_cell(job)}, {percent(job.fraction).strip()}",
         "id": job.job,
         "by": f"{job.submitter}, {submitted}",
         "image": ", ".join(

@@ -156,7 +156,7 @@ def _change(job: str, change: JobChange, as_json: bool) -> None:
         print_json(status)
         return
     click.echo(f"{status.name} ({status.short}): {treatment(status)}.")
-    if change.first and status.queue is None:
+    if change.first and status.queue is None and (status.awaits_turn or not status.waiting):
         click.echo(
             "Note: it is in no queue with other jobs now. To give it more machines, raise its --priority.",
             err=True,

@@ -206,8 +206,6 @@ def _report_detached(client: Client, job: SubmittedJob, *, stranded: bool) -> No
             notes=to_json((*planned.notes, *job.notes)),
         )
     else:
-        if status.waiting:
-            click.echo(f"Note: {status.waiting}.", err=True)
         safe = f", also stored on {' and '.join(receipt.durable_on)}" if receipt.durable_on else ""
         ends = ""
         if stranded:
@@ -217,6 +215,8 @@ def _report_detached(client: Client, job: SubmittedJob, *, stranded: bool) -> No
                 "The other machines render it. This machine needs `mesh join` before it can fetch anything. "
             )
         click.echo(f"{planned.name} is submitted as {name}{safe}. {ends}{where_frames_go(status, command)}")
+        if status.waiting:
+            click.echo(f"Note: {status.waiting}.", err=True)
     movies = [movie.movie for movie, wish in zip(job.movies, planned.movies, strict=False) if wish.deliver]
     for part in filter(None, (*movies, job.package)):
         from mesh.cli.following.node_writing import NodeWriting

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from mesh.model.frames import FrameSet
+from mesh.model.ids import NodeId
 from mesh.sched.ledger.intervals import IntervalSet
 from mesh.sched.notifications import JobResult
 from mesh.sched.state.core import Core
@@ -43,14 +44,19 @@ def final_results(job: Job, frame: int) -> list[JobResult]:
 
 
 def single_copies(core: Core, job: Job) -> FrameSet:
-    """A machine that is offline still has its copy. A pool's worker does not count, because its disk leaves with it."""
+    """A machine that is offline may never return. A pool's worker does not count, because its disk leaves with it."""
     facts, layout, delivered = job.facts, job.layout, job.delivered()
     finished, unsafe = layout.whole(facts.done), {*core.removed, *job.logs.workers}
+
+    def has_spare(holders: tuple[NodeId, ...]) -> bool:
+        """If all of several holders are offline, the job reports that instead."""
+        lasting = {*holders} - unsafe
+        return len(lasting) > 1 and sum(map(core.here, lasting)) != 1
 
     def is_safe(frame: int) -> bool:
         place = layout.place(frame)
         results = (facts.results[index] for index in facts.results_of(place) if facts.counts(index))
-        copied = (fact for author, fact in results if len({*facts.holders.of(author, fact)} - unsafe) > 1)
+        copied = (fact for author, fact in results if has_spare(facts.holders.of(author, fact)))
         safe = (layout.covered_by(*layout.span(fact.unit)) for fact in copied)
         return IntervalSet(safe).covers(*layout.bounds(place))
 
@@ -59,9 +65,7 @@ def single_copies(core: Core, job: Job) -> FrameSet:
     doubtful = {
         fact.unit.frame
         for author, fact in facts.results
-        if not fact.holders
-        or fact.pixels in facts.holders.ever_lost
-        or not unsafe.isdisjoint((author, *fact.holders))
+        if fact.pixels in facts.holders.ever_lost or not has_spare((author, *fact.holders))
     }
     return FrameSet.of(
         one for one in sorted(doubtful) if one not in delivered and one in finished and not is_safe(one)

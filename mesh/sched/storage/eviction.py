@@ -27,6 +27,8 @@ from mesh.wire.ledger import ResultFact
 _MIN_PAUSE, _MAX_PAUSE = 1.0, 600.0
 _PAUSE_PER_PEER = 0.01
 """This limits the requests that reach a submitter, however large the farm is."""
+FETCH_SECONDS = 240.0
+"""For so long after its job's end, a frame that was rendered again stays pinned for the client that missed it."""
 
 
 class Eviction:
@@ -135,6 +137,7 @@ class Eviction:
         readers = [reader for reader in self._readers(job) if not reader.ended]
         # The files of the built-in renderer cannot be turned back into its results.
         is_last_copy = holder == self._core.me and not job.manifest.picture.files
+        is_recent = job.end.unix_ms is None or self._core.since(job.end.unix_ms) < FETCH_SECONDS
 
         def is_delivered(fact: ResultFact) -> bool:
             """A result of a later epoch is a retake that this node has not heard of."""
@@ -143,7 +146,9 @@ class Eviction:
 
         def is_useful(frame: int) -> bool:
             """If its files were ever missed, it has probably been rendered again for somebody."""
-            was_missed = any(one.pixels in job.facts.holders.ever_lost for one in delivered(frame))
+            was_missed = is_recent and any(
+                one.pixels in job.facts.holders.ever_lost for one in delivered(frame)
+            )
             return is_last_copy or was_missed or any(_reads(reader, frame) for reader in readers)
 
         for root in dict.fromkeys(roots):

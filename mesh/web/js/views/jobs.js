@@ -59,7 +59,7 @@ export function open(signal) {
       noun: "job",
       id: (job) => job.job,
       text: (job) => `${job.name} ${job.short} ${job.submitter} ${job.engine} ${job.category} ${job.tags.join(" ")}`,
-      state: (job) => job.verdict,
+      state: (job) => (queueLabel(job) ? "waiting" : job.verdict),
       states: STATES.map((state) => [state, capitalised(state)]),
       facets: [
         { name: "category", label: "Category", all: "All categories", values: (job) => [job.category] },

@@ -106,6 +106,7 @@ function drawJobs() {
   const active = farm.jobs.filter((job) => !hasEnded(job) && !isHidden(job));
   const running = active.filter((job) => job.state === "running");
   const ordered = [...running, ...active.filter((job) => job.state !== "running")];
+  ordered.sort((a, b) => (a.queue?.place ?? 1) - (b.queue?.place ?? 1));
   const finished = farm.jobs.filter((job) => hasEnded(job) && !isHidden(job) && !job.folded);
   const shown = [...ordered.slice(0, MAX_JOBS), ...finished.slice(0, MAX_JOBS)].slice(0, MAX_JOBS);
   if (shown.length === 0) {
