@@ -267,6 +267,14 @@ def holder(features=SUPPORTED):
     return bench, job
 
 
+def test_a_holder_asks_at_once_about_a_copy_that_a_restarted_node_sends_late():
+    bench, job = holder()
+    bench.wait(300)
+    bench.hear(B, CopyPixels(job, TWO, SIZE, (B,), entry=True))
+    bench.tell(BlobReady(TWO))
+    assert [one.roots for one in sent(bench.wait(2), EvictionRequest, to=A)] == [(TWO,)]
+
+
 def test_a_holder_asks_until_the_submitter_itself_allows_it():
     bench, job = holder()
     assert 3 < len(sent(bench.wait(300), EvictionRequest, to=A)) < 12

@@ -276,6 +276,9 @@ class Copies:
                 copy.held_by(self._others(job, request))
                 core.out.extend(() if request.block else (Pin(job.id, root),))
                 self._save(job, root, copy)
+                if request.entry or job.ended:  # the frame may have been delivered long ago
+                    job.stored.eviction.mark = None
+                    core.touch(job)
                 self._room.review()
                 if request.entry or job.facts.holders.has_lost(core.me, root):
                     self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, root)))

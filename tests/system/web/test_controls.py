@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from datetime import UTC, datetime, timedelta
 
 from playwright.sync_api import expect
 
 from tests.support.gltf_builder import little_room
-from tests.support.web_pages import check_accessibility, choose
+from tests.support.web_pages import check_accessibility, choose, go
 from tests.system.web.test_forms import choose_file
 from tests.week.painter import WIDTH, png_of
 
@@ -61,3 +62,27 @@ def test_the_edit_dialog_starts_a_job_and_its_scout_frames_are_shown_for_review(
     page.get_by_role("button", name="Resume").click()
     farm.wait_for_job(job.job, lambda job: job.frames_done == 9)
     expect(page.locator(".scouts")).to_have_count(0)
+
+
+def test_an_animation_is_queued_needs_no_attention_and_can_be_moved_to_the_front(farm, pages):
+    earlier = farm.submit(
+        "night", frames=50, milliseconds=60_000, chunk=1, priority=13
+    )  # no other test has it
+    farm.wait_for_job(earlier, lambda job: job.state == "running")
+    try:
+        page = pages.open(farm.link(), "/submit")
+        choose_file(page, "later.glb", little_room().glb())
+        for label, text in {"Frames": "1-9", "Resolution": "32x24", "Samples": "2", "Priority": "13"}.items():
+            page.get_by_label(label, exact=True).fill(text)
+        page.get_by_role("button", name="Submit job").click()
+        expect(page.get_by_role("link", name="Open the job")).to_be_visible()
+        go(page, "/")
+        expect(page.get_by_role("link", name="later")).to_have_text([re.compile("Queued, 2nd")])
+
+        later = farm.client.job("later").status.job
+        go(page, f"/jobs/{later}")
+        choose(page, "Move to front")
+        expect(page.locator("main")).to_contain_text("job 1 of 2 in its queue")
+        farm.client.delete_jobs(later)
+    finally:
+        farm.client.delete_jobs(earlier)
