@@ -72,6 +72,15 @@ def test_every_node_takes_the_jobs_of_a_request_in_their_order_and_loads_each_on
     assert (times := ends(night.farm, list(night.jobs.values()))) == sorted(times)
 
 
+def test_the_last_frames_are_fetched_from_nodes_that_have_turned_to_another_users_job():
+    night = Night(8, seconds=2.0, config=SchedConfig(keepers=1))
+    night.submit("a", 40, request="r")
+    night.submit("bc", 200, request="r")
+    night.submit("z", 400, submitter="other@somewhere")
+    night.wait(22)
+    assert night.view("a").frames_done == 40
+
+
 def test_a_queue_of_single_frames_occupies_more_nodes_than_a_request_for_work_names_jobs(monkeypatch):
     monkeypatch.setattr("mesh.sched.stealing.thief._WANTS", 2)
     night = Night(7, seconds=60.0, config=SchedConfig(keepers=2))

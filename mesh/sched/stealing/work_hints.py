@@ -130,12 +130,13 @@ class WorkHints:
         return worth_asking(hint.spare, hint.speed, speed, seconds) or self._lies_about(hint)
 
     def _lies_about(self, hint: Hint) -> bool:
-        """Whether it is work of a node that may not render it: however little and however far, somebody has to fetch that."""
+        """Whether it is work of a node that may not render it, or prefers another job: however little and however far, somebody has to fetch that."""
         core = self._core
         job, info = core.jobs.get(hint.job), core.peers.get(hint.node)
         if hint.spare <= 0 or job is None or info is None:
             return False
-        return not (core.can_render(job, info) and core.has_seat(job, hint.node))
+        is_left = not hint.speed and len(core.awake) > 1
+        return is_left or not (core.can_render(job, info) and core.has_seat(job, hint.node))
 
     # --- what is believed ---------------------------------------------------------------------------
 
@@ -174,6 +175,10 @@ class WorkHints:
         sure = max(0.0, 1.0 - _CAUTION * job.facts.effort.unevenness)
         return max(0, spare - int(sure * age * speed))
 
+    def _speed(self, claim: WorkClaim) -> float:
+        """0 for a node that has turned to another job."""
+        return claim.speed if claim.activities or len(self._core.awake) < 2 else 0.0
+
     def _draw(self, job: Job, rich: Sequence[NodeId], avoid: Container[NodeId], count: int) -> list[Hint]:
         """The richest of a few, by what they say now: the table is older."""
         core = self._core
@@ -185,7 +190,7 @@ class WorkHints:
                 # Who is at another job has all of it still.
                 pace = claim.speed if claim.activities else 0.0
                 left = self._left(job, claim.spare, core.now - claim.at + core.cost(node), pace)
-                found.append(Hint(job.id, node, left, speed=claim.speed))
+                found.append(Hint(job.id, node, left, speed=self._speed(claim)))
         found.sort(key=lambda hint: -hint.spare)
         return found[:count]
 
@@ -199,7 +204,7 @@ class WorkHints:
             for node, claim in job.replica.claims.items():
                 info = core.peers.get(node) if claim.spare else None
                 if info is not None and self._pays(
-                    Hint(job.id, node, claim.spare, claim.speed), 0.0, core.config.steal_cost_seconds
+                    Hint(job.id, node, claim.spare, self._speed(claim)), 0.0, core.config.steal_cost_seconds
                 ):
                     job.trade.rich.setdefault(info.site, []).append(node)
         return job.trade.rich
