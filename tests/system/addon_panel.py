@@ -142,9 +142,9 @@ def machines():
     press("Render for the Farm")
     press("Render Animation")
     sending, facts = mesh.sent[0], {"summary": shown("can render it")}
-    before = len(panel().lines)
     sending.notes.append("a long note " * 30 + "with an end")
-    facts |= {"lines of a note": len(panel().lines) - before, "folded": panel().text, "unfolded": unfolded()}
+    lines = sum("long note" in line for line in panel().lines)  # other rows change while the job starts
+    facts |= {"lines of a note": lines, "folded": panel().text, "unfolded": unfolded()}
 
     press("Install Blender {}.{}.{}…".format(*bpy.app.version))
     wait(lambda: "does not exist" in unfolded())  # the mirror lacks that release

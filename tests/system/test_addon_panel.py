@@ -79,7 +79,10 @@ def test_the_button_that_mixes_builds_is_followed_to_the_new_job_s_frames(said):
 
 def test_the_checkboxes_mix_builds_and_reuse_frames(said):
     assert said["again"]["mix_builds"]
-    assert (said["untouched"], said["unticked"]) == ([], ["--no-reuse", "--mix-builds"])
+    assert (said["untouched"], said["unticked"]) == (
+        ["--in-order"],
+        ["--no-reuse", "--in-order", "--mix-builds"],
+    )
     assert said["again"]["reuse_summary"] and said["again"]["reuse_summary"] in said["last panel"]
 
 
