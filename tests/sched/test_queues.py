@@ -7,11 +7,10 @@ from itertools import groupby
 
 import pytest
 
-from mesh.model.controls import JobControls
+from mesh.model.controls import JobControls, QueueStatus
 from mesh.model.inputs import Inputs
 from mesh.model.lineage import STATE_BYTES
 from mesh.model.policy import JobPolicy
-from mesh.model.queues import QueueStatus
 from mesh.model.traits import Picture, Traits
 from mesh.node.status.wait_reasons import WaitReasons
 from mesh.sched.config import SchedConfig
