@@ -121,7 +121,8 @@ def test_a_delivered_job_stays_done_until_a_frame_is_asked_for(tmp_path: Path) -
             wait_for(client, lambda now: sum(node.state is NodeState.DEAD for node in now.nodes) == 2)
             assert status(server, "scene")["state"] == "done"
             second = next(one for one in client.results(before["job"], 0).entries if one.frame == 2)
-            with pytest.raises(RefusedByNode, match=r"Frame 2 is not available now: it is on .*anna, away"):
+            reason = "it is on .*anna, away|.*It is being rendered again"  # the latter after ten seconds
+            with pytest.raises(RefusedByNode, match=f"Frame 2 is not available now: ({reason})"):
                 list(client.get_blob(second.pixels, before["job"], 0.1))
 
         # and only the frame that is asked for is rendered again
