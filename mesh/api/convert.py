@@ -6,6 +6,7 @@ Digests and other bytes are hex, enums their value, tuples lists, None null. Kno
 from __future__ import annotations
 
 import math
+import os
 import types
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import MISSING, is_dataclass
@@ -40,6 +41,8 @@ def to_json(value: object) -> Json:
         return value
     if isinstance(value, bytes):
         return value.hex()
+    if isinstance(value, os.PathLike):
+        return os.fspath(value)
     if isinstance(value, Sequence):
         return [to_json(item) for item in value]
     if isinstance(value, dict):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import sys
 from collections.abc import Mapping
 from pathlib import Path
@@ -137,3 +138,8 @@ class Paths:
     def control_address(self) -> Path:
         """File with the `host:port` of the control API's loopback port. It exists while that port is open."""
         return self.home / "control.address"
+
+
+def with_home(path: str) -> str:
+    """Expand `~`, which a shell leaves alone in quotes and after `=`. A name such as `~shot.blend` stays."""
+    return os.path.expanduser(path) if re.match(r"~$|~[\w.-]*[/\\]", path) else path

@@ -18,6 +18,7 @@ from mesh.api.client import ApiClient
 from mesh.api.client.base import CHUNK, NodeConnection, T
 from mesh.api.convert import to_json
 from mesh.api.terms import JobTerms
+from mesh.config.paths import with_home
 from mesh.errors import ExitCode, MeshError
 from mesh.model.frames import parse_frames
 from mesh.model.status import ENDED, JobState, JobStatus
@@ -97,11 +98,13 @@ class Client(ApiClient):
         from mesh.jobs.planning.caller import Caller
         from mesh.jobs.planning.whole import plan_and_submit
         from mesh.jobs.spec.job_spec import JobSpec
-        from mesh.jobs.spec.options import spec_from_json
+        from mesh.jobs.spec.json_specs import spec_from_json, with_local_paths
 
         request = spec if isinstance(spec, JobSpec) else spec_from_json(to_json(dict(spec)))
         return plan_and_submit(
-            self, request, Caller(self._paths, lambda _spec: nullcontext(self), is_dry_run=dry_run)
+            self,
+            with_local_paths(request),
+            Caller(self._paths, lambda _spec: nullcontext(self), is_dry_run=dry_run),
         )
 
     def wait(self, job: str, timeout: float | None = None) -> JobStatus:
@@ -128,6 +131,7 @@ class Client(ApiClient):
         from mesh.jobs.results.recipes import Records
         from mesh.model.look import Look
 
+        output = with_home(os.fspath(output))
         while (page := self.results(job, 0)).picture is None and page.status.state not in ENDED:
             time.sleep(_POLL_SECONDS)  # it waits for its files
         status = self.job(page.status.job).status  # with its destination

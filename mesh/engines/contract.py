@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, Protocol, TypeVar
@@ -32,6 +33,7 @@ from mesh.model.look import Look
 from mesh.model.previews import NO_PHASES, UnitPhases
 from mesh.model.reuse import FrameReuse
 from mesh.model.traits import Picture, Traits
+from mesh.model.traits import SceneContents as SceneContents  # noqa: PLC0414 - part of the contract
 from mesh.model.units import Unit
 
 if TYPE_CHECKING:  # brings numpy
@@ -446,6 +448,21 @@ class Engine(ABC, Generic[Options]):
     @abstractmethod
     def plan(self, wish: Wish[Options]) -> Plan[Options]:
         """Inspects the scene and makes every choice. Raises MeshError if the scene cannot be read at all."""
+
+    def outline(self, wish: Wish[Options]) -> tuple[SceneContents, ...]:  # noqa: ARG002 - most files offer no choice
+        """Lists the file's scenes for a batch, or nothing if the engine has no batches. Raises the errors of `plan`."""
+        return ()
+
+    def batch_options(self, camera: str, layer: str, folder: str) -> dict[str, Any]:  # noqa: ARG002 - as above
+        """The options, as plain values, for one job of a batch. Each argument is empty if it does not apply.
+
+        `folder` is a name by which to keep apart the files that the scene names itself, such as `Plan.beside`.
+        """
+        return {"camera": camera} if camera else {}
+
+    def inspecting(self) -> AbstractContextManager[object]:
+        """Surrounds this thread's calls of `outline` and `plan` for one request, so that they can share a program."""
+        return nullcontext()
 
     def examine(
         self,

@@ -21,10 +21,11 @@ from mesh.api.bodies.uploads import UploadPurpose
 from mesh.api.choosing import this_user
 from mesh.api.client import ApiClient
 from mesh.api.legacy.settings import to_settings
+from mesh.api.plain_options import check_resolution
 from mesh.api.terms import JobTerms
 from mesh.blocks.tree import check_limits
 from mesh.engines import contract
-from mesh.engines.contract import Engine, NoBuild, Plan, Playback
+from mesh.engines.contract import Engine, NoBuild, Plan, Playback, SceneContents
 from mesh.engines.file_map import MAP_FILE, as_file, temporary_file
 from mesh.engines.options import pack
 from mesh.engines.playback_files import PLAYBACK_FILE, encode_playback, shared_look
@@ -93,6 +94,8 @@ class JobWish:
     """Return the errors about missing files in `Prepared.lacking`, because another job may still write those."""
     hear_plan: Callable[[Plan[Any]], None] | None = field(default=None, kw_only=True, compare=False)
     """Gets the engine's plan even if the scene is refused, so that the caller can make its other checks."""
+    percent: int = field(default=0, kw_only=True)
+    """Render at this percentage of the scene's resolution, in place of `Wish.size`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -224,13 +227,38 @@ def wanted(error: MeshError) -> Sequence[str]:
     return paths if isinstance(paths, list | tuple) else ()
 
 
+def outline(job: JobWish) -> tuple[SceneContents, ...]:
+    """Lets the engine list the file's scenes. Raises NoSceneFile, SceneIsFolder and the engine's errors."""
+    _check_scene_file(job.wish.scene)
+    for error in job.engine.check(job.wish):
+        raise error
+    return job.engine.outline(_with_access(job))
+
+
+def _with_access(job: JobWish) -> contract.Wish[Any]:
+    access = replace(
+        job.wish.access, libraries=job.libraries, allow_outside=job.allow_outside, confined_to=job.confined_to
+    )
+    return replace(job.wish, access=access)
+
+
+def _scaled(engine: Engine[Any], wish: contract.Wish[Any], percent: int) -> contract.Wish[Any]:
+    """Rounds down, as Blender does. Raises BadOption and the engine's errors."""
+    chosen = getattr(wish.options, engine.scene_option, "")
+    scenes = (
+        scene for scene in engine.outline(wish) if (scene.name == chosen if chosen else scene.is_default)
+    )
+    if (whole := next((scene.size for scene in scenes), None)) is None:
+        picture = engine.plan(wish).picture
+        whole = picture.width, picture.height
+    size = whole[0] * percent // 100, whole[1] * percent // 100
+    check_resolution(size)
+    return replace(wish, size=size)
+
+
 def _prepare(job: JobWish) -> Prepared:
     mistakes = Mistakes()
-    wish, scene, name = job.wish, job.wish.scene, ""
-    access = replace(
-        wish.access, libraries=job.libraries, allow_outside=job.allow_outside, confined_to=job.confined_to
-    )
-    wish = replace(wish, access=access)
+    wish, scene, name = _with_access(job), job.wish.scene, ""
     if job.terms.progressive is not None:
         with mistakes:
             stills.check_engine(job.engine)
@@ -251,7 +279,9 @@ def _prepare(job: JobWish) -> Prepared:
     with mistakes:
         wish = replace(wish, extra=(*wish.extra, *find_extra(job.extra, wish, left_out.append)))
     with mistakes:
-        plan = with_extra(job.engine.plan(wish), wish.extra)
+        with job.engine.inspecting():
+            wish = _scaled(job.engine, wish, job.percent) if job.percent else wish
+            plan = with_extra(job.engine.plan(wish), wish.extra)
         if job.hear_plan:
             job.hear_plan(plan)
         if job.confined_to is not None:

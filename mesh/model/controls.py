@@ -2,20 +2,28 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from datetime import UTC, datetime
-from typing import Annotated
+from typing import Annotated, Any
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.bounds import Range
-from mesh.model.extensible import Extensible
+from mesh.model.extensible import Extensible, known_fields
+from mesh.model.start_time import start_text
 from mesh.model.words import plural, size
 
 MAX_SCOUTS = 100
 MAX_TIMEOUT = 30 * 86_400
 MAX_NODES = 10_000
 MAX_START_MS = 10**13 - 1
-CONTROL_OPTIONS = ("scout", "frame_timeout", "max_nodes", "start_at")
+CONTROL_RANGES = {
+    "scout": ("number of scout frames", MAX_SCOUTS),
+    "frame_timeout": ("frame timeout in seconds", MAX_TIMEOUT),
+    "max_nodes": ("machine limit", MAX_NODES),
+}
+"""The controls that are numbers, with their meanings and maximums. Each has an `EditName` of the same name."""
+CONTROL_OPTIONS = (*CONTROL_RANGES, "start_at")
 """Their names in `JobSpec`, `JobTerms` and `JobChange`."""
 
 
@@ -28,6 +36,35 @@ class JobControls(Extensible):
     """In seconds."""
     max_nodes: Annotated[int, Range(0, MAX_NODES)] = 0
     start_ms: Annotated[int, Range(0, MAX_START_MS)] = 0
+
+    @classmethod
+    def of(cls, record: object, **others: int) -> JobControls:
+        """Collect the controls of a released record, which has each as a field of its own."""
+        found: dict[str, Any] = {name: math.ceil(getattr(record, name, 0) or 0) for name in cls().as_fields()}
+        found.update(others)
+        return cls(**found)
+
+    def as_fields(self) -> dict[str, Any]:
+        """The arguments for a `JobStatus`."""
+        return {field.name: getattr(self, field.name) for field in known_fields(JobControls)}
+
+    def as_terms(self) -> dict[str, Any]:
+        """The arguments for a `JobTerms`."""
+        fields = self.as_fields()
+        return {"start_at": start_text(fields.pop("start_ms")), **fields}
+
+    def limits(self) -> dict[str, Any]:
+        """Those that are set and last for the whole job, unlike scout frames and a start time. An archive keeps them."""
+        lasting = JobControls.of(self, scout=0, start_ms=0)
+        return {name: value for name, value in lasting.as_fields().items() if value}
+
+    def limit_words(self) -> list[str]:
+        """The `limits` as options of `mesh submit`."""
+        texts = {
+            name: time_span(value) if name == "frame_timeout" else str(value)
+            for name, value in self.limits().items()
+        }
+        return [word for name, text in texts.items() for word in (f"--{name.replace('_', '-')}", text)]
 
 
 NO_CONTROLS = JobControls()

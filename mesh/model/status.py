@@ -20,7 +20,7 @@ from mesh.model.progressive import ProgressiveStatus
 from mesh.model.provenance import SourceRevision
 from mesh.model.transfer import TransferStatus
 from mesh.model.verdict import Verdict, judge
-from mesh.model.words import duration
+from mesh.model.words import duration, plural
 
 
 class NodeState(StrEnum):
@@ -371,8 +371,27 @@ class JobStatus:
     """Set while the job is in a queue with others."""
     awaits_turn: bool = False
     """`waiting` only says that other jobs go first, so the job needs no attention."""
+    file: str = ""
+    """The name of the scene file."""
+    scene: str = ""
+    """This and the next two are empty if the file decides."""
+    camera: str = ""
+    view_layers: tuple[str, ...] = ()
 
-    DERIVED_FIELDS = ("verdict", "verdict_reason", "folded")
+    DERIVED_FIELDS = ("verdict", "verdict_reason", "folded", "subject")
+
+    @property
+    def subject(self) -> tuple[str, ...]:
+        """What the job shows, such as `shot.blend`, `camera Wide` and `1920x1080`."""
+        parts = (
+            self.file,
+            self.scene and f"scene {self.scene}",
+            self.camera and f"camera {self.camera}",
+            *(f"layer {name}" for name in self.view_layers),
+            f"{self.width}x{self.height}" if self.width else "",
+            plural(self.samples, "sample") if self.samples else "",
+        )
+        return tuple(filter(None, parts)) if self.file and self.kind is Kind.RENDER else ()
 
     @property
     def verdict(self) -> Verdict:

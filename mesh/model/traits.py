@@ -83,3 +83,24 @@ class Traits(Extensible):
     frames of different runs are never mixed."""
     reuses: bool = added(False, Feature.REUSE)
     """A frame may be copied from an earlier result of the same submitter (docs/design/reuse.md)."""
+
+
+@dataclass(frozen=True, slots=True)
+class SceneContents:
+    """What a batch can choose from in one scene of a file."""
+
+    name: str
+    is_default: bool = False
+    cameras: tuple[str, ...] = ()
+    own_camera: str = ""
+    layers: tuple[str, ...] = ()
+    own_layers: tuple[str, ...] = ()
+    """Those that are rendered unless the user chooses."""
+    needs_camera: bool = False
+    """It can be rendered only if a camera is chosen."""
+    shares_output: bool = False
+    """Another scene of the file has the same `Plan.output`."""
+    shares_folder: bool = False
+    """Another scene's is in the same folder."""
+    size: tuple[int, int] | None = None
+    """Its resolution at 100 %, if it has a percentage of its own."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.traits import SceneContents
 from mesh.scenes.gltf.clips import keys_of, played_together
 from mesh.scenes.gltf.cursor import Value
 from mesh.scenes.gltf.document import Document, choose, read_document
@@ -95,6 +96,19 @@ def inspect(entry: Path, *, scene: str = "") -> SceneInfo:
         lux=max(suns, default=0.0),
         candela=max(lamps, default=0.0),
     )
+
+
+def outline(entry: Path) -> tuple[SceneContents, ...]:
+    """Raises the errors of `inspect`."""
+    document, scenes = read_document(entry), []
+    names = document.names("scenes")
+    default = max(0, document.root.index("scene", len(names), "scenes")) if names else 0
+    for place, name in enumerate(names or ("",)):
+        cameras = tuple(
+            camera for camera, _, _ in camera_nodes(document, walk(document, chosen_scene(document, name)))
+        )
+        scenes.append(SceneContents(name, place == default, cameras, "".join(cameras[:1])))
+    return tuple(scenes)
 
 
 def _clips(document: Document) -> tuple[ClipInfo, ...]:

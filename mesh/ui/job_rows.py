@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from itertools import compress
 
 from mesh.model.status import JobStatus
 from mesh.model.verdict import Verdict
@@ -37,6 +38,39 @@ def name_cells(rows: Iterable[JobStatus]) -> list[str]:
         shot = shot if is_part else job.job
         names.append(f"└ {job.name}" if is_part else job.name)
     return names
+
+
+def differences(rows: Sequence[JobStatus]) -> list[str]:
+    """For each row, the parts of its subject that not all rows of its name have."""
+    common: dict[str, set[str]] = {}
+    for job in rows:
+        common.setdefault(job.name, set(job.subject)).intersection_update(job.subject)
+    return [", ".join(part for part in job.subject if part not in common[job.name]) for job in rows]
+
+
+def distinct_name_cells(rows: Sequence[JobStatus]) -> list[str]:
+    return [
+        f"{name} ({more})" if more else name
+        for name, more in zip(name_cells(rows), differences(rows), strict=True)
+    ]
+
+
+def share_table(job: JobStatus) -> list[tuple[str, ...]]:
+    """The heading, and what each node did, the busiest first. Buckets and redone work have a column only if there are any."""
+    shown = (
+        True,
+        True,
+        job.frames_done != sum(share.frames for share in job.shares)
+        or not all(share.frames for share in job.shares),
+        True,
+        any(share.redone for share in job.shares),
+    )
+    shares = sorted(job.shares, key=lambda share: (-share.buckets, share.name))
+    rows = [
+        ("node", "frames", "buckets", "render time", "redone"),
+        *((share.name, *share.cells) for share in shares),
+    ]
+    return [tuple(compress(row, shown)) for row in rows]
 
 
 def state_word(job: JobStatus) -> str:

@@ -15,6 +15,7 @@ from rich.text import Text
 from mesh.model.progressive import SAMPLE_COLUMNS
 from mesh.model.status import ActivityStatus, EventStatus, JobStatus, MeshStatus, NodeState, NodeStatus
 from mesh.model.words import duration, percent, picture, plural
+from mesh.ui.job_rows import share_table
 from mesh.ui.pieces import (
     JOB_STYLES,
     QUIET,
@@ -101,20 +102,18 @@ def _for(job: JobStatus, node: NodeStatus) -> tuple[ActivityStatus, ...]:
 
 def shares_table(job: JobStatus) -> RenderableType:
     """What each node did for the job, the busiest first."""
-    table = Table(box=None, padding=(0, 2, 0, 0), header_style=QUIET)
-    table.add_column("node")
-    for title in ("frames", "buckets", "render time", "redone"):
-        table.add_column(title, justify="right")
-    for share in sorted(job.shares, key=lambda share: (-share.buckets, share.name)):
-        table.add_row(Text(share.name), *share.cells)
-    return table
+    return _table(*share_table(job))
 
 
 def samples_table(job: JobStatus) -> RenderableType:
     """Each node's share of a progressive still, the largest first."""
+    return _table(SAMPLE_COLUMNS, *job.sample_rows)
+
+
+def _table(titles: Sequence[str], *rows: Sequence[str]) -> RenderableType:
     table = Table(box=None, padding=(0, 2, 0, 0), header_style=QUIET)
-    for title in SAMPLE_COLUMNS:
+    for title in titles:
         table.add_column(title, justify="left" if title == "node" else "right")
-    for row in job.sample_rows:
+    for row in rows:
         table.add_row(*map(Text, row))
     return table

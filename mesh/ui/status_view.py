@@ -28,10 +28,10 @@ from mesh.ui.delivered import delivered_cell, delivered_style
 from mesh.ui.job_rows import (
     as_shown,
     below_their_shots,
+    distinct_name_cells,
     frames_cell,
     machines_cell,
     machines_note,
-    name_cells,
     queue_note,
     state_cell,
     why_outdated,
@@ -323,7 +323,7 @@ def jobs_table(jobs: Sequence[JobStatus], width: int, hidden: int = 0, selected:
         if delivers:
             table.add_column("delivered", no_wrap=True)
         table.add_column("left", justify="right", no_wrap=True)
-    for job, name in zip(jobs, name_cells(jobs), strict=True):
+    for job, name in zip(jobs, distinct_name_cells(jobs), strict=True):
         style = "yellow" if why_outdated(job) else JOB_STYLES[job.state]
         frames = Text(frames_cell(job))
         if job.frames_failed:

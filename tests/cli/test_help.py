@@ -39,6 +39,7 @@ def test_the_options_of_submit_stand_under_headings() -> None:
     lines = help_of(submit)
     headings = [line for line in lines if line.endswith(":") and not line.startswith(" ")]
     assert headings == [
+        "Common options (all options follow):",
         "What to render:",
         "Layers, noise, lens and motion:",
         "Job:",

@@ -124,3 +124,50 @@ def test_a_data_folder_of_a_newer_release_is_refused_and_left_alone(mesh, home, 
 def test_format_is_named_as_the_error_if_the_renderer_writes_its_own_files():
     with pytest.raises(BadOutput, match=r"^The renderer writes \.png itself, so --format has no effect\."):
         parse_output("renders", "shot", (Format.EXR,), 1, ("*.png",))
+
+
+@pytest.fixture
+def cameras(home):
+    nodes = [*TRIANGLE["nodes"][:1], *({"name": name, "camera": 0} for name in ("Wide", "Close"))]
+    lens = {"type": "perspective", "perspective": {"yfov": 1, "znear": 0.1}}
+    Path("set.gltf").write_text(
+        json.dumps(TRIANGLE | {"scenes": [{"nodes": [0, 1, 2]}], "nodes": nodes, "cameras": [lens]})
+    )
+
+
+@pytest.mark.parametrize(
+    ("twice", "last", "both"),
+    [
+        ("--camera Wide --camera=Close", ["set.0001.png"], ["set-Close.0001.png", "set-Wide.0001.png"]),
+        ("--frames 1-2 --frames 7", ["set.0007.png"], ["set.0001.png", "set.0002.png", "set.0007.png"]),
+    ],
+)
+def test_a_repeated_option_warns_and_its_proposal_renders_both(mesh, node, cameras, twice, last, both):
+    flag, dropped, *_ = twice.split()
+    printed = mesh("submit", "set.gltf", "--format=png", "--format=png", *twice.split()).err
+    (warning,) = (line for line in printed.splitlines() if line.startswith("Warning"))
+    assert f"{flag} takes one value, so it ignores {dropped}." in warning
+    assert frames() == last
+    shutil.rmtree("renders")
+    mesh("submit", "set.gltf", "--format=png", *warning.rstrip(".").partition("write ")[2].split())
+    assert frames() == both
+
+
+def test_a_percentage_scales_each_job_and_the_tilde_is_the_home_folder(mesh, node, cameras, monkeypatch):
+    monkeypatch.setenv("HOME", str(Path("renders").absolute()))
+    mesh("submit", "set.gltf", "--cameras=all", "--resolution=10%", "--output=~/{camera}.png", "--detach")
+    outputs = [request.terms.destination.output for request in node.requests]
+    assert outputs == [str(Path.home() / name) for name in ("Wide.png", "Close.png")]
+    assert [(request.picture.width, request.picture.height) for request in node.requests] == [(96, 54)] * 2
+
+
+def test_a_placeholder_stays_outside_a_batch(mesh, node, cameras):
+    assert "{camera} stays" in mesh("submit", "set.gltf", "-o", "renders/{camera}.png").err
+    assert frames() == ["{camera}.png"]
+
+
+@pytest.mark.parametrize("scene", [(), ("shot.blend",)])
+def test_the_first_screen_of_the_help_has_blender_examples_and_the_common_options(mesh, scene):
+    screen = mesh("submit", *scene, "--help").out.splitlines()[:23]
+    assert sum("mesh submit shot.blend" in line for line in screen) == 3
+    assert sum(line.startswith("  -") for line in screen) == 12

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import tomllib
 from dataclasses import dataclass, replace
 from pathlib import Path
 
@@ -20,8 +21,9 @@ from mesh.errors import MeshError, Mistakes
 from mesh.jobs.inputs.job_files.reading import parse_job_file
 from mesh.jobs.inputs.job_files.specs import entry_spec
 from mesh.jobs.spec.job_spec import JobSpec
+from mesh.jobs.spec.json_specs import spec_from_json, with_local_paths
 from mesh.jobs.spec.keys import Permission
-from mesh.jobs.spec.options import FIELDS, keys_for, spec_from_json
+from mesh.jobs.spec.options import FIELDS, engine_options, keys_for
 from mesh.jobs.spec.package_values import options_of, request_of
 from mesh.jobs.spec.parts import look_of, terms_of, with_terms
 from mesh.jobs.spec.permissions import permission_needs
@@ -60,7 +62,10 @@ def test_a_spec_survives_json():
     [
         ({"priorty": 2}, "There is no field priorty"),
         ({"priority": 0}, "priority: 0 is not valid"),
-        ({"priority": "2"}, "must be of type int"),
+        ({"priority": "high"}, "priority: high is not valid"),
+        ({"priority": None}, "must be of type int"),
+        ({"resolution": "0%"}, "percentage from 1%"),
+        ({"camera": ["A", "B"]}, "Use cameras"),
         ({"resolution": [0, 5]}, "Each side"),
         ({"exposure": "bright"}, "exposure: bright is not valid"),
         ({"files": ["a\0"]}, "null character"),
@@ -70,6 +75,88 @@ def test_a_spec_survives_json():
 def test_json_is_checked_like_an_option(body, words):
     with pytest.raises(MeshError, match=words):
         spec_from_json(body)
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        *(
+            'resolution = "96x54"',
+            'resolution = "50%"',
+            'frame-timeout = "30m"',
+            'frame_timeout = "30m"',
+            'after = "plate"',
+        ),
+        *(
+            "frames = 7",
+            "frames = [1, 5]",
+            'memory = "2GB"',
+            'format = "exr,png"',
+            "exr-bits = 32",
+            "exposure = -1",
+            'priority = "2"',
+        ),
+        *(
+            'tags = "a, b"',
+            'on = "local"',
+            'with = "data"',
+            "package = {title = 'A', lossless = true}",
+            'paused = "true"',
+        ),
+        *(
+            "samples = 3",
+            'scene = "Night"',
+            'scenes = "all"',
+            'cameras = ["A,B", "C"]',
+            "each-view-layer = true",
+        ),
+    ],
+)
+def test_json_takes_what_a_job_file_takes(line):
+    entry, spec = spec_of(line, Path("job.toml"))
+    spec = replace(spec, folder="", after=tuple(entry.texts("after")))
+    assert spec_from_json({"file": "a.glb", **tomllib.loads(line)}) == spec != JobSpec(("a.glb",))
+
+
+def test_an_engine_takes_such_values_too():
+    spec = spec_from_json(
+        {"files": ["a.blend"], "view": "filmic", "options": {"samples": "3", "view-layer": "A"}}
+    )
+    options = engine_options(engine("blender"), spec)
+    assert (options.view, options.samples, options.view_layers) == ("filmic", 3, ("A",))
+
+
+@pytest.mark.parametrize(
+    ("text", "size", "percent"),
+    [
+        ("1080p", (1920, 1080), 0),
+        ("480P", (854, 480), 0),
+        ("4K", (3840, 2160), 0),
+        ("8 x 4", (8, 4), 0),
+        ("50 %", None, 50),
+    ],
+)
+def test_resolutions(text, size, percent):
+    spec = spec_from_json({"resolution": text})
+    assert (spec.resolution, spec.percent) == (size, percent)
+
+
+@pytest.mark.parametrize(("file", "chosen"), [("a.sh", "command"), ("a.blend", "command"), ("a.zip", None)])
+def test_a_template_selects_its_engine_except_for_an_archive(file, chosen):
+    assert spec_from_json({"files": [file], "options": {"template": "paint"}}).engine == chosen
+
+
+def test_python_expands_the_home_folder_in_every_path(monkeypatch):
+    monkeypatch.setenv("HOME", "/home/ada")
+    spec = with_local_paths(
+        JobSpec(("~/a.glb", "~b.glb"), output="~", name="~", options={"environment": "~/sky.hdr"})
+    )
+    assert spec == JobSpec(
+        ("/home/ada/a.glb", "~b.glb"),
+        output="/home/ada",
+        name="~",
+        options={"environment": "/home/ada/sky.hdr"},
+    )
 
 
 def test_released_terms_lose_nothing_in_a_spec():

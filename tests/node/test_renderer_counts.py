@@ -67,6 +67,7 @@ class Machine:
         ({}, Sharing(4)),
         ({"cores": 6}, Sharing(2)),
         ({"cores": 7.6}, ALONE),
+        ({"cores": 6.5, "others": 1}, Sharing(2)),
         ({"others": 6}, ALONE),
         ({"holds": 7 * GB}, Sharing(2)),
         ({"holds": 9 * GB}, ALONE),
@@ -88,6 +89,13 @@ class Machine:
 def test_the_number_of_renderers(tmp_path, machine, sharing):
     made = Machine(tmp_path, **machine)
     assert (made.run(), made.count) == (sharing, sharing.renderers)
+
+
+def test_a_load_at_the_start_of_a_job_delays_the_others_by_one_measurement(tmp_path):
+    machine = Machine(tmp_path, others=6)
+    assert machine.run(3) == ALONE
+    machine.others = 0
+    assert machine.run(2).renderers == 4
 
 
 def test_renderers_that_use_no_more_cores_are_not_tried_again(tmp_path):

@@ -21,7 +21,14 @@ EDITS = {
     "frames": ("all", "2"),
 }
 """The settings of `scene.py`."""
-_PRESSES = {"animation": 5, "still": 3}
+_PRESSES = {
+    "animation": 5,
+    "still": 3,
+    "update": 2,
+    "tick=turned animation": 1,
+    "tick=all update": 1,
+    "add=garden": 1,
+}
 _AFTERWARDS = {
     "wait": 10,
     "color=bright save": 2,
@@ -38,6 +45,8 @@ _AFTERWARDS = {
     "wait reopen show wait": 2,
     "wait f12 wait": 1,
     "wait color=grey f12 wait": 1,
+    "wait update": 2,
+    "first": 1,
     "show": 1,
     "cancel": 1,
     "cancel remaining": 1,

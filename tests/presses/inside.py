@@ -147,6 +147,16 @@ def press(name, properties):
     return outcomes
 
 
+def add_file(path):
+    """The file browser is left out."""
+    folder, name = os.path.split(path)
+    return min(bpy.ops.render_mesh.add_files(directory=folder, files=[{"name": name}], overwrite=True))
+
+
+def is_modified():
+    return bpy.data.is_dirty
+
+
 def undo():
     yield from button(bpy.ops.ed.undo)
 

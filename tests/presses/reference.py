@@ -1,4 +1,4 @@
-"""What Blender itself shows and writes. This Blender has no add-on, and never opens a file that the artist's has saved."""
+"""What Blender itself shows and writes. This Blender has no add-on, and never renders a file that the artist's has saved."""
 
 import os
 import shutil
@@ -50,6 +50,15 @@ class Reference:
         paint(folder, "green")
         for name in FILES:
             shutil.copy(self._folder / f"{name}.blend", folder)
+
+    def settings_of(self, file):
+        """Return the settings of a saved file."""
+        if not self._blender.is_running:
+            self._start()
+        self._blender.ask("load", file)
+        settings = self._blender.ask("settings")
+        self._blender.ask("load", self._folder / f"{FILES[0]}.blend")
+        return settings
 
     def _set_up(self, shot, **changes):
         if not self._blender.is_running:  # it has crashed in an earlier sequence

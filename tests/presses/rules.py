@@ -26,9 +26,14 @@ class Press:
     """An animation that the add-on has accepted."""
 
     blend: str
+    """The job's name."""
     files: dict
     """What Blender itself writes."""
     frames: tuple
+    folder: str = ""
+    """The subfolder of a job in a batch."""
+    is_update: bool = False
+    """It does not replace the frames of another file."""
     is_disturbed: bool = False
     """The node stopped or a texture changed before it had ended, so it may end in a message."""
     is_cancelled: bool = False
@@ -74,6 +79,11 @@ def check_files(project, presses, lines):
         for press in reversed([press for press in presses if path in press.files]):
             if _is_same(found, press.files[path]):
                 break
+            if press.is_update and any(
+                other.blend != press.blend and _is_same(found, other.files.get(path, {"": 0}))
+                for other in presses
+            ):
+                continue
             if not (press.is_cancelled or (press.is_disturbed and has_error(lines))):
                 yield f"{path} of {press.blend} is {_difference(found, press.files[path])}"
                 break

@@ -2,9 +2,10 @@
 
 import json
 import logging
+import os
 import re
 import time
-from collections import Counter
+from collections import Counter, defaultdict
 from contextlib import ExitStack, contextmanager
 
 from mesh.api.errors import NoNode
@@ -91,6 +92,10 @@ class Sitting:
         self._desk, self._blender, self._project = desk, desk.blender, project
         self._blend, self._texture = FILES[0], "green"
         self._is_busy = False
+        self._done = []
+        """The actions so far."""
+        self._ticks = defaultdict(set)
+        """The ticked cameras of each file."""
         self._animations = []
         """Each is a shot and its `Press`, whose files are filled in when they are first needed."""
         self._unchecked = []
@@ -122,6 +127,7 @@ class Sitting:
         self._blender.clear_log()
 
     def act(self, name, *value):
+        self._done.append(name)
         if name not in _KEEP_THE_WINDOW:
             self._window = None
         if name in EDITS:
@@ -265,12 +271,71 @@ class Sitting:
         if settings := self._render("frame"):
             self._expect(settings, [settings["frame"]])
 
-    def _animation(self, **choices):
-        if settings := self._render("animation", **choices):
-            frames = ("2",) if settings.get("frames") == "2" else EDITS["frame"]
-            press = rules.Press(self._blend, {}, frames)
-            self._animations.append((self._expect(settings, frames), press))
-            self._unchecked.append(press)
+    def _animation(self, operator="animation", **choices):
+        if settings := self._render(operator, **choices):
+            frames, is_update = (
+                ("2",) if settings.get("frames") == "2" else EDITS["frame"],
+                operator == "update",
+            )
+            for camera in self._ticks[self._blend]:
+                name = f"{self._blend}-{camera}"
+                self._record(
+                    Shot.of({**settings, "camera": camera}, self._texture),
+                    rules.Press(name, {}, frames, name, is_update),
+                )
+            if not self._ticks[self._blend]:
+                self._record(
+                    self._expect(settings, frames), rules.Press(self._blend, {}, frames, is_update=is_update)
+                )
+            if is_update:  # it shows only the frames that it renders
+                self._window = None
+                self._rendered.pop(self._blend, None)
+
+    def _record(self, shot, press):
+        self._animations.append((shot, press))
+        self._unchecked.append(press)
+
+    def _update(self):
+        """It saves no unmodified file. If that file's frames are current, it renders nothing."""
+        file, jobs = self._path(self._blend), {job.job for job in self._jobs()}
+        saved, is_modified = file.stat().st_mtime_ns, self._ask("is_modified")
+        is_current = self._done[-3:-1] in (["animation", "wait"], ["update", "wait"]) and not self._unchecked
+        is_current = (
+            is_current and not is_modified and all(job.verdict == "current" for job in self._newest_jobs())
+        )
+        self._animation("update")
+        if is_current:
+            self._await_submissions()
+            self._desk.counts["idle updates"] += 1
+            if file.stat().st_mtime_ns != saved or any(
+                job.submitter_node and job.job not in jobs for job in self._jobs()
+            ):
+                raise Violation("Update has saved or rendered a file that is unmodified")
+
+    def _tick(self, camera):
+        cameras, ticks = set(EDITS["camera"]) if camera == "all" else {camera}, self._ticks[self._blend]
+        self._ticks[self._blend] = ticks - cameras if cameras <= ticks else ticks | cameras
+        self._ask("press", "tick", {"kind": "cameras", "item": "" if camera == "all" else camera})
+
+    def _add(self, name):
+        """Add Other Files, with Overwrite. The file is read when its turn comes, so nothing may save it until then."""
+        self._start()
+        settings = self._desk.reference.settings_of(self._path(name))
+        self._replaced |= {press.blend for _, press in self._animations} - {name}
+        if self._ask("add_file", self._path(name)) == "FINISHED":
+            self._record(Shot.of(settings, self._texture), rules.Press(name, {}, EDITS["frame"]))
+        self._rendered.clear()
+        self._await_submissions()
+
+    def _first(self):
+        def queued():
+            return [job.job for job in self._jobs() if job.queue and job.queue.place > 1]
+
+        self._await_submissions()
+        for job in queued()[:1]:
+            self._ask("press", "act", {"job": job, "action": "first"})
+            _until("the job to move to the front", lambda: job not in queued())  # noqa: B023 - it is used at once
+            self._desk.counts["moves"] += 1
 
     def _replace(self):
         """Render Animation, with the answer that another file's job may be replaced."""
@@ -383,7 +448,10 @@ class Sitting:
         )
         if not is_held:
             for shot, press in self._animations:
-                files = list(reference.files(shot).items())
+                files = [
+                    (os.path.join(os.path.dirname(path), press.folder, os.path.basename(path)), pixels)
+                    for path, pixels in reference.files(shot).items()
+                ]
                 press.files = dict(files[int(frame) - 1] for frame in press.frames)
             yield from rules.check_files(self._project, [press for _, press in self._animations], lines)
             if self._window:

@@ -56,6 +56,9 @@ for line in requests:
         print(facts.get("prints", ""), flush=True)
         say(done=facts)
         continue
+    if request["do"] == "outline.scenes":
+        say(done=json.loads(Path(given["file"]).read_text()).get("outline", [dict(name="Scene", is_default=True)]))
+        continue
     if request["do"] == "read_files":
         say(done=dict(files=facts["files"], sequences=facts["scan"]["sequences"]))
         continue

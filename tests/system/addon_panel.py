@@ -18,7 +18,7 @@ from addon_layout import panel
 bpy.ops.preferences.addon_install(filepath=str(ARCHIVE))
 bpy.ops.preferences.addon_enable(module="render_mesh")
 
-from render_mesh import addon_usage, addons, edits, joining, session  # noqa: E402
+from render_mesh import addon_usage, addons, joining, session  # noqa: E402
 
 GROUP = """
 class {0}(bpy.types.PropertyGroup):
@@ -163,9 +163,7 @@ def machines():
     press("Render Animation")
     wait(lambda: mesh.sent[0].is_over)
     job = mesh.farm.job(mesh.sent[0].job)
-    bpy.context.window_manager.render_mesh.update = True
-    edits.is_saved = lambda _scene: True  # without a window, Blender keeps its mark for unsaved changes
-    press("Render Animation")
+    press("Update")
     wait(lambda: mesh.sent[0].is_over)
     facts["update"] = [mesh.sent[0].trouble, mesh.sent[0].job, mesh.sent[0].notes]
     scene.render_mesh.reuse = False

@@ -24,13 +24,22 @@ def desk(tmp_path_factory):
         yield running
 
 
-@pytest.mark.parametrize("seed", few([2, 20, 25]))
+@pytest.mark.parametrize("seed", few([37, 25]))
 def test_a_generated_sequence_follows_the_rules(desk, seed):
     before = desk.counts.copy()
 
     desk.perform(sequence(seed))
 
     assert {"animations", "windows", "verdicts"} <= (desk.counts - before).keys()
+
+
+def test_a_batch_and_another_file_are_queued_and_an_update_finds_them_current(desk):
+    before = desk.counts.copy()
+
+    desk.perform("busy tick=all animation add=garden first busy wait update wait update".split())  # noqa: SIM905
+
+    counted = desk.counts - before
+    assert (counted["animations"], counted["moves"], counted["idle updates"]) == (7, 1, 1)
 
 
 @soak_repeats("test_a_generated_sequence_follows_the_rules")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import time
+import tomllib
 from dataclasses import replace
 from pathlib import Path
 
@@ -15,6 +16,7 @@ from tests.integration.test_commands import mesh_command
 from tests.support.real_nodes import wait_for
 from tests.support.web_requests import WebUser
 from tests.system.test_addon import addon, press
+from tools.differential.compare import differences
 from tools.harness.processes import running_mesh
 from tools.harness.system_blender import configure_blender, wait_for_blender
 
@@ -111,3 +113,78 @@ def test_all_six_routes_make_the_same_graph_of_jobs(blender, tmp_path):
         ("movie", [1]),
         ("package", [1]),
     ]
+
+
+def take_batch(client):
+    """Describe the render jobs, and delete all jobs."""
+    jobs = client.jobs()
+    renders = [job for job in jobs if job.kind == "render"]
+    manifests = [client.plan(job.job).manifest for job in renders]
+    client.delete_jobs(*(job.job for job in jobs))
+    assert len({manifest.scene_root for manifest in manifests}) == 1
+    assert len({manifest.inputs.job for manifest in manifests}) == 2, "each scene has one bake"
+    return sorted((job.name, job.frames, job.subject) for job in renders)
+
+
+def test_all_six_routes_make_the_same_batch_and_it_equals_blender_alone(blender, tmp_path):
+    share, scene, out = tmp_path / "share", tmp_path / "share/shot.blend", tmp_path / "out"
+    share.mkdir()
+    text = 'file = "shot.blend"\nscenes = "all"\ncameras = "Close, left,Wide"\neach-view-layer = true\n'
+    keys, words = (
+        tomllib.loads(text),
+        (scene, "--scenes=all", "--cameras=all", "--each-view-layer", "-o", out),
+    )
+    configure_blender(tmp_path / "ada", blender)
+    with (tmp_path / "ada/mesh.toml").open("a") as settings:
+        settings.write(f'\n[[watch]]\nfolder = "{share}"\nsettle_seconds = 0.1\n')
+    with running_mesh(tmp_path, ("ada",)) as nodes, nodes["ada"].connect() as client:
+        home, batches = nodes["ada"].home, {}
+
+        def submit(*words):
+            done = mesh_command(home, "submit", *map(str, words))
+            assert done.returncode == 0, done.stderr
+            return done.stdout
+
+        wait_for_blender(nodes["ada"], "")
+        assert mesh_command(home, "busy").returncode == 0
+        script = Path(__file__).with_name("addon_batch.py")
+        pressed = press([blender, script, scene, addon(home, tmp_path)], tmp_path, {})
+        assert pressed["job"], pressed
+        batches["add-on"] = take_batch(client)
+
+        (tmp_path / "job.toml").write_text(text.replace("shot.", "share/shot."))
+        submit(tmp_path / "job.toml", "--detach")
+        batches["job file"] = take_batch(client)
+
+        (share / "job.toml").write_text(text)
+        ended = (WatchState.SUBMITTED, WatchState.REFUSED)
+        wait_for(client, lambda _: (status := read_status(share / "job.toml")) and status.state in ended)
+        (share / "job.toml").unlink()
+        batches["watched folder"] = take_batch(client)
+
+        client.submit_spec(keys | {"file": scene})
+        batches["Python"] = take_batch(client)
+
+        upload = client.upload_project(scene).id
+        assert [one.cameras for one in client.outline_project(upload).scenes] == [
+            ("Close, left", "Wide"),
+            ("Wide",),
+        ]
+        client.submit_project_spec(upload, keys)
+        batches["page"] = take_batch(client)
+
+        client.free()
+        submit(*words)
+        assert list(differences(tmp_path / "alone", out)) == []
+        (out / "shot-Day-Wide-Sky/masks/Image0001.png").unlink()
+        shots = json.loads(submit(*words, "--update", "--dry-run", "--json"))["shots"]
+        assert [shot["name"] for shot in shots if shot["action"] != "none"] == ["shot-Day-Wide-Sky"]
+        expected = take_batch(client)
+
+    assert len(expected) == 5
+    assert expected[0] == (
+        "shot-Day-Close_left-Dark",
+        "1",
+        ("shot.blend", "scene Day", "camera Close, left", "layer Dark", "32x32"),
+    )
+    assert batches == dict.fromkeys(batches, expected)

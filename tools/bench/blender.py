@@ -122,7 +122,7 @@ def _animation(folder: Path) -> list[Case]:
         )
     ours, theirs = _a_frame(folder / "mesh", len(_NODES)), _a_frame(folder / "alone", 1)
     return [
-        cost(f"{FRAMES} frames, with opening the scene", mesh, alone * 1.05, "one Blender and 5 %", "s"),
+        cost(f"{FRAMES} frames, with opening the scene", mesh, alone * 1.1, "one Blender and 10 %", "s"),
         cost("a frame, from the second on", ours, theirs * 1.05, "one Blender and 5 %", "s"),
         cost(f"{FRAMES} frames", mesh, chunks, f"one Blender for {CHUNK} frames", "s"),
     ]

@@ -26,7 +26,7 @@ from tools.harness.processes import NodeProcess, running_mesh
 from tools.harness.system_blender import configure_blender, set_up, wait_for_blender
 
 _DRIVER = Path(__file__).parent / "drivers" / "machine_shots.py"
-FRAMES = {"tracing": 20, "set": 20, "modifiers": 54, "png": 22, "exr": 16}
+FRAMES = {"tracing": 20, "set": 20, "modifiers": 44, "png": 20, "exr": 11}
 """Blender alone takes about a minute for these on two cores of a 2 GHz Xeon."""
 SPEEDUPS = {"set": 2.0, "modifiers": 1.25}
 QUEUES = {"queue-1": 1, "queue-2": 2}
@@ -34,7 +34,7 @@ QUEUED_SHOTS, QUEUED_FRAMES = 4, 96
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    cases = [*FRAMES, *QUEUES]
+    cases = [*FRAMES, *QUEUES, "cameras"]
     parser.add_argument("--cases", nargs="+", choices=cases, default=cases, help="the cases to measure")
     parser.add_argument("--runs", type=int, default=3, help="report the median of this many runs")
     parser.add_argument("--scale", type=float, default=1.0, help="a factor for the number of frames")
@@ -45,7 +45,10 @@ def run(options: argparse.Namespace) -> list[Case]:
     for name in options.cases:
         frames = max(2, round(options.scale * FRAMES.get(name, QUEUED_FRAMES)))
         with TemporaryDirectory() as folder:
-            cases += (_shot if name in FRAMES else _queue)(Path(folder), name, frames, options.runs)
+            if name == "cameras":
+                cases.append(_cameras(Path(folder), options.runs))
+            else:
+                cases += (_shot if name in FRAMES else _queue)(Path(folder), name, frames, options.runs)
     return cases
 
 
@@ -107,6 +110,22 @@ def _shot(folder: Path, kind: str, frames: int, runs: int) -> Iterator[Case]:
     )
     if kind in SPEEDUPS:
         yield cost(case, ours, one / SPEEDUPS[kind], f"one Blender / {SPEEDUPS[kind]:g}", "s")
+
+
+def _cameras(folder: Path, runs: int) -> Case:
+    scene, output = folder / "still.blend", folder / "out"
+    _blender("make", scene, "cameras", 0)
+
+    def farm() -> list[float]:
+        with _farm(1) as node:
+            return [
+                seconds_of(lambda: submit_job(node, scene, "--frames", "1", "--cameras", "all", "-o", output))
+            ]
+
+    (script,), (ours,) = _medians(
+        output, runs, lambda: [seconds_of(lambda: _blender("cameras", scene, output))], farm
+    )
+    return cost("12 cameras of one still", ours, 1.2 * script, "1.2 x a script with Persistent Data", "s")
 
 
 def _queue(folder: Path, name: str, frames: int, runs: int) -> Iterator[Case]:

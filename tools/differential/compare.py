@@ -81,12 +81,16 @@ def _read_image(path: Path) -> tuple[dict[str, object], dict[str, Any]]:
         spec = file.spec()
         facts["size"] = f"{spec.width}x{spec.height}"
         facts["pixel aspect"] = round(spec.get_float_attribute("PixelAspectRatio", 1), 3)
+        kinds = [str(spec.channelformat(number)) for number in range(spec.nchannels)]
+        # Each read decompresses all channels.
+        whole = {kind: file.read_image(part, 0, 0, spec.nchannels, kind) for kind in set(kinds)}
         for number, name in enumerate(spec.channelnames):
-            pixels = file.read_image(part, 0, number, number + 1, spec.channelformat(number))
-            if pixels is None:
+            if (pixels := whole[kinds[number]]) is None:
                 facts["state"] = file.geterror()
             else:
-                channels[f"{spec.get_string_attribute('name')} {name}".strip()] = pixels
+                channels[f"{spec.get_string_attribute('name')} {name}".strip()] = pixels[
+                    ..., number : number + 1
+                ]
         part += 1
     file.close()
     facts["list of channels"] = sorted(f"{name} ({pixels.dtype})" for name, pixels in channels.items())

@@ -12,6 +12,7 @@ import sys
 import tempfile
 import traceback
 from collections.abc import Iterator
+from dataclasses import replace
 from importlib.util import find_spec
 from pathlib import Path
 from pkgutil import resolve_name
@@ -71,7 +72,15 @@ def build(recipe: Recipe, folder: Path, *, is_control: bool = False) -> Shot:
 
 
 def render(shot: Shot, output: Path, *, bake: bool) -> None:
-    """Do what the request asks for with Blender alone. This changes the project."""
+    """Do what the request asks for with Blender alone. This deletes the project."""
+    for name, override in shot.batch.items():
+        output.mkdir(exist_ok=True)
+        untouched = shutil.copytree(shot.folder, output.with_name("untouched"))
+        render(replace(shot, batch={}, overrides=[*shot.overrides, override]), output / name, bake=bake)
+        Path(untouched).rename(shot.folder)
+    if shot.batch:
+        shutil.rmtree(shot.folder)
+        return
     shot.open()
     for override in shot.overrides:
         override()
@@ -99,7 +108,7 @@ def make(names: list[str], project: str, folder: str) -> dict[str, object]:
         shot.folder = Path(shutil.copytree(project, work / "copy", ignore=shutil.ignore_patterns(GONE)))
         render(shot, work / "lacking", bake="simulation" in recipe[0].traits)
     render(build(recipe, work / "without", is_control=True), work / "control", bake=False)
-    return {"arguments": shot.arguments, "is_exact": shot.is_exact}
+    return {"arguments": shot.arguments, "is_exact": shot.is_exact, "output": shot.output}
 
 
 def serve() -> None:

@@ -41,6 +41,9 @@ class Shot:
     """Options for `mesh submit`."""
     overrides: list[Callable[[], None]] = field(default_factory=list)
     """What an artist would change in the file instead of passing those options."""
+    batch: dict[str, Callable[[], None]] = field(default_factory=dict)
+    """For each job of a batch, its folder and a further override."""
+    output: str = "shot.####"
     after_route: list[Callable[[], None]] = field(default_factory=list)
     """Changes to the shot's own scene and view layer, which a route may create anew."""
     remove_feature: Callable[[], None] = _disable_modifier

@@ -99,7 +99,7 @@ class Bench:
             return Outcome(Verdict.NO_EFFECT)
         if variables := variables_of(recipe, folder / "film"):
             shutil.copytree(_HERE / "ocio", folder / "film" / "ocio")
-        options = ("--output", delivered / "shot.####", *made["arguments"])
+        options = ("--output", delivered / made["output"], *made["arguments"])
 
         def submit() -> Outcome:
             status, printed = self.farm.submit(variables, folder / _PROJECT / FILE, *options)

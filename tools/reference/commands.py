@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import textwrap
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass
 
 import click
 
 from mesh.cli.app import program
 from mesh.cli.options.engine import choose_engine
+from mesh.cli.submitting.command import COMMON_HEADING
 from tools.reference.markdown import code_block, link_to, prose, table
 
 _ENGINES = ("blender", "builtin", "command")
@@ -82,7 +83,9 @@ def _submit(context: click.Context) -> Iterator[str]:
     helps = {}
     for engine in _ENGINES:
         choose_engine(context, ["--engine", engine])
-        helps[engine] = _help(context)
+        text, lists = astuple(_help(context))
+        del text[2], lists[COMMON_HEADING]  # the first screen repeats some examples and options
+        helps[engine] = _Help(text, lists)
     first = helps[_ENGINES[0]]
     shared = {row for row in first.rows if all(row in one.rows for one in helps.values())}
     lists = {heading: [row for row in rows if row in shared] for heading, rows in first.lists.items()}

@@ -21,8 +21,10 @@ def _parts():
     """In the order in which they need each other."""
     from . import (
         addons,
+        animation_buttons,
         autostart_switch,
         baking,
+        batch,
         busy_switch,
         caption,
         consent,
@@ -53,6 +55,7 @@ def _parts():
         caption,
         session,
         operators,
+        animation_buttons,
         baking,
         autostart_switch,
         busy_switch,
@@ -63,6 +66,7 @@ def _parts():
         widgets,
         encoder,
         panel,
+        batch,
         progressive,
         addons,
         machines,

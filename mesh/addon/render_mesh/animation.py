@@ -14,7 +14,7 @@ from .farm import AGAIN
 from .frames import frames_left
 from .inbox import Request
 from .node import NoNode, Refused
-from .words import ENDED, UNDER_WAY, UPDATE, cut_short_words, delivery_words
+from .words import ENDED, SETTINGS, UNDER_WAY, UPDATE, cut_short_words, delivery_words
 
 _STALE = "Some files are not up to date, because the farm may not replace them. The notes below name them."
 _OLDER_NODE = (
@@ -115,7 +115,7 @@ class Animation(Sending):
         if "--output" in self._words:
             self.folder = os.path.dirname(self._words[self._words.index("--output") + 1])
         self.notes.append(
-            f"all frames already exist. Enable “{UPDATE}” to bring them up to date, "
+            f"all frames already exist. Press “{UPDATE}” to bring them up to date, "
             "or Output > Overwrite to render them all again"
         )
 
@@ -193,6 +193,28 @@ class Animation(Sending):
                     self._farm.node.post(f"/v1/jobs/{job}/cancel")
                     end = "has been cancelled"
             self.notes.append(f"an earlier job was still writing to the same files and {end}")
+
+
+class Batch(Animation):
+    """Several animations in one request. The list of jobs shows their progress, and F12 uses none of their frames."""
+
+    def __init__(self, *arguments, of_other_files=False, **more):
+        super().__init__(*arguments, **more)
+        self._of_other_files = of_other_files
+
+    def do(self):
+        """The panel's checkboxes do not apply to other files, so their messages must not show them."""
+        trouble = super().do()
+        for option, name in SETTINGS.items() if self._of_other_files else ():
+            trouble = trouble.replace(option, f"{name} in the file browser")
+        return trouble
+
+    def _note_complete(self):
+        if "--update" not in self._words:
+            super()._note_complete()
+
+    def _follow(self):
+        return ""
 
 
 def frames_due(job, delivery):

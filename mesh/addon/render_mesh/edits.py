@@ -31,7 +31,9 @@ def state(scene):
     # Of markers, and of settings that a script changes, Blender does not always tell.
     markers = [(marker.frame, marker.camera and marker.camera.name) for marker in scene.timeline_markers]
     cycles = [owner.cycles for owner in (scene, *scene.view_layers) if hasattr(owner, "cycles")]
-    settings = [_values(group) for group in (scene.render, scene.view_settings, *cycles)]
+    settings = [
+        _values(group) for group in (scene.render, scene.render.image_settings, scene.view_settings, *cycles)
+    ]
     return _Seen.changes, scene.name, single_layer(scene), unsaved_images(), markers, settings
 
 
@@ -47,6 +49,11 @@ def unsaved_images():
 
 def is_saved(scene):
     return not bpy.data.is_dirty and state(scene) == _Seen.on_disk
+
+
+def is_unmodified(scene):
+    """Like `is_saved`, but it can be true without a window, where Blender's mark is always set."""
+    return is_saved(scene) or (bpy.app.background and state(scene) == _Seen.on_disk)
 
 
 def is_replaced():

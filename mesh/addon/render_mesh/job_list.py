@@ -167,6 +167,8 @@ def _draw_job(context, layout, job: dict) -> None:
     title = job["name"] if job.get("movie") else f"{job['name']}, {frames} {job['frames']}"
     note(context, column, title, job_icon(job))
     _draw_buttons(column, job)
+    if job.get("subject"):
+        note(context, column, ", ".join(job["subject"]), "BLANK1")
     if state in ("done", "cancelled"):
         write(context, column, ended_words(job, time.time()), icon="BLANK1")
     elif state != "failed":
@@ -208,6 +210,9 @@ def _draw_buttons(layout, job: dict) -> None:
     elif _can_continue(job):
         label = "Render All Frames Again" if _parts(job) else RENDER_MESH_OT_remaining.bl_label
         row.operator("render_mesh.remaining", text=label, icon="PLAY").job = job["job"]
+    if job.get("queue") and job["queue"]["place"] > 1:
+        button = layout.operator("render_mesh.act", text="Move to Front", icon="TRIA_UP_BAR")
+        button.job, button.action = job["job"], "first"
 
 
 def draw_warnings(context, layout, job: dict) -> None:

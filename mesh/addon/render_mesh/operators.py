@@ -5,14 +5,10 @@ import os
 import shutil
 import tempfile
 import time
-from itertools import count
 
 import bpy
 
-from . import addons, edits, encoder, joining, session, system, widgets
-from .frames import output_pattern
-from .inbox import Request
-from .outputs import in_subfolder
+from . import addons, edits, joining, session, system, widgets
 from .window import LOOK, frame_format, hand_back, skips_file_outputs
 from .words import unsaved_words
 
@@ -32,19 +28,7 @@ def file_name():
     return os.path.splitext(os.path.basename(bpy.data.filepath))[0] or "untitled"
 
 
-def job_name(scene):
-    return scene.render_mesh.job_name.strip() or file_name()
-
-
-def _save(scene):
-    """Raises RuntimeError."""
-    if edits.is_replaced():  # another scene would be rendered, or somebody's work overwritten
-        raise RuntimeError(_REPLACED)
-    if not edits.is_saved(scene):
-        bpy.ops.wm.save_mainfile()
-
-
-def _snapshot_words(folder, is_saved):
+def snapshot_words(folder, is_saved):
     """Copy the scene into `folder`, so that later saves cannot reach the job. Return the arguments that submit the copy."""
     file, snapshot = bpy.data.filepath, os.path.join(folder, "snapshot.blend")
     if not os.path.exists(file):
@@ -54,25 +38,15 @@ def _snapshot_words(folder, is_saved):
     if is_saved:  # with the same bytes, a later update finds the file unchanged
         shutil.copyfile(file, snapshot)
     else:
-        edits.save_copy(snapshot)
+        # A .blend records its own path, so equal scenes have equal bytes only if they are saved in one place.
+        edits.save_copy(copy := os.path.join(os.path.dirname(folder), f".snapshot-{os.getpid()}.blend"))
+        os.replace(copy, snapshot)
     return [file, "--snapshot", snapshot]
 
 
 def layer_words(scene):
     """Blender obeys Render Single Layer only if it has a window, so the farm needs the layer's name."""
     return [f"--view-layer={layer}"] if (layer := edits.single_layer(scene)) else []
-
-
-def name_notes(scene, output):
-    """Yield the ways in which the names of the farm's files differ from those that Blender would write."""
-    render = scene.render
-    if render.is_movie_format:
-        return
-    cameras = {marker.camera for marker in scene.timeline_markers} - {None, scene.camera}
-    if cameras and "{camera_name" in render.filepath and "{camera_name" not in output:
-        yield "all frames are named after the current camera, although markers switch cameras"
-    if not render.frame_path(frame=1).endswith(render.file_extension):
-        yield f"the frames get the usual file extension: {os.path.basename(output)}{render.file_extension}"
 
 
 def frame_notes(scene):
@@ -106,6 +80,10 @@ class Sender:
 
     def has_question(self, _scene):
         return False
+
+    def is_unchanged(self, scene):
+        """Whether the file on disk can stand for the scene."""
+        return edits.is_saved(scene)
 
     def prepare(self, scene):
         """Called before the file is saved. Raises RuntimeError."""
@@ -143,12 +121,21 @@ class Sender:
                 raise RuntimeError(unsaved_words(images))
             self.prepare(scene)
             save = bool(bpy.data.filepath) and (self.always_saves or scene.render_mesh.save_first)
+            is_unchanged = self.is_unchanged(scene)
             # Saving now would stop that job.
-            is_in_use = save and session.session.is_reading(bpy.data.filepath) and not edits.is_saved(scene)
+            is_in_use = save and session.session.is_reading(bpy.data.filepath) and not is_unchanged
             if is_in_use and self.always_saves:
                 raise RuntimeError(f"Try again in a moment: {_STILL_SENDING}")
-            if is_saved := save and not is_in_use:
-                _save(scene)
+            if save and not is_in_use:
+                if edits.is_replaced():  # another scene would be rendered, or somebody's work overwritten
+                    raise RuntimeError(_REPLACED)
+                if not is_unchanged:
+                    bpy.ops.wm.save_mainfile()
+            is_saved = (
+                not is_in_use
+                if save
+                else is_unchanged and bool(bpy.data.filepath) and not edits.is_replaced()
+            )
             words = ["--scene", scene.name, *scene.render_mesh.words(), *addons.words()]
             errand = self.send(scene, words, is_saved, {"start": self.start, "code": self.code.strip()})
             errand.notes += addons.notes(scene)
@@ -172,7 +159,7 @@ class RENDER_MESH_OT_frame(Sender, bpy.types.Operator):
         if bpy.data.filepath or any(sending.is_submitting for sending in session.session.sent):
             folder = tempfile.mkdtemp(dir=bpy.app.tempdir)
         os.makedirs(folder, exist_ok=True)
-        words = [*_snapshot_words(folder, is_saved), *words]
+        words = [*snapshot_words(folder, is_saved), *words]
         words += ["--frames", str(scene.frame_current), "--file-format", frame_format(scene)]
         words += scene.render_mesh.progressive_words()
         words += scene.render_mesh.control_words("frame_timeout", "max_nodes")
@@ -180,92 +167,6 @@ class RENDER_MESH_OT_frame(Sender, bpy.types.Operator):
             file_name(), [*words, *layer_words(scene)], scene, is_saved, **start
         )
         sending.notes.extend(frame_notes(scene))
-        return sending
-
-
-def _rival_words(rival, scene):
-    return f"{rival}, a job of another file or scene, has not finished writing to “{scene.render.filepath}”."
-
-
-def _new_output(scene):
-    """Return the output path with a subfolder that does not exist yet."""
-    name = bpy.path.clean_name(job_name(scene) + (f"_{scene.name}" if len(bpy.data.scenes) > 1 else ""))
-    paths = (
-        in_subfolder(scene.render.filepath, f"{name}_{number}" if number > 1 else name) for number in count(1)
-    )
-    return next(path for path in paths if not os.path.exists(os.path.dirname(bpy.path.abspath(path))))
-
-
-class RENDER_MESH_OT_animation(Sender, bpy.types.Operator):
-    """Render all frames on the farm, into the scene's output folder. You can keep working, close Blender or shut down"""
-
-    bl_idname = "render_mesh.animation"
-    bl_label = "Render Animation on the Farm"
-
-    conflict: bpy.props.EnumProperty(
-        description="What to do if the unfinished job of another file or scene writes the same files",
-        items=(
-            ("ASK", "Ask", "Ask, or refuse if there is no dialog"),
-            (
-                "NEW_FOLDER",
-                "Use a New Folder",
-                "Change this scene's output path to a subfolder that is named after it",
-            ),
-            (
-                "REPLACE",
-                "Replace That Job",
-                "Take the files over. The other job is cancelled if it has no others",
-            ),
-        ),
-        options={"SKIP_SAVE"},
-    )
-    rival: bpy.props.StringProperty(options={"SKIP_SAVE", "HIDDEN"})
-
-    @classmethod
-    def poll(cls, context):
-        cls.poll_message_set("Wait until the movie encoder is downloaded")
-        return not (encoder.is_downloading() and context.scene.render.is_movie_format)
-
-    def has_question(self, scene):
-        if self.conflict == "ASK" and (rival := session.session.rival(job_name(scene), scene)):
-            self.rival, self.conflict = rival, "NEW_FOLDER"
-        return bool(self.rival)
-
-    def draw(self, context):
-        if self.rival:
-            widgets.explain(self.layout, _rival_words(self.rival, context.scene), "QUESTION")
-            row = self.layout.row(align=True)
-            for choice in ("NEW_FOLDER", "REPLACE"):
-                row.prop_enum(self, "conflict", choice)
-            if self.conflict == "NEW_FOLDER":
-                widgets.explain(
-                    self.layout, f"The output path becomes {_new_output(context.scene)}", "FILE_FOLDER"
-                )
-        if self.start:
-            Sender.draw(self, context)
-
-    def prepare(self, scene):
-        # The other job may have finished while the dialog was open, and its frames are then worth keeping.
-        rival = self.rival or session.session.rival(job_name(scene), scene)
-        if rival and self.conflict == "ASK":
-            raise RuntimeError(f"{_rival_words(rival, scene)} Choose another output path, or cancel that job")
-        if rival and self.conflict == "NEW_FOLDER":
-            scene.render.filepath = _new_output(scene)
-
-    def send(self, scene, words, is_saved, start):
-        output = output_pattern(lambda frame: scene.render.frame_path(frame=frame))
-        words += ["--frames", scene.render_mesh.frame_set()]
-        words += scene.render_mesh.animation_words(output) + layer_words(scene)
-        request = Request(session.session.farm.installation)
-        try:
-            words = [*_snapshot_words(request.create(), is_saved), *words]
-            sending = session.session.send_animation(
-                job_name(scene), words, output, scene, is_saved, request, **start
-            )
-        except OSError:
-            request.remove()
-            raise
-        sending.notes.extend(name_notes(scene, output))
         return sending
 
 
@@ -372,6 +273,7 @@ class RENDER_MESH_OT_act(bpy.types.Operator):
             ("cancel", "Cancel", "Stop this job. Frames that are already written are kept"),
             ("pause", "Pause", "Start no more work on this job until you resume it"),
             ("resume", "Resume", "Resume this job"),
+            ("first", "Move to Front", "Render this job before the others in its queue"),
             ("retry", "Try Again", "Render the failed frames again"),
         )
     )
@@ -381,7 +283,8 @@ class RENDER_MESH_OT_act(bpy.types.Operator):
         return cls.bl_rna.properties["action"].enum_items[properties.action].description
 
     def execute(self, _context):
-        session.session.ask(self.action, f"/v1/jobs/{self.job}/{self.action}")
+        route, body = ("change", {"first": True}) if self.action == "first" else (self.action, None)
+        session.session.ask(self.action, f"/v1/jobs/{self.job}/{route}", body)
         return {"FINISHED"}
 
 
@@ -433,7 +336,6 @@ class RENDER_MESH_OT_leave(bpy.types.Operator):
 
 CLASSES = (
     RENDER_MESH_OT_frame,
-    RENDER_MESH_OT_animation,
     RENDER_MESH_OT_show,
     RENDER_MESH_OT_f12,
     RENDER_MESH_OT_escape,

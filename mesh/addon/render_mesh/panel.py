@@ -18,10 +18,11 @@ from . import (
     job_list,
     joining,
     session,
+    ticks,
 )
 from .settings import checkbox
 from .widgets import SubPanel, message, note, write
-from .words import SETTINGS, farm_words, listed_jobs, unsaved_words
+from .words import SETTINGS, UPDATE, counted, farm_words, listed_jobs, unsaved_words
 
 
 class RENDER_PT_mesh(bpy.types.Panel):
@@ -47,6 +48,7 @@ class RENDER_PT_mesh(bpy.types.Panel):
         buttons.scale_y = 1.4
         buttons.operator("render_mesh.frame", text="Render Frame", icon="RENDER_STILL")
         buttons.operator("render_mesh.animation", text="Render Animation", icon="RENDER_ANIMATION")
+        buttons.operator("render_mesh.update", text=UPDATE, icon="FILE_REFRESH")
         _draw_animation_settings(context.scene, layout)
         if images := edits.unsaved_images():
             write(context, layout, unsaved_words(images), icon="ERROR")
@@ -117,8 +119,9 @@ def _draw_animation_settings(scene, layout):
     column.prop(settings, "job_name")
     column.prop(settings, "frames")
     column.prop(settings, "new_version")
-    if not scene.render.is_movie_format:
-        column.prop(*checkbox(scene, "--update"))
+    counts = {kind: len(ticks.ticked(scene, kind)) for kind in ticks.KINDS}
+    if parts := [counted(count, kind.removesuffix("s")) for kind, count in counts.items() if count]:
+        column.label(text=f"Batch of {', '.join(parts)}", icon="RENDERLAYERS")
 
 
 def _folder_words(sending):

@@ -12,7 +12,7 @@ from functools import partial
 import bpy
 
 from . import caption, edits, window, writes
-from .animation import Animation, Remainder
+from .animation import Animation, Batch, Remainder
 from .arrived import stamp_of
 from .errands import Asking, Finding, Having, Sending, Upgrading
 from .farm import Farm
@@ -106,7 +106,7 @@ class Session:
         elif scene.render_mesh.wait:
             self._wait_for_images(sending)
 
-    def send_animation(self, name, words, output, scene, is_saved, request, **start):
+    def send_animation(self, name, words, output, scene, is_saved, request, update=False, **start):
         """Have the farm render all frames. This machine's node writes them to `output`, in place of any older job."""
         self.word, self.selected = "", request.id
         self._earlier = [(other, job) for other, job in self._earlier if other != scene.name]
@@ -123,7 +123,7 @@ class Session:
         words = [
             *words,
             *(("--scene-output",) if is_windows_path(scene.render.filepath) else ("--output", output)),
-            "--update" if bpy.context.window_manager.render_mesh.update and not is_movie else existing,
+            "--update" if update else existing,
         ]
         history = _history(scene, _take(scene, is_saved))
         sending = Animation(self.farm, name, words, is_movie, request, history=history, **start).begin()
@@ -136,6 +136,13 @@ class Session:
         self._remember(sending, scene)
         if scene.render_mesh.wait:
             self._wait_for_images(sending)
+        return sending
+
+    def send_batch(self, name, words, scene, **more):
+        """`words` are complete. Raises OSError."""
+        sending = Batch(self.farm, name, words, **more).begin()
+        self.word, self.selected = "", sending.request.id
+        self._remember(sending, scene)
         return sending
 
     def rival(self, name, scene):

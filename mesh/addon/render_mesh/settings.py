@@ -8,9 +8,9 @@ import re
 
 import bpy
 
-from . import session
+from . import session, ticks
 from .frames import frame_set
-from .words import SETTINGS, UPDATE
+from .words import SETTINGS
 
 DEVICES = (
     ("scene", "Scene Setting", "Use the device that is set in the scene"),
@@ -187,7 +187,11 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
         if self.package == "none":
             return []
         folder, file = os.path.split(bpy.data.filepath)
-        scene = bpy.path.clean_name(self.id_data.name) if len(bpy.data.scenes) > 1 else ""
+        scene = (
+            bpy.path.clean_name(self.id_data.name)
+            if len(bpy.data.scenes) > 1 and not ticks.words(self.id_data)
+            else ""
+        )
         name = "_".join(filter(None, (os.path.splitext(file)[0] or "untitled", scene, self.package)))
         return [f"--{self.package}", os.path.join(folder or os.path.dirname(output), name)]
 
@@ -199,15 +203,19 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
         words += ["--time-limit", str(math.ceil(self.time_limit))] if self.time_limit else []
         return words + (["--noise-limit", f"{self.noise_limit:.4g}"] if self.noise_limit else [])
 
-    def words(self):
-        """As `mesh submit` is told."""
+    def machine_words(self):
+        """The arguments of `mesh submit` that apply to other files too."""
         words = ["--priority", str(self.priority)]
         device = "" if self.device == "scene" else self.device
         for option, text in (("--on", self.nodes), ("--tags", self.tags), ("--device", device)):
             names = [name.strip() for name in text.split(",") if name.strip()]
             words += [option, ",".join(names)] if names else []
+        return words
+
+    def words(self):
+        """The arguments of `mesh submit` for any job of this scene."""
         ticked = [option for option in SETTINGS if getattr(*checkbox(self.id_data, option))]
-        return words + [
+        return self.machine_words() + [
             option for option in ticked if option != "--no-scripts" or "--allow-scripts" not in ticked
         ]
 
@@ -233,12 +241,6 @@ class RenderMeshTrust(bpy.types.PropertyGroup):
     allow_outside: _trust(
         "Allow Outside Files",
         "Upload every file that this .blend uses, including files outside its project folder",
-    )
-    # If the scene kept this, ticking it would change the file and make every frame stale.
-    update: _trust(
-        UPDATE,
-        "Render Animation renders only the frames that are missing or were made from older files or settings. "
-        "It ignores Output > Overwrite, and replaces only frames of this shot that nobody has edited",
     )
 
 

@@ -16,8 +16,8 @@ SETTINGS = {
 }
 """What options of `mesh submit` are called in the panel."""
 _CHECKBOXES = {**SETTINGS, "--progressive": "Progressive"}
-UPDATE = "Only Missing or Stale Frames"
-"""The checkbox for `--update`."""
+UPDATE = "Update"
+"""The button for `--update`."""
 ON_PROCESSORS = "set Options > Device to “Processors”"
 _BUTTONS = {
     "No node has the renderer blender with gpu.": "No machine has a graphics card that Blender can use.",
@@ -27,7 +27,7 @@ _BUTTONS = {
         "ask one of its admins for an invite code and press “Join a Farm”"
     ),
     "run `mesh join --create`": "press “Start a New Farm”",
-    "use --overwrite in place of --update": "turn that option off and enable Output > Overwrite",
+    "use --overwrite in place of --update": "press Render Animation with Output > Overwrite enabled",
     "--update": f"“{UPDATE}”",
     "use --device cpu": ON_PROCESSORS,
     "--frame-timeout": "“Frame Timeout”",
@@ -250,6 +250,8 @@ def row_end(shot):
     """The text and the icon at the end of a shot's row. An older job is mentioned if it has a problem or work left."""
     newest, *older = shot
     text = f"{100 * newest['fraction']:.0f} %" if verdict_of(newest) == "running" else verdict_of(newest)
+    if newest.get("awaits_turn") and (newest["queue"] or {}).get("waits"):
+        text = newest["queue"]["label"]
     problems = [verdict_of(job) for job in older if job_icon(job) == "ERROR"]
     if verdicts := problems or [verdict_of(job) for job in older if job["state"] != "done"]:
         text += f", {verdicts.count(verdicts[0])} {verdicts[0]}"

@@ -8,6 +8,7 @@ from mesh.api.convert import Json
 from mesh.api.terms import JobTerms
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.status import JobStatus
+from mesh.model.traits import SceneContents
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,3 +55,15 @@ class ProjectJob:
     status: JobStatus
     notes: tuple[str, ...]
     """What `mesh submit` would have printed about the scene."""
+
+
+@dataclass(frozen=True, slots=True)
+class OutlineRequest:
+    file: str = ""
+    """One of the project's `scenes`. It can be left out if there is only one."""
+
+
+@dataclass(frozen=True, slots=True)
+class ProjectOutline:
+    scenes: tuple[SceneContents, ...]
+    """Empty if the file's renderer has no batches."""

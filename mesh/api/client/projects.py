@@ -8,7 +8,7 @@ from urllib.parse import quote, urlencode
 
 from mesh.api.bodies.core import LONG_WAIT, Nothing
 from mesh.api.bodies.plans import PlanSummary
-from mesh.api.bodies.projects import UploadedProject
+from mesh.api.bodies.projects import OutlineRequest, ProjectOutline, UploadedProject
 from mesh.api.client.base import BaseClient
 
 
@@ -23,6 +23,11 @@ class ProjectClient(BaseClient):
     def submit_project_spec(self, project: str, spec: object = None) -> PlanSummary:
         """Submit an upload. `spec` is a `JobSpec`, or a dictionary of its fields."""
         return self._post(PlanSummary, f"/v1/projects/{quote(project, safe='')}/submissions", spec or {})
+
+    def outline_project(self, project: str, file: str = "") -> ProjectOutline:
+        return self._post(
+            ProjectOutline, f"/v1/projects/{quote(project, safe='')}/outline", OutlineRequest(file)
+        )
 
     def discard_project(self, project: str) -> None:
         self._post(Nothing, f"/v1/projects/{quote(project, safe='')}/discard")

@@ -19,6 +19,7 @@ from mesh.cli.demo.nodes import VICTIM, KillingReport, say, start, start_mesh
 from mesh.cli.following.follow import follow
 from mesh.cli.following.following import Following
 from mesh.cli.following.reports import choose_report
+from mesh.cli.shared.common import HomePath
 from mesh.cli.shared.misuse import MeshCommand
 from mesh.engines.contract import Wish
 from mesh.engines.output.writer_client import WriterClient
@@ -73,7 +74,7 @@ class DemoFramesDiffer(MeshError):
 @click.option(
     "-o",
     "--output",
-    type=click.Path(path_type=Path),
+    type=HomePath(path_type=Path),
     default=Path("demo-output"),
     show_default=True,
     help="The folder for the frames. The files of an earlier demo are replaced.",

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import click
 
+from mesh.cli.shared.common import HomePath
 from mesh.cli.shared.misuse import MeshCommand
 from mesh.config.paths import Paths
 from mesh.errors import ExitCode, MeshError
@@ -35,7 +36,7 @@ class TooShort(MeshError):
 
 @click.command(cls=MeshCommand)
 @click.argument("action", type=click.Choice(["export", "import"]))
-@click.argument("file", type=click.Path(path_type=Path))
+@click.argument("file", type=HomePath(path_type=Path))
 @click.option(
     "--take-off", is_flag=True, help="After the export, delete the key from this machine without asking."
 )

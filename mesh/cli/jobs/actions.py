@@ -34,6 +34,7 @@ from mesh.ui.delivered import delivered_cell
 from mesh.ui.job_rows import (
     as_shown,
     queue_end,
+    share_table,
     shared_frames_note,
     state_cell,
     state_word,
@@ -166,6 +167,8 @@ def _print_job(
     if still := job.progressive:
         more = f"; add more with: {job.command('continue')}" if still.can_continue else ""
         facts["samples"] = still.summary + more
+    if job.subject:
+        facts["shows"] = ", ".join(job.subject)
     if job.source:
         facts["source"] = str(job.source)
     if detail.flagged:
@@ -210,11 +213,8 @@ def _print_job(
         print_table(SAMPLE_COLUMNS, job.sample_rows, right=SAMPLE_COLUMNS[1:])
     elif job.shares and not job.movie:
         click.echo()
-        print_table(
-            ("node", "frames", "buckets", "render time", "redone"),
-            [(share.name, *share.cells) for share in job.shares],
-            right=("frames", "buckets", "render time", "redone"),
-        )
+        titles, *rows = share_table(job)
+        print_table(titles, rows, right=titles[1:])
         if note := shared_frames_note(job):
             click.echo(note)
     if job.warnings:

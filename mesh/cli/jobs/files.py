@@ -7,7 +7,7 @@ import os
 import click
 
 from mesh.api.bodies.missing import FileDecision, MissingFile, MissingList, MissingState
-from mesh.cli.shared.common import connect, json_option, print_json
+from mesh.cli.shared.common import HomePath, connect, json_option, print_json
 from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand
 from mesh.model.status import JobStatus
@@ -32,14 +32,14 @@ _REASONS = {
     "--upload",
     metavar="PATH",
     multiple=True,
-    type=click.Path(readable=False),
+    type=HomePath(readable=False),
     help="Upload this file. A folder stands for all missing files in it. Can be repeated.",
 )
 @click.option(
     "--without",
     metavar="PATH",
     multiple=True,
-    type=click.Path(readable=False),
+    type=HomePath(readable=False),
     help="Render the frames without this file. Can be repeated.",
 )
 @click.option(

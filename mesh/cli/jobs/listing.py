@@ -22,6 +22,8 @@ from mesh.ui.delivered import delivered_cell
 from mesh.ui.job_rows import (
     as_shown,
     below_their_shots,
+    differences,
+    distinct_name_cells,
     frames_cell,
     machines_cell,
     machines_note,
@@ -196,11 +198,16 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
                 job.submitter,
                 *[machines_cell(job)] * with_machines,
             )
-            for job, name in zip(shown, name_cells(shown), strict=True)
+            for job, name in zip(
+                shown, (distinct_name_cells if is_terminal else name_cells)(shown), strict=True
+            )
         ],
         right=("done", "rendered", "failed", "left"),
         spare=("by", *["machines"] * with_machines, "failed", "left", "done", "delivered", "rendered"),
     )
+    for job, difference in zip(shown, differences(shown), strict=True):
+        if difference and not is_terminal:
+            click.echo(f"{_names([job])}: {difference}", err=True)
     waiting: dict[str, list[JobStatus]] = {}
     for job in shown:
         if note := queue_note(job):

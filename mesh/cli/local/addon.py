@@ -14,6 +14,7 @@ import click
 
 from mesh.bundling.addon_files import PACKAGE, addon_files, write_zip
 from mesh.bundling.platforms import AddonPlatform
+from mesh.cli.shared.common import HomePath
 from mesh.cli.shared.misuse import MeshCommand
 from mesh.config.extension import builds_folder
 from mesh.config.paths import Paths
@@ -29,7 +30,7 @@ class CannotWriteAddon(MeshError):
 @click.option(
     "-o",
     "--output",
-    type=click.Path(path_type=Path),
+    type=HomePath(path_type=Path),
     default=Path(f"{PACKAGE}.zip"),
     show_default=True,
     help="The zip file to write. The default name of an extension also has its version and platform.",

@@ -33,6 +33,7 @@ from mesh.cli.local.cluster_worker import (
 )
 from mesh.cli.local.consent import answer_running_node, ask_once, describe_answer
 from mesh.cli.local.earlier import recall, recalled, remember, settings_of
+from mesh.cli.shared.common import HomePath
 from mesh.cli.shared.misuse import MeshCommand, slips
 from mesh.cli.shared.numbers import Whole
 from mesh.cli.shared.solo import is_farm_member
@@ -121,9 +122,7 @@ _ENDPOINT = _Checked("HOST:PORT", read_endpoint)
     is_flag=True,
     help="Join with an invite code. Prompts for it, or reads it from standard input.",
 )
-@click.option(
-    "--code-file", type=click.Path(path_type=Path), help="Read the invite code from a private file."
-)
+@click.option("--code-file", type=HomePath(path_type=Path), help="Read the invite code from a private file.")
 @click.option("--at", type=_ENDPOINT, help="The address of a member, if none is discovered on the network.")
 @click.option(
     "--create", "--found", "found", is_flag=True, help="Create a new mesh, even if another is discovered."
@@ -181,7 +180,7 @@ _ENDPOINT = _Checked("HOST:PORT", read_endpoint)
 @click.option(
     "--config",
     "config_file",
-    type=click.Path(path_type=Path),
+    type=HomePath(path_type=Path),
     help="The settings file. Default: mesh.toml, see above.",
 )
 @click.option(

@@ -11,7 +11,7 @@ import click
 from mesh.engines.contract import Engine
 from mesh.engines.registry import engines
 from mesh.errors import MeshError
-from mesh.jobs.spec.options import guess_engine
+from mesh.jobs.spec.options import ARCHIVE, guess_engine, implied_engine
 
 _CHOSEN = "mesh.engine"
 
@@ -27,10 +27,12 @@ def named_engine(words: Sequence[str]) -> str:
 
 def choose_engine(ctx: click.Context, words: Sequence[str]) -> None:
     """Make the current command accept the options of the engine that `words` select. Raises click.BadParameter."""
+    files = [word for word in words if not word.startswith("-")]
+    flags = [word[2:].partition("=")[0] for word in words if word.startswith("--")]
+    # An archive's engine has been named by now, so a zip among the words is the value of an option.
+    scenes = [file for file in files if not file.lower().endswith(ARCHIVE)]
     try:
-        ctx.meta[_CHOSEN] = guess_engine(
-            named_engine(words), (word for word in words if not word.startswith("-"))
-        )
+        ctx.meta[_CHOSEN] = guess_engine(named_engine(words) or implied_engine(flags, scenes), files)
     except MeshError as error:
         if not ctx.resilient_parsing:  # shell completion must stay silent
             raise click.BadParameter(str(error), param_hint="--engine") from error

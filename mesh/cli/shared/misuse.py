@@ -12,7 +12,7 @@ import click
 
 from mesh.errors import ExitCode, MeshError, Mistakes
 
-_KEY = "mesh.mistakes"
+_KEY, _WARNED = "mesh.mistakes", "mesh.warned"
 
 
 class Misuse(MeshError):
@@ -123,16 +123,29 @@ class MeshCommand(click.Command):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         typed = list(args)
         try:
-            return super().parse_args(ctx, args)
+            rest = super().parse_args(ctx, args)
         except click.UsageError as error:
             with ctx:
                 found = slips()
                 goes_on = self._find_all(ctx, typed, found) and self._checks
                 if not found:
                     found.add(misuse(error))
+        else:
+            self._warn_of_repeats(ctx, typed)
+            return rest
         if not goes_on:
             found.tell()
         return []
+
+    def _warn_of_repeats(self, ctx: click.Context, typed: list[str]) -> None:
+        """The options beside a job file are parsed once for each renderer."""
+        _, _, given = self.make_parser(ctx).parse_args(list(typed))
+        if len(set(given)) < len(given) and not (ctx.resilient_parsing or ctx.meta.get(_WARNED)):
+            from mesh.cli.shared.repeats import repeat_warnings
+
+            ctx.meta[_WARNED] = True
+            for warning in repeat_warnings(ctx, typed):
+                click.echo(f"Warning: {warning}", err=True)
 
     def _find_all(self, ctx: click.Context, typed: list[str], found: Slips) -> bool:
         """Collect all usage errors. Returns whether the command can still run its checks, which needs every required argument."""

@@ -22,16 +22,33 @@ from mesh.cli.submitting.words import (
     with_wildcards_expanded,
 )
 from mesh.engines.contract import Engine
-from mesh.engines.registry import engines
+from mesh.engines.registry import engine, engines
 from mesh.jobs.planning.wishes import renderer_of
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.keys import Key
 from mesh.jobs.spec.options import ARCHIVE, keys_for
+from mesh.model.builds import BLENDER
 
 TYPED = "mesh.typed"
 """The key in `Context.meta` of the words after `mesh submit`."""
 _DRY_RUN = "--dry-run"
 _INSTALL = "--install-blender"
+_FIRST_EXAMPLES = 3
+COMMON_HEADING = "Common options (all options follow)"
+_COMMON = (
+    ("-o, --output PATH", "A folder, or a pattern such as out/shot.####."),
+    ("--frames SET", "Such as 1-240, 1-240x2 or 1,5,10-20."),
+    ("--resolution WxH", "Such as 1920x1080, 1080p, 4k or 50%."),
+    ("--samples N", "Samples per pixel."),
+    ("--cameras A,B|all", "Submit a job for each camera."),
+    ("--scenes A,B|all", "Submit a job for each scene."),
+    ("--each-view-layer", "Submit a job for each view layer."),
+    ("--movie FILE", "Also encode a movie, such as shot.mp4."),
+    ("--update", "Render only what is missing or stale."),
+    ("--overwrite", "Replace files that already exist."),
+    ("--deliver", "Exit at once, and let the node write the frames."),
+    ("--dry-run", "Check everything, but submit nothing."),
+)
 
 
 class SubmitCommand(Sectioned):
@@ -78,13 +95,30 @@ class SubmitCommand(Sectioned):
         return [scene, *options, *(one for one in own if taken.isdisjoint(one.opts))]
 
     def format_help_text(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """The first screen. Without a scene, its examples are Blender's."""
         renderer = chosen_engine(ctx)
-        kinds = [f"{kind} ({', '.join(one.endings)})" for one in engines() if (kind := one.scenes)]
-        examples = "\n  ".join(f"mesh submit {example}" for example in renderer.examples)
+        is_chosen = any(
+            word == renderer.name or word.lower().endswith((f"={renderer.name}", *renderer.endings))
+            for word in ctx.meta.get(TYPED, ())
+        )
+        shown = renderer if is_chosen or not renderer.comes_along else engine(BLENDER)
+        examples = "".join(f"\n  mesh submit {example}" for example in shown.examples[:_FIRST_EXAMPLES])
+        summary = inspect.cleandoc(self.help or "").partition("\n")[0]
         formatter.write_paragraph()
         with formatter.indentation():
-            text = inspect.cleandoc(self.help or "").format(kinds=" or ".join(kinds), examples=examples)
-            formatter.write_text(text)
+            formatter.write_text(f"{summary}\n\n\b\nExamples:{examples}")
+        flags = {flag for param in self.get_params(ctx) for flag in param.opts}
+        flags -= set() if shown.scene_option else {"--cameras", "--scenes", "--each-view-layer"}
+        with formatter.section(COMMON_HEADING):
+            formatter.write_dl([row for row in _COMMON if not flags.isdisjoint(row[0].split())])
+
+    def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        kinds = [f"{kind} ({', '.join(one.endings)})" for one in engines() if (kind := one.scenes)]
+        examples = "\n  ".join(f"mesh submit {example}" for example in chosen_engine(ctx).examples)
+        text = inspect.cleandoc(self.help or "").partition("\n\n")[2]
+        formatter.write_paragraph()
+        with formatter.indentation():
+            formatter.write_text(text.format(kinds=" or ".join(kinds), examples=examples))
 
     def section_of(self, parameter: click.Parameter) -> str:
         return parameter.key.section if isinstance(parameter, KeyOption) else ""

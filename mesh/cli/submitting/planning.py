@@ -15,7 +15,7 @@ from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.planning.caller import Caller
-from mesh.jobs.planning.plan import PlannedJob, shots_of, steps_of
+from mesh.jobs.planning.plan import PlannedJob, note_lines, shots_of, steps_of
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.submission import JobWish
 from mesh.migration.formats import check_formats
@@ -92,8 +92,8 @@ def _running_node(spec: JobSpec) -> Iterator[Client | None]:
 
 def print_notes(notes: Iterable[PlanNote], *, names_jobs: bool = False) -> None:
     """Installed add-ons read these lines."""
-    for note in notes:
-        click.echo(f"Note: {f'{note.job}: ' if names_jobs else ''}{note.text}", err=True)
+    for text in note_lines(notes, names_jobs=names_jobs):
+        click.echo(f"Note: {text}", err=True)
 
 
 def print_plan(jobs: Sequence[PlannedJob], notes: Sequence[PlanNote]) -> None:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from mesh.engines.blender.settings import (
     AddonsNeedScripts,
@@ -17,7 +18,7 @@ from mesh.engines.blender.settings import (
     is_offered,
     origin_of,
 )
-from mesh.engines.contract import Build, Engine, Plan, Playback, Scene, Session, Wish
+from mesh.engines.contract import Build, Engine, Plan, Playback, Scene, SceneContents, Session, Wish
 from mesh.errors import ExitCode, MeshError
 from mesh.model.needs import is_for_addons
 from mesh.model.traits import Traits
@@ -44,7 +45,9 @@ class Blender(Engine[Options]):
     options = Options
     examples = (
         "shot.blend",
-        "shot.blend --frames 1-240x2 --samples 256 --resolution 1920x1080 -o renders/a.####",
+        "shot.blend --frames 1-240x2 --samples 64 --resolution 50%",
+        "shot.blend --cameras all -o renders",
+        "shot.blend --resolution 1920x1080 -o renders/a.####",
         "shot.blend --device optix --camera Close --view-layer Foreground",
         "shot.blend --detach --priority 4 --after layout",
     )
@@ -109,6 +112,20 @@ class Blender(Engine[Options]):
         from mesh.engines.blender.plan import plan
 
         return plan(wish)
+
+    def outline(self, wish: Wish[Options]) -> tuple[SceneContents, ...]:
+        from mesh.engines.blender.plan import outline
+
+        return outline(wish)
+
+    def batch_options(self, camera: str, layer: str, folder: str) -> dict[str, Any]:
+        chosen = {"camera": camera, "view_layers": layer and [layer], "file_output_folder": folder}
+        return {name: value for name, value in chosen.items() if value}
+
+    def inspecting(self) -> AbstractContextManager[object]:
+        from mesh.engines.blender.inspection import inspecting
+
+        return inspecting()
 
     def result_options(self, options: Options) -> Mapping[str, object]:
         return super().result_options(

@@ -61,7 +61,10 @@ def scene_movie(
         )
         if facts is None:
             return None
-        settings, (output, *others) = movie_settings(facts), map(Path, facts["paths"])
+        settings, prefix = movie_settings(facts), wish.options.file_output_folder
+        output, *others = (
+            path.with_name(f"{prefix}-{path.name}") if prefix else path for path in map(Path, facts["paths"])
+        )
         movie = partial(SceneMovie, output, settings, other_outputs=tuple(others))
         is_reduced = settings.deep and settings.codec is VideoCodec.VP9
         notes: tuple[str, ...] = (

@@ -15,12 +15,13 @@ from pathlib import Path
 from typing import Any
 
 from mesh.config.volumes import foreign_prefixes
-from mesh.engines.blender.addons.planning import plan_addons
+from mesh.engines.blender.addons.planning import PlannedAddons, plan_addons
 from mesh.engines.blender.baking.planning import plan_baking, plan_rendering
 from mesh.engines.blender.builds import BuildLocation, find
 from mesh.engines.blender.colors import color_config
 from mesh.engines.blender.header import saved_by
 from mesh.engines.blender.inside.piece_versions import CUTS_SINCE, SUMS_SINCE
+from mesh.engines.blender.inspection import Inspection, inspecting
 from mesh.engines.blender.log_warnings import color_names, color_note, unresolved_note
 from mesh.engines.blender.movie import scene_movie
 from mesh.engines.blender.movie_note import IS_MOVIE, movie_note
@@ -33,15 +34,17 @@ from mesh.engines.blender.obstacles import (
     substitution_notes,
 )
 from mesh.engines.blender.playback import playback_files
+from mesh.engines.blender.program import Program
 from mesh.engines.blender.reuse.planning import plan_reuse
 from mesh.engines.blender.sampling.planning import plan_sampling, sampling_mode
 from mesh.engines.blender.scanning import Scanner, scanner_for
 from mesh.engines.blender.settings import Device, Options, origin_of
-from mesh.engines.blender.snapshot import in_place_of, with_real_paths
+from mesh.engines.blender.snapshot import with_real_paths
 from mesh.engines.blender.unread import job_frames, leave_out_unread, unread_notes
 from mesh.engines.blender.uploads import uploads
 from mesh.engines.blender.versions import dotted, how_to_get, numbers, older_than_file
-from mesh.engines.contract import Build, Plan, Wish
+from mesh.engines.contract import Build, Plan, SceneContents, Wish
+from mesh.engines.ocio_copy import ColorConfig
 from mesh.engines.scene_movie import MovieExport
 from mesh.engines.support.job_names import default_job_name
 from mesh.errors import MeshError
@@ -75,17 +78,11 @@ class OlderBlenderHere(MeshError):
 def plan(wish: Wish[Options]) -> Plan[Options]:
     """Raises NoBlenderHere, OlderBlenderHere, and BlenderFailed for a file that cannot be opened or has not what is wished for."""
     scene = Path(os.path.normpath(wish.scene.absolute()))
-    wish = replace(wish, scene=in_place_of(scene, wish.snapshot) if wish.snapshot else scene)
-    wish = replace(wish, options=replace(wish.options, sampling=sampling_mode(wish)))
-    build = _build_for(wish.scene, wish)
-    place = BuildLocation.read(build.place)
-    program = place.program
-    colors = color_config(
-        program, numbers(build.name), os.environ if wish.environment is None else wish.environment
-    )
-    project, addons = project_of(scene, ABOVE), plan_addons(wish, build, program, place.addons.values())
-    scanner = scanner_for(wish, project, build, program, colors, addons)
-    facts = with_real_paths(_look(scanner, wish, project), wish.scene, scene)
+    with inspecting() as inspection:
+        wish, build, colors, project, addons, scanner = _set_up(wish, inspection)
+        facts = _look(inspection.blender(scanner, wish.scene), scanner, wish, project)
+    foreign = {name: renderer for renderer, name in _FOREIGN.findall("\n".join(inspection.printed))}
+    facts = with_real_paths(facts, wish.scene, scene) | {"foreign": foreign}
     if addons.local:
         facts["scan"]["bundled"] = _bundled(facts, build, addons.sources)
         renderers = tuple(facts["addon_renderers"])
@@ -97,6 +94,8 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     options = replace(wish.options, saved_by=tuple(facts["saved_by"]), simulates=simulates)
     options = replace(options, origin=origin_of(scene), newly_accepted=facts.get("newly_accepted", False))
     options = replace(options, looked_by=numbers(build.name)[:2], colors=colors.name)
+    if not (facts.get("has_file_outputs") or options.allow_scripts):
+        options = replace(options, file_output_folder="")
     (first, last, _), frames = facts["frames"], job_frames(facts, wish)
     if wish.live and wish.snapshot and frames[0] == facts["frame"]:
         options = replace(options, keeps_unkeyed=facts["has_unkeyed"])
@@ -142,7 +141,9 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         notes=tuple(notes),
         problems=tuple(problems),
         needs=(*needs(facts, options), *addons.needs),
-        beside=() if options.allow_scripts and facts.get("scripted_output") else tuple(facts["beside"]),
+        beside=()
+        if options.allow_scripts and facts.get("scripted_output")
+        else tuple(map(options.in_folder, facts["beside"])),
         name=name,
         output=facts["output"],
         output_notes=tuple(facts["output_notes"]),
@@ -159,8 +160,45 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     if options.sampling:
         return plan_sampling(planned, facts, scene.name)
     if wish.to_bake:
-        return plan_baking(planned, facts, wish.size, program, scene, colors.local)
+        return plan_baking(planned, facts, wish.size, scanner.program, scene, colors.local)
     return plan_rendering(planned, facts, wish.size, scene.name)
+
+
+def outline(wish: Wish[Options]) -> tuple[SceneContents, ...]:
+    """Raises the errors of `plan`."""
+    with inspecting() as inspection:
+        wish, *_, scanner = _set_up(wish, inspection)
+        scenes = inspection.blender(scanner, wish.scene).ask(
+            "outline.scenes", file=str(wish.scene), mapped=foreign_prefixes(wish.volumes)
+        )
+    frozen: Iterator[Any] = (
+        {name: tuple(value) if isinstance(value, list) else value for name, value in scene.items()}
+        for scene in scenes
+    )
+    return tuple(SceneContents(**scene) for scene in frozen)
+
+
+def _set_up(
+    wish: Wish[Options], inspection: Inspection
+) -> tuple[Wish[Options], Build, ColorConfig, Path, PlannedAddons, Scanner]:
+    """The returned wish names the file that Blender opens. The path is the project's folder."""
+    scene = Path(os.path.normpath(wish.scene.absolute()))
+    wish = replace(wish, scene=inspection.in_place_of(scene, wish.snapshot) if wish.snapshot else scene)
+    wish = replace(wish, options=replace(wish.options, sampling=sampling_mode(wish)))
+    build = _build_for(wish.scene, wish)
+    place = BuildLocation.read(build.place)
+    colors = color_config(
+        place.program, numbers(build.name), os.environ if wish.environment is None else wish.environment
+    )
+    project, addons = project_of(scene, ABOVE), plan_addons(wish, build, place.program, place.addons.values())
+    return (
+        wish,
+        build,
+        colors,
+        project,
+        addons,
+        scanner_for(wish, project, build, place.program, colors, addons),
+    )
 
 
 def _build_for(scene: Path, wish: Wish[Options]) -> Build:
@@ -214,25 +252,23 @@ def _bundled(facts: Any, build: Build, of_addons: Sequence[Path]) -> list[str]:
     return [*checked, *(file for file in facts["files"] if file in own)]
 
 
-def _look(scanner: Scanner, wish: Wish[Options], project: Path) -> Any:
-    printed: list[str] = []
-    with scanner.start("inspect", printed.append) as it:
-        facts = it.ask(
-            "look",
-            file=str(wish.scene),
-            mapped=foreign_prefixes(wish.volumes),
-            wishes=wish.options.wishes(wish.size),
-            mode=wish.options.sampling and wish.options.sampling.value,
-            last_frame=max(wish.frames or (0,)),
-            to_bake=wish.to_bake,
-        )
-        facts["unknown_colors"] = color_names(it.take_warnings())
-        facts["generated"] = playback_files(
-            it, facts, is_trusted=not scanner.addons and scanner.reads is None
-        )
-        if not may_read_anything(facts, wish.options):
-            leave_out_unread(it, facts, wish, project)
-    return facts | {"foreign": {scene: renderer for renderer, scene in _FOREIGN.findall("\n".join(printed))}}
+def _look(blender: Program, scanner: Scanner, wish: Wish[Options], project: Path) -> Any:
+    facts = blender.ask(
+        "look",
+        file=str(wish.scene),
+        mapped=foreign_prefixes(wish.volumes),
+        wishes=wish.options.wishes(wish.size),
+        mode=wish.options.sampling and wish.options.sampling.value,
+        last_frame=max(wish.frames or (0,)),
+        to_bake=wish.to_bake,
+    )
+    facts["unknown_colors"] = color_names(blender.take_warnings())
+    facts["generated"] = playback_files(
+        blender, facts, is_trusted=not scanner.addons and scanner.reads is None
+    )
+    if not may_read_anything(facts, wish.options):
+        leave_out_unread(blender, facts, wish, project)
+    return facts
 
 
 def _notes(facts: Any, options: Options) -> Iterator[str]:
@@ -281,7 +317,8 @@ def _notes(facts: Any, options: Options) -> Iterator[str]:
     for name, renderer in facts["renderers"].items():
         if renderer != own and name not in facts["foreign"]:
             yield f"the image includes the scene {name!r}, which uses a different renderer, {renderer}"
-    for said, place in facts["moved"].items():
+    for said, moved in facts["moved"].items():
+        place = options.in_folder(moved).rstrip("/")
         where = f"in the folder {place!r} beside the frames" if place else "beside the frames"
         yield f"files that File Output nodes write to {said} are saved {where}"
 

@@ -162,7 +162,12 @@ class BlenderSession(Session):
         scene, options = self._scene, self._scene.options
         if options.sampling:
             raise MoreHasChanged("every node must start from the same file")
-        adjusted = replace(before.options, camera=options.camera, samples=options.samples)
+        adjusted = replace(
+            before.options,
+            camera=options.camera,
+            samples=options.samples,
+            file_output_folder=options.file_output_folder,
+        )
         if (adjusted, before.entry) != (options, scene.entry):
             raise MoreHasChanged("the options have changed")
         if self._loaded != scene.folder and len(scene.frames) > 1 and (scene.folder / FRAMES_FILE).exists():
@@ -269,7 +274,13 @@ class BlenderSession(Session):
 
     def _whole_frame(self, unit: Unit, control: Control) -> Files:
         with self._judging(control):
-            return (self._reused if self._scene.options.reuses else self._rendered)(unit, control)
+            return self._placed(
+                (self._reused if self._scene.options.reuses else self._rendered)(unit, control)
+            )
+
+    def _placed(self, frame: Files) -> Files:
+        named = (replace(file, name=self._scene.options.in_folder(file.name)) for file in frame.files)
+        return replace(frame, files=tuple(named))
 
     def _rendered(self, unit: Unit, control: Control, *, probed: bool = False) -> Files:
         # A Blender that has missed a file cannot return a frame any more. A new one starts afresh.
@@ -312,7 +323,9 @@ class BlenderSession(Session):
         count = self._scene.picture.grid.count
         file = self._pieces().put_together(pieces)
         with self._judging(control):
-            return self._finished(Unit(frame, count, count + 1), control, "finish", file=str(file))
+            return self._placed(
+                self._finished(Unit(frame, count, count + 1), control, "finish", file=str(file))
+            )
 
     def _pieces(self) -> PieceRenderer:
         """Raises NotInPieces."""

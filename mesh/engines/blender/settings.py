@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from enum import Enum
 from hashlib import blake2b
 from pathlib import Path
@@ -37,6 +38,12 @@ def origin_of(scene: Path) -> str:
 def is_offered(name: str) -> bool:
     """Whether an entry of a job's `addons` or needs names an add-on that machines must offer."""
     return "@" in name
+
+
+def _folder_name(text: str) -> str:
+    if text and not re.fullmatch(r"[\w+-]([\w.+-]{0,100}[\w+-])?", text):
+        raise ValueError(f"{text!r} is not a plain folder name, such as shot-Wide")
+    return text
 
 
 class Device(Enum):
@@ -203,6 +210,23 @@ class Options:
     """Nodes up to release 0.3.0 would refuse the scene, so they must not take part."""
     scripted_output: bool = added(False, Feature.SCRIPTED_OUTPUT)
     """A script may move or write output files, which nodes up to release 0.3.0 would lose."""
+    file_output_folder: str = option(
+        "",
+        "Put the files of File Output nodes into this subfolder, and this name before that of the scene's own movie. "
+        "A batch uses each job's name if its jobs share a folder.",
+        metavar="NAME",
+        read=_folder_name,
+        feature=Feature.FILE_OUTPUT_FOLDER,
+    )
+    """Planning clears it if the scene writes no such files, so that older nodes can take part."""
+
+    def in_folder(self, name: str) -> str:
+        """Return the name that a file of a frame gets, as in `File.name`."""
+        return (
+            f"{self.file_output_folder}/{name}"
+            if self.file_output_folder and not name.startswith("*")
+            else name
+        )
 
     @property
     def reuses(self) -> bool:

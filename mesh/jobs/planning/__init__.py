@@ -5,6 +5,7 @@ planner        inspects each scene and checks its output. It uploads and submits
 plan           its result, and a summary for people and programs
 wishes         what an engine is asked to inspect
 targets        one entry for each job: the files, and the scenes chosen within them
+batches        one request for each camera, scene and view layer of a batch
 checking_out   checks the scenes out of Git or Subversion
 archived       plans a job from an archive
 movies         the movie that the spec or the scene asks for

@@ -20,7 +20,7 @@ from mesh.jobs.results.shortfall import absence_notes
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
 from mesh.jobs.spec.options import engine_options
 from mesh.jobs.submission import JobWish, Prepared, job_name
-from mesh.model.controls import time_span
+from mesh.model.controls import JobControls
 from mesh.model.features import SUPPORTED, Feature
 from mesh.model.frames import format_frames, parse_frames
 from mesh.model.words import harmless
@@ -75,13 +75,8 @@ def prepare_archived(scene: InspectedScene, folder: Path) -> Prepared:
         )
     mixes = terms.mix_builds or bool(job.features & Feature.MIXED_BUILDS)
     terms = replace(terms, progressive=terms.progressive or job.progressive, mix_builds=mixes)
-    flags = list(_as_words(options))
-    if job.frame_timeout and not terms.frame_timeout:
-        terms = replace(terms, frame_timeout=job.frame_timeout)
-        flags += "--frame-timeout", time_span(job.frame_timeout)
-    if job.max_nodes and not terms.max_nodes:
-        terms = replace(terms, max_nodes=job.max_nodes)
-        flags += "--max-nodes", str(job.max_nodes)
+    kept = JobControls.of(job, **dict.fromkeys(JobControls.of(terms).limits(), 0))  # the request's own win
+    terms, flags = replace(terms, **kept.limits()), [*_as_words(options), *kept.limit_words()]
     notes = absence_notes(file.name, scene.chosen_frames or (), frames)
     if words := harmless(commands.join(flags)):
         notes.append(f"{file.name} sets {words}")
@@ -99,7 +94,7 @@ def _check_options(file: Path, renderer: Engine[Any], archived: Any, typed: Any,
     changes = any(
         getattr(typed, one.name) not in (one.default, getattr(archived, one.name)) for one in _options(typed)
     )
-    if changes or spec.resolution or spec.extra or spec.wait_for_files or spec.snapshot:
+    if changes or spec.resolution or spec.percent or spec.extra or spec.wait_for_files or spec.snapshot:
         raise BadSpec(
             reason=f"The archive {file} is rendered with the files and settings that it holds. To change them, unpack it and submit its scene."
         )

@@ -10,9 +10,10 @@ from mesh.api.bodies.plans import PlanNote
 from mesh.api.client import ApiClient
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
+from mesh.engines.contract import SceneContents
 from mesh.jobs.kinds.movie.wish import SoundCheck, check_sound_here
 from mesh.jobs.spec.job_spec import JobSpec
-from mesh.jobs.submission import JobWish, Prepared
+from mesh.jobs.submission import JobWish, Prepared, outline
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.subtitles.reading import read_tracks
 from mesh.media.subtitles.request import SubtitleReader
@@ -46,9 +47,18 @@ class Caller:
     """The provisional ID of the waiting update that this request carries out."""
     prepare: Callable[[JobWish], Prepared] | None = None
     """Replaces `mesh.jobs.submission.prepare`, for scenes that must be opened in a sandbox."""
+    outline: Callable[[JobWish], tuple[SceneContents, ...]] = outline
+    """Likewise."""
+    origin: Path | None = None
+    """The watched folder through which somebody else has supplied the scenes, even if they may use files outside it."""
     check_sound: SoundCheck = check_sound_here
     read_subtitles: SubtitleReader = read_tracks
     how_to_fetch: str = ""
     """How the user gets a movie that stays on the farm, if not with `mesh collect`."""
     before_scan: Callable[[JobSpec, JobWish], None] = lambda _spec, _wish: None
     """May install the renderer that a scene needs."""
+
+    @property
+    def is_foreign(self) -> bool:
+        """Whether the scenes are somebody else's, so that they are read only in a sandbox."""
+        return self.is_upload or self.origin is not None

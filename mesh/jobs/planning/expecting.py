@@ -16,7 +16,7 @@ def announce(spec: JobSpec, job: JobWish, caller: Caller) -> None:
     terms, engine = job.terms, job.engine
     if (
         caller.is_dry_run
-        or caller.prepare
+        or caller.is_foreign
         or terms.paused
         or terms.after
         or terms.start_at

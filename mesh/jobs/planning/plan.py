@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import lru_cache
 from pathlib import Path
@@ -264,6 +264,16 @@ def shots_of(jobs: Sequence[PlannedJob]) -> tuple[ShotPlan, ...]:
 def scene_notes(scene: InspectedScene) -> tuple[PlanNote, ...]:
     warnings = scene.prepared.warnings if scene.prepared else ()
     return tuple(PlanNote(NoteKind.SCENE, text, scene.name) for text in warnings)
+
+
+def note_lines(notes: Iterable[PlanNote], *, names_jobs: bool) -> Iterator[str]:
+    """A note that several jobs have, as those of a batch do, appears once."""
+    jobs: dict[str, dict[str, None]] = {}
+    for note in notes:
+        jobs.setdefault(note.text, {})[note.job] = None
+    for text, (first, *others) in jobs.items():
+        names = f"{first} and {len(others)} more jobs" if len(others) > 2 else listed([first, *others])
+        yield f"{names}: {text}" if names_jobs and first else text
 
 
 def steps_of(jobs: Sequence[PlannedJob]) -> tuple[PlanStep, ...]:

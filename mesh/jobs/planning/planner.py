@@ -16,7 +16,7 @@ from mesh.api.client import ApiClient
 from mesh.api.errors import RefusedByNode
 from mesh.config.load import load_config
 from mesh.config.settings import NodeConfig
-from mesh.engines.contract import Engine, Plan, Wish
+from mesh.engines.contract import Engine, Plan, SceneContents, Wish
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.kinds.movie.wish import OVERWRITE_IT
@@ -35,7 +35,7 @@ from mesh.jobs.planning.movies import known_movies, plan_movie
 from mesh.jobs.planning.packages import checked_package, with_package
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob, ShotUpdate, scene_notes
 from mesh.jobs.planning.shot_recipes import has_new_files, unchanged_scan
-from mesh.jobs.planning.targets import SceneTarget, scene_targets
+from mesh.jobs.planning.targets import PLACEHOLDER, SceneTarget, scene_targets
 from mesh.jobs.planning.wishes import check_snapshot, job_wish, renderer_of
 from mesh.jobs.results.client_delivery import check_names
 from mesh.jobs.results.destination import check_within, destination_of
@@ -44,6 +44,7 @@ from mesh.jobs.results.outputs import (
     OutputExists,
     OutputPattern,
     check_room,
+    file_name,
     frames_to_write,
     parse_output,
     work_folder,
@@ -52,7 +53,7 @@ from mesh.jobs.results.ownership import DestinationBusy, FramesComing, MovieComi
 from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.results.versions import existing_versions, in_version, next_version, versions_folder
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
-from mesh.jobs.spec.options import ARCHIVE, chosen_scenes, engine_options, is_container
+from mesh.jobs.spec.options import ARCHIVE, chosen_scenes, engine_options, is_container, with_implied_engine
 from mesh.jobs.spec.parts import check_look, existing_of, look_of, terms_of
 from mesh.jobs.submission import FramesUnknown, find_build, job_name, prepare, unmet_needs
 from mesh.model.frames import parse_frames
@@ -135,6 +136,7 @@ class Planner:
 
     def inspect(self, spec: JobSpec, mistakes: Mistakes) -> list[InspectedScene]:
         """The first half of `plan`. It looks at no output folder."""
+        spec = with_implied_engine(spec)
         renderer, checkout, files = None, None, spec.scenes
         with mistakes:
             renderer = renderer_of(spec)
@@ -152,8 +154,35 @@ class Planner:
                 return []
             readable = common.readable and checkout.root
             common = replace(common, spec=replace(spec, folder=str(folder)), readable=readable)
+        if spec.is_batch:
+            return self._inspect_batch(common, files, checkout, mistakes)
+        if found := PLACEHOLDER.search(spec.output or ""):
+            text = f"{found[0]} stays in the output's name, because only --cameras, --scenes and --each-view-layer replace it"
+            self.caller.note(PlanNote(NoteKind.OUTPUT, text))
         targets = scene_targets(files, chosen_scenes(renderer, spec), spec.name)
         return [self._inspect(replace(common, target=target), checkout, mistakes) for target in targets]
+
+    def _inspect_batch(
+        self, common: InspectedScene, files: Sequence[Path], checkout: Checkout | None, mistakes: Mistakes
+    ) -> list[InspectedScene]:
+        from mesh.jobs.planning.batches import batch_members
+
+        def outline(file: Path) -> tuple[SceneContents, ...]:
+            wish = job_wish(replace(common, target=SceneTarget(file)), self._config, checkout, self.caller)
+            if not mistakes:
+                self.caller.before_scan(common.spec, wish)
+                if not common.spec.update:  # there may be nothing to render
+                    announce(common.spec, wish, self.caller)
+            with self.caller.working(f"Listing the scenes of {file.name}."):
+                return self.caller.outline(wish)
+
+        with mistakes, common.engine.inspecting():
+            members = batch_members(common.spec, common.engine, files, outline, self.caller.note)
+            return [
+                self._inspect(replace(common, spec=spec, target=target), checkout, mistakes)
+                for spec, target in members
+            ]
+        return []
 
     def _inspect(
         self, scene: InspectedScene, checkout: Checkout | None, mistakes: Mistakes
@@ -166,13 +195,10 @@ class Planner:
 
                 with self.caller.working(f"Unpacking {file.name}."):
                     return replace(scene, prepared=prepare_archived(scene, self._scratch_folder()))
-            wish = job_wish(scene, self._config, checkout)
-            wish = replace(
-                wish, wish=replace(wish.wish, environment=self.caller.environment), hear_plan=plans.append
-            )
+            wish = replace(job_wish(scene, self._config, checkout, self.caller), hear_plan=plans.append)
             scene = replace(scene, wish=wish)
             # A scene that is opened in a sandbox is checked there too.
-            if spec.update and not self.caller.prepare and (known := unchanged_scan(scene, self.records)):
+            if spec.update and not self.caller.is_foreign and (known := unchanged_scan(scene, self.records)):
                 return replace(scene, known=known)
             if not spec.wait_for_files:
                 return self._scan(scene, may_prepare=not mistakes)
@@ -274,7 +300,9 @@ class Planner:
     def _output(self, scene: InspectedScene) -> str | None:
         if scene.spec.scene_output and not scene.own_output:
             raise NoSceneOutput(file=scene.target.file.name)
-        return scene.own_output if scene.spec.scene_output else scene.spec.output
+        output = scene.own_output if scene.spec.scene_output else scene.spec.output
+        is_apart = scene.spec.scene_output and scene.spec.own_folder
+        return in_version(output, file_name(scene.name)) if is_apart else output
 
     def _place(self, scene: InspectedScene, version: str = "") -> PlannedJob | None:
         """`version` is an existing version folder to use in place of a new one."""

@@ -143,7 +143,13 @@ def scan_key(scene: InspectedScene) -> str:
     variables = job.engine.variables(os.environ if wish.environment is None else wish.environment)
     facts = (
         [os.path.abspath(path) for path in (wish.scene, wish.folder)],
-        (job.engine.name, pack(wish.options).hex(), format_frames(wish.frames or ()), wish.size, job.extra),
+        (
+            job.engine.name,
+            pack(wish.options).hex(),
+            format_frames(wish.frames or ()),
+            job.percent or wish.size,
+            job.extra,
+        ),
         (job.name, wish.name_after_scene, wish.allow_missing, to_json(job.terms.progressive)),
         (bool(spec.movie), spec.ocio and os.path.abspath(spec.ocio), wish.settings),
         {name: value for name, value in variables.items() if not name.startswith("MESH_")},

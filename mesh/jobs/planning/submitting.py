@@ -85,6 +85,8 @@ class PlanSubmission:
                 self.client.require_this_release("a job's package", since="0.3.0")
             elif job.movies and job.scene.is_late:
                 self.client.require_this_release("the movie of a job that waits for its files", since="0.3.0")
+            if job.scene.is_late and job.spec.percent:
+                self.client.require_this_release("a percentage with --wait-for-files", since="0.4.0")
             if job.scene.prepared is not None and job.frames and not (job.update and job.update.is_deferred):
                 job.scene.prepared.check_unchanged()
         try:
@@ -167,8 +169,10 @@ class PlanSubmission:
             spec = replace(job.spec, output=job.output or DEFAULT_FOLDER)
             if not job.movies:  # this machine cannot encode it, as a note has said
                 spec = spec.without_movie()
-            wish = replace(scene.wish, terms=terms, wish=replace(scene.wish.wish, frames=job.frames))
-            request = replace(pending_request(wish), spec=to_json(with_absolute_paths(spec)))
+            request = pending_request(scene.wish)
+            request = replace(
+                request, terms=terms, frames=job.frames, spec=to_json(with_absolute_paths(spec))
+            )
             self._note_sending()
             self.jobs.append(SubmittedJob(job, self.client.submit_pending(request)))
             return self.jobs[-1].receipt.job

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import posixpath
+import re
 from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path, PurePosixPath
@@ -11,6 +12,9 @@ from pathlib import Path, PurePosixPath
 from mesh.engines.support.job_names import scene_job_name
 from mesh.lazy.dataclasses import dataclass
 from mesh.system import paths
+
+PLACEHOLDER = re.compile(r"\{(scene|camera|layer)\}")
+"""In the output paths of a batch."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from mesh.config.settings import NodeConfig
 from mesh.engines.contract import Engine, Wish
+from mesh.engines.scene_access import SceneAccess
 from mesh.engines.support.job_names import scene_job_name
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.planning.plan import InspectedScene
@@ -22,6 +23,7 @@ from mesh.model.frames import parse_frames
 
 if TYPE_CHECKING:
     from mesh.jobs.inputs.checkouts.working_copies import Checkout
+    from mesh.jobs.planning.caller import Caller
 
 
 class MixedEngines(MeshError):
@@ -57,7 +59,9 @@ def check_snapshot(spec: JobSpec, renderer: Engine[Any]) -> None:
         )
 
 
-def job_wish(scene: InspectedScene, config: NodeConfig, checkout: Checkout | None = None) -> JobWish:
+def job_wish(
+    scene: InspectedScene, config: NodeConfig, checkout: Checkout | None = None, caller: Caller | None = None
+) -> JobWish:
     """Raises MixedEngines, BadOption and the errors of `engine_of`."""
     spec, target, renderer = scene.spec, scene.target, scene.engine
     file, name = target.file, target.name
@@ -69,6 +73,7 @@ def job_wish(scene: InspectedScene, config: NodeConfig, checkout: Checkout | Non
         # The file cannot be asked yet whether it has other scenes.
         name = scene_job_name(file.stem, target.scene)
     options = engine_options(renderer, spec, target.scene)
+    root, origin = checkout.root if checkout else None, caller.origin if caller else None
     wish = Wish(
         file,
         with_default_total(options, scene.terms.progressive, has_samples="samples" in spec.options),
@@ -80,6 +85,8 @@ def job_wish(scene: InspectedScene, config: NodeConfig, checkout: Checkout | Non
         name_after_scene=by_scene,
         volumes=config.paths,
         snapshot=Path(spec.snapshot) if spec.snapshot and os.path.isfile(spec.snapshot) else None,
+        environment=caller.environment if caller else None,
+        access=SceneAccess(origin=origin and (root or origin), checkout=root),
     )
     if name and not name.lower().endswith((suffix := Path(renderer.movie_name(wish)).suffix).lower()):
         name += suffix  # a movie job is named after its file
@@ -89,7 +96,6 @@ def job_wish(scene: InspectedScene, config: NodeConfig, checkout: Checkout | Non
             terms, source=replace(checkout.source, path=file.relative_to(checkout.root).as_posix())
         )
         libraries = (*libraries, str(checkout.root))
-        wish = replace(wish, access=replace(wish.access, checkout=checkout.root))
     return JobWish(
         renderer,
         wish,
@@ -101,6 +107,7 @@ def job_wish(scene: InspectedScene, config: NodeConfig, checkout: Checkout | Non
         scene.readable,
         look=scene.look,
         may_lack_files=spec.update,
+        percent=spec.percent,
     )
 
 

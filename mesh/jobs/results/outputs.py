@@ -215,10 +215,10 @@ def parse_output(
             text=text, reason=f"frames are written as {written}, not as {ending}{_OWN_FORMATS if own else ''}"
         )
     if _may_be_folder(text) and not is_image:
-        movie = Path(_file_name(name))
+        movie = Path(file_name(name))
         if frames == 1 and own == (movie.suffix.lower(),) and own[0] in _MOVIES:
             return OutputPattern(path, movie.stem, own)  # a movie job is named after its file
-        return OutputPattern(path, f"{_file_name(name)}.####", chosen)
+        return OutputPattern(path, f"{file_name(name)}.####", chosen)
     stem = path.name[: -len(path.suffix)] if is_image else path.name
     if len(re.findall("#+", stem)) > 1:
         raise BadOutput(text=text, reason="it has frame padding (####) in more than one place")
@@ -240,7 +240,7 @@ def _may_be_folder(text: str | None) -> bool:
     return "#" not in path.name or (text or "").endswith(("/", os.sep)) or os.path.isdir(path)
 
 
-def _file_name(name: str) -> str:
+def file_name(name: str) -> str:
     """A job's name as part of a file's name, everywhere."""
     plain = re.sub(r"[^\w.+-]+", "_", name).replace("#", "_").strip(".") or "frame"
     return f"_{plain}" if paths.problem("", plain) else plain

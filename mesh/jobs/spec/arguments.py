@@ -1,9 +1,9 @@
-"""Reads a spec from the arguments of `mesh submit`, as a program writes them: one scene first, and then long options."""
+"""Reads a spec from the arguments of `mesh submit`, as a program writes them: the scenes first, and then long options."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import pairwise
+from itertools import pairwise, takewhile
 from typing import Any
 
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
@@ -15,9 +15,10 @@ def spec_from_arguments(arguments: Sequence[str]) -> JobSpec:
     """Raises BadSpec and NoEngine."""
     if not arguments:
         raise BadSpec(reason="The request names no scene.")
-    scene, *options = arguments
+    scenes = (arguments[0], *takewhile(lambda word: not word.startswith("-"), arguments[1:]))
+    options = arguments[len(scenes) :]
     named = next((value for word, value in pairwise(options) if word == "--engine"), None)
-    keys = {f"--{key.flag}": key for key in keys_for(guess_engine(named, [scene]))}
+    keys = {f"--{key.flag}": key for key in keys_for(guess_engine(named, scenes))}
     negated = {f"--no-{key.flag}": key for key in keys.values() if key.negatable}
     given: dict[str, tuple[Key, Any]] = {}
     words = iter(options)
@@ -35,4 +36,4 @@ def spec_from_arguments(arguments: Sequence[str]) -> JobSpec:
         if key.repeats:
             value = (*given[key.flag][1], value) if key.flag in given else (value,)
         given[key.flag] = key, value
-    return with_values(JobSpec((scene,)), given.values())
+    return with_values(JobSpec(scenes), given.values())

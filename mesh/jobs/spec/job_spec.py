@@ -74,7 +74,7 @@ class JobSpec:
     )
     resolution: tuple[int, int] | None = key(
         None,
-        "Width and height in pixels. Default: the scene's resolution, or 960x540.",
+        "Width and height in pixels, 1080p, 4k, or a percentage of the scene's full size, such as 50%. Default: the scene's resolution, or 960x540.",
         NONE,
         read=values.resolution,
         metavar="WxH",
@@ -504,6 +504,39 @@ class JobSpec:
         before="after",
     )
     queued_with: str = key("", permission=NONE)
+    percent: int = key(0, permission=NONE, read=WholeNumber(1, values.MAX_PERCENT))
+    """A resolution that was given as a percentage."""
+    cameras: tuple[str, ...] = key(
+        (),
+        "Submit a job for each of these cameras. Camera markers are then ignored. In a batch, -o and --movie take {camera}, "
+        "{scene} and {layer}.",
+        NONE,
+        metavar="A,B|all",
+        repeats=True,
+        before="engine",
+    )
+    """Each item is a name or a list of names. Only the file can tell whether a comma is part of a name."""
+    scene_names: tuple[str, ...] = key(
+        (),
+        "Submit a job for each of these scenes.",
+        NONE,
+        metavar="A,B|all",
+        flag="scenes",
+        repeats=True,
+        before="engine",
+    )
+    each_view_layer: bool = key(
+        False,
+        "Submit a job for each view layer that is rendered, or for each --view-layer.",
+        NONE,
+        before="engine",
+    )
+    own_folder: bool = key(False, permission=NONE)
+    """With `scene_output`, write into a subfolder that is named after the job."""
+
+    @property
+    def is_batch(self) -> bool:
+        return bool(self.cameras or self.scene_names or self.each_view_layer)
 
     def without_movie(self) -> JobSpec:
         return replace(self, movie=None, preset=None, burn_in=False)._without_unused()

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
-from mesh.api.convert import BadValue, Json, from_json, to_json
-from mesh.api.plain_options import check_resolution, options_from
+from mesh.api.convert import to_json
+from mesh.api.plain_options import options_from
+from mesh.config.values import flag
 from mesh.engines.contract import Engine
 from mesh.engines.registry import engine, engines
-from mesh.errors import Mistakes
 from mesh.jobs.files.restrictions import runs_template
 from mesh.jobs.spec import values
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec, is_built_in_config
@@ -59,9 +59,49 @@ def keys_for(renderer: Engine[Any]) -> Sequence[Key]:
     return [*general[:place], *own, *general[place:]]
 
 
-def read_text(key: Key, text: str) -> Any:
+def read_value(key: Key, value: object, place: Callable[[str], str] = str) -> Any:
+    """Read a value of a job file or of JSON: a text, a number, a list or a table. An empty list gives None.
+
+    `place` translates paths. Raises ValueError with a sentence that names the option.
+    """
+    name = key.flag
+    if key.is_switch:
+        try:
+            return flag(value)
+        except ValueError as error:
+            raise ValueError(f"{name} must be {error}.") from None
+    texts = _texts(name, value)
+    if not key.repeats and texts:
+        if len(texts) > 1 and key.read is str and name != "frames":
+            remedy = "Use cameras to render several" if name == "camera" else "Write a [[job]] for each"
+            raise ValueError(f"{name} takes one value. {remedy}.")
+        texts = [("x" if name == "resolution" else ",").join(texts)]
+    try:
+        read = tuple(read_text(key, text, place) for text in texts)
+    except ValueError as error:
+        raise ValueError(f"{name}: {str(error).rstrip('.')}.") from None
+    return None if not read else read if key.repeats else read[0]
+
+
+def _texts(name: str, value: object) -> list[str]:
+    """A table stands for a list of NAME=VALUE. Raises ValueError."""
+    items = value if isinstance(value, list) else [value]
+    if isinstance(value, dict):
+        items = [
+            f"{left}={str(right).lower() if isinstance(right, bool) else right}"
+            for left, right in value.items()
+        ]
+    if any(isinstance(item, bool | list | dict | None) for item in items):
+        raise ValueError(f"{name} needs a text in quotes or a number, as --{name} does.")
+    texts = [str(item) for item in items]
+    if any(character < " " for text in texts for character in text):
+        raise ValueError(f"{name} contains a control character. Write paths with / instead of \\.")
+    return texts
+
+
+def read_text(key: Key, text: str, place: Callable[[str], str] = values.on_this_machine) -> Any:
     """Return what a spec holds for a value that the user has written. Raises ValueError."""
-    text = values.on_this_machine(text) if key.path else text
+    text = place(text) if key.path and not is_built_in_config(key.name, text) else text
     value = key.read(text)
     # An engine's own reader may return anything, so the text is kept and read again when the job is planned.
     is_plain = key.read is str or isinstance(
@@ -75,7 +115,23 @@ def with_values(spec: JobSpec, given: Iterable[tuple[Key, Any]]) -> JobSpec:
     pairs = list(given)
     options = {key.name: to_json(value) for key, value in pairs if key.of_engine}
     fields = {key.name: value for key, value in pairs if not key.of_engine}
-    return replace(spec, options=spec.options | options, **fields)
+    if isinstance(fields.get("resolution"), int):
+        fields |= {"percent": fields["resolution"], "resolution": None}
+    return with_implied_engine(replace(spec, options=spec.options | options, **fields))
+
+
+def with_implied_engine(spec: JobSpec) -> JobSpec:
+    return replace(spec, engine=spec.engine or implied_engine(spec.options, spec.files))
+
+
+def implied_engine(given: Iterable[str], files: Sequence[str]) -> str | None:
+    """The option `template` among those `given` selects the engine for templates, unless it may be meant for another."""
+    if "template" not in given or any(is_container(file, ARCHIVE, None) for file in files):
+        return None
+    own = guess_engine(None, files)
+    if any(key.flag == "template" for key in engine_keys(own)):
+        return own.name if runs_template(own.name) else None
+    return next(renderer.name for renderer in engines() if runs_template(renderer.name))
 
 
 def guess_engine(name: str | None, files: Iterable[str | Path]) -> Engine[Any]:
@@ -132,34 +188,3 @@ def with_absolute_paths(spec: JobSpec, here: str = "") -> JobSpec:
         if one.path is PathBase.CURRENT and one.repeats
     }
     return replace(spec, folder=os.path.join(here, spec.folder), **paths, **lists)  # type: ignore[arg-type]
-
-
-def spec_from_json(body: Mapping[str, Json]) -> JobSpec:
-    """Read a spec as the API takes it. Raises BadSpec or BadOption for every unknown field and invalid value."""
-    try:
-        spec = from_json(JobSpec, body)
-    except BadValue as error:
-        raise BadSpec(reason=f"{error}.") from error
-    mistakes = Mistakes()
-    for name in body:
-        with mistakes:
-            _check_field(spec, name)
-    mistakes.tell()
-    return spec
-
-
-def _check_field(spec: JobSpec, name: str) -> None:
-    if name not in FIELDS:
-        raise BadSpec(reason=f"There is no field {name[:64]}. The fields are: {', '.join(FIELDS)}.")
-    one, value = FIELDS[name], getattr(spec, name)
-    if value == one.default:
-        return
-    if name == "resolution":
-        check_resolution(value)
-    elif one.path and "\0" in "".join(value):
-        raise BadSpec(reason=f"{name} contains a null character.")
-    elif name != "memory" and not (one.is_switch or isinstance(value, tuple)):  # its number is in bytes
-        try:
-            one.read(str(value))
-        except ValueError as error:
-            raise BadSpec(reason=f"{name}: {error}.") from error

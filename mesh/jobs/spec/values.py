@@ -9,13 +9,14 @@ from collections.abc import Callable, Iterable
 from typing import Any, Protocol
 
 from mesh.api.limits import MAX_SIDE
-from mesh.config.paths import Paths
+from mesh.config.paths import Paths, with_home
 from mesh.errors import MeshError
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.controls import MAX_TIMEOUT
 from mesh.model.look import MOST_STOPS, Metering
 from mesh.model.progressive import MIN_SYNC_INTERVAL
 
+MAX_PERCENT = 1000
 _DRIVE_OR_SHARE = re.compile(r"[A-Za-z]:(?=[\\/])|\\\\[^\\]+\\[^\\]+")
 _NUMBER = r"(\d{1,9}(?:\.\d{1,9})?)"
 _DURATION = re.compile(
@@ -138,10 +139,20 @@ def timeout(text: str) -> float:
     return Duration(MAX_TIMEOUT, "30 days")(re.sub(r"^(\d+):([0-5]\d):([0-5]\d)$", r"\1h\2m\3s", text))
 
 
-def resolution(text: str) -> tuple[int, int]:
-    match = re.fullmatch(r"(\d{1,5})[xX×](\d{1,5})", text.strip())
+def resolution(text: str) -> tuple[int, int] | int:
+    """Return a width and a height, or a percentage."""
+    plain = re.sub(r"\s*([x×%])\s*", r"\1", text.strip().lower())
+    if (match := re.fullmatch(r"(\d{1,4})%", plain)) and 1 <= int(match[1]) <= MAX_PERCENT:
+        return int(match[1])
+    plain = {"4k": "2160p", "8k": "4320p"}.get(plain, plain)
+    if match := re.fullmatch(r"(\d{3,4})p", plain):  # 16:9, with an even width
+        plain = f"{2 * round(int(match[1]) * 8 / 9)}x{match[1]}"
+    match = re.fullmatch(r"(\d{1,5})[x×](\d{1,5})", plain)
     if match is None or not all(1 <= int(side) <= MAX_SIDE for side in match.groups()):
-        raise ValueError(f"{text!r} is not a resolution such as 960x540, with each side from 1 to {MAX_SIDE}")
+        raise ValueError(
+            f"{text!r} is not a resolution such as 960x540, with each side from 1 to {MAX_SIDE}, "
+            f"nor 1080p, 4k or a percentage from 1% to {MAX_PERCENT}%"
+        )
     return int(match[1]), int(match[2])
 
 
@@ -170,12 +181,12 @@ def expecting(read: Callable[[str], Any]) -> ValueReader:
 
 
 def on_this_machine(path: str) -> str:
-    """Translate a path according to `[[paths]]` in mesh.toml.
+    """Expand `~`, or translate a path according to `[[paths]]` in mesh.toml.
 
     A Windows drive or share that is not listed there is refused, because it would name a new folder.
     """
     if not re.match(r"[/\\]|[A-Za-z]:", path):
-        return path
+        return with_home(path)
     from mesh.config.load import load_config
     from mesh.config.volumes import local_path
 

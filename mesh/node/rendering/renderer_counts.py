@@ -17,12 +17,13 @@ from mesh.sched.events import SetRenderers
 from mesh.system import resources
 
 MAX_MEASURED, MAX_ON_CARD = 8, 2
-MIN_SPARE = 0.08
-"""The part of the threads that must be idle for another renderer to start."""
+MIN_UNUSED, MIN_IDLE = 0.08, 0.04
+"""Another renderer starts if the renderers leave this part of the threads unused, and this part stays idle. The node needs
+some of it to store the frames."""
 MIN_GAIN = 1.05
 """It stays if the cores in use grow by this factor."""
 WINDOW_SECONDS, PAUSE_SECONDS = 1.9, 10.0
-"""The shortest measurement, and the time after one that has changed nothing."""
+"""The shortest measurement, and the longest pause after one that has changed nothing."""
 MAX_HELD, PRESSURE_HELD, PRESSURE_FREE = 0.5, 0.75, 0.1
 """Parts of the memory: what all renderers may be expected to hold, and the use or the rest at which only one continues."""
 
@@ -70,6 +71,7 @@ class _JobRenderers:
     frames: int = 0
     """Those that have ended since `began`, or since the count has changed."""
     began: Reading | None = None
+    pause: float = 0.0
     paused_until: float = 0.0
     before: tuple[int, float] | None = None
     """While a higher count is on trial: the previous one, and the cores that it used."""
@@ -178,10 +180,15 @@ class RendererCounts:
             state.limit = before[0]
             return state.limit
         spare, left = min(threads - used, (now.idle - began.idle) / seconds), frames_ahead()
-        saved = left * seconds / frames * spare / (used + spare) if spare >= MIN_SPARE * threads else 0.0
+        has_room = threads - used >= MIN_UNUSED * threads and spare >= MIN_IDLE * threads
+        saved = left * seconds / frames * spare / (used + spare) if has_room else 0.0
         more = min(most, int(left / 2), max(count + 1, int(count * (used + spare) / used)))
         if more > count and saved > 2 * state.load_seconds:
             state.before = count, used
             return more
-        state.paused_until = now.at + PAUSE_SECONDS
+        # Other programs start with a job, so the first measurements may find no idle core.
+        state.paused_until, state.pause = (
+            now.at + state.pause,
+            min(PAUSE_SECONDS, state.pause + WINDOW_SECONDS),
+        )
         return count

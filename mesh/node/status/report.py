@@ -40,6 +40,7 @@ from mesh.node.status import transfers
 from mesh.node.status.downloadable import downloadable_renderers
 from mesh.node.status.install_fixes import InstallAdvisor
 from mesh.node.status.job_machines import job_machines, with_unreachable
+from mesh.node.status.job_subject import subject_fields
 from mesh.node.status.offline import offline_candidates, offline_renderers
 from mesh.node.status.pools import pool_name
 from mesh.node.status.relations import with_relations
@@ -302,7 +303,7 @@ def job_status(
         ),
         width=picture.width,
         height=picture.height,
-        samples=manifest.traits.samples,
+        **subject_fields(manifest.engine, manifest.options, manifest.entry, manifest.traits.samples),
         failures=failures(node, view)[:SHOWN_FAILURES],
         priority=view.priority,
         category=view.category,
@@ -343,11 +344,8 @@ def job_status(
         progressive=still_status(view, node.directory.node_name),
         machines=None if view.state in ENDED else _machines(node, view, told),
         mix_builds=mixes(manifest),
-        scout=view.controls.scout,
         scouting=view.scouting,
-        frame_timeout=view.controls.frame_timeout,
-        max_nodes=view.controls.max_nodes,
-        start_ms=view.controls.start_ms,
+        **view.controls.as_fields(),
         frames_reused=view.reuse.unchanged if view.reuse else 0,
         reuse_saved_seconds=view.reuse.seconds_saved if view.reuse else 0.0,
         reuse_summary=view.reuse.text(len(manifest.frames)) if view.reuse else "",

@@ -4,9 +4,15 @@ from __future__ import annotations
 
 from mesh.api.bodies.core import Nothing
 from mesh.api.bodies.plans import PlanSummary
-from mesh.api.bodies.projects import ProjectJob, ProjectJobRequest, UploadedProject
+from mesh.api.bodies.projects import (
+    OutlineRequest,
+    ProjectJob,
+    ProjectJobRequest,
+    ProjectOutline,
+    UploadedProject,
+)
 from mesh.jobs.spec.job_spec import JobSpec
-from mesh.jobs.spec.options import spec_from_json
+from mesh.jobs.spec.json_specs import spec_from_json
 from mesh.server.handlers import Call
 from mesh.server.route import BYTES, Query, Route, Web
 
@@ -29,6 +35,10 @@ async def submit_project_spec(call: Call) -> PlanSummary:
         keep=bool(query["keep"]),
         dry_run=bool(query["dry_run"]),
     )
+
+
+async def outline_project(call: Call) -> ProjectOutline:
+    return await call.service.projects.outline(call.path["project"], call.body.file, call.visitor)
 
 
 async def discard_project(call: Call) -> Nothing:
@@ -79,6 +89,16 @@ PROJECT_ROUTES: tuple[Route, ...] = (
         body=JobSpec,
         read_body=spec_from_json,
         web=Web.ARTIST,  # the service checks each field's permission
+    ),
+    Route(
+        "outline_project",
+        "POST",
+        "/v1/projects/{project}/outline",
+        "List the scenes, cameras and view layers in a file of an uploaded project.",
+        outline_project,
+        ProjectOutline,
+        body=OutlineRequest,
+        web=Web.ARTIST,
     ),
     Route(
         "discard_project",

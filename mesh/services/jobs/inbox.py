@@ -135,7 +135,7 @@ class AddonInbox:
 
         host, name = self._host, record.request.name
         try:
-            shot, notes = await trio.to_thread.run_sync(
+            shot, notes, deferred = await trio.to_thread.run_sync(
                 submit_request,
                 record,
                 host.config,
@@ -147,7 +147,11 @@ class AddonInbox:
             raise
         except Exception as error:  # one scene must not hold up the requests behind it
             logger.exception("%s cannot be submitted", name)
-            shot, notes = ShotPlan(name, UpdateAction.FAILED, f"{type(error).__name__}: {error}"), ()
+            shot, notes, deferred = (
+                ShotPlan(name, UpdateAction.FAILED, f"{type(error).__name__}: {error}"),
+                (),
+                (),
+            )
         async with self._store.changing:
             if is_wanted := self._store.waits(record.job):
                 started = JobId(bytes.fromhex(shot.jobs[0])) if shot.jobs else None
@@ -156,13 +160,13 @@ class AddonInbox:
                         record,
                         started=started,
                         ended_ms=unix_ms(),
-                        outcome=replace(shot, deferred=""),
+                        outcome=shot,
                         notes=notes,
                     )
                 )
         self._store.reasons.pop(record.job, None)
         if not is_wanted:
-            await trio.to_thread.run_sync(withdraw, record, host.paths, shot.deferred, abandon_on_cancel=True)
+            await trio.to_thread.run_sync(withdraw, record, host.paths, deferred, abandon_on_cancel=True)
         elif shot.action is UpdateAction.FAILED:
             host.say("scene-warning", f"{name} was refused: {shot.reason}", record.job)
         host.touch()

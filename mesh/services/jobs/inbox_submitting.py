@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from mesh.api.bodies.core import JobAction, PendingRequest
-from mesh.api.bodies.plans import ShotPlan, UpdateAction
+from mesh.api.bodies.plans import NoteKind, PlanNote, ShotPlan, StepKind, UpdateAction
 from mesh.api.client import ApiClient
 from mesh.api.convert import from_json, to_json
 from mesh.api.errors import NodeGone, NoNode, RefusedByNode
@@ -22,7 +22,7 @@ from mesh.config.settings import NodeConfig
 from mesh.engines.file_map import is_temporary
 from mesh.engines.options import pack
 from mesh.errors import MeshError
-from mesh.jobs.planning.plan import PlannedJob
+from mesh.jobs.planning.plan import PlannedJob, note_lines
 from mesh.jobs.planning.submitting import render_ticket
 from mesh.jobs.planning.whole import StatusUnknown, plan_and_submit
 from mesh.jobs.spec.arguments import spec_from_arguments
@@ -102,8 +102,11 @@ def read_request(job: JobId, file: Path) -> PendingRecord:
 
 def submit_request(
     record: PendingRecord, config: NodeConfig, paths: Paths, is_wanted: Callable[[], bool]
-) -> tuple[ShotPlan, tuple[str, ...]]:
-    """Return what was done, with the rendering job first, and the notes. Raises NoNode, NodeGone and StatusUnknown."""
+) -> tuple[ShotPlan, tuple[str, ...], tuple[str, ...]]:
+    """Return what was done, with a rendering job first, the notes, and the IDs of the updates that wait.
+
+    Raises NoNode, NodeGone and StatusUnknown.
+    """
     request = record.request
     spec, config = from_json(JobSpec, request.spec), _with_blender(config, record.blender)
 
@@ -125,22 +128,35 @@ def submit_request(
             raise
         except MeshError as error:
             reason = " ".join(str(_explained(part, request.name)) for part in error.each)
-            return ShotPlan(request.name, UpdateAction.FAILED, reason), ()
-        action = UpdateAction.SUBMIT if summary.jobs else UpdateAction.NONE
-        shot = summary.shots[0] if summary.shots else ShotPlan(request.name, action, "")
+            return ShotPlan(request.name, UpdateAction.FAILED, reason), (), ()
         # An update that has to wait has become a record of its own.
-        jobs = tuple(job.job for job in summary.jobs if job.job != shot.deferred)
-        for job in jobs[:1]:
-            _cancel_displaced(client, job)
-    return replace(shot, jobs=jobs), tuple(note.text for note in summary.notes)
+        deferred = tuple(shot.deferred for shot in summary.shots if shot.deferred)
+        jobs = [job for job in summary.jobs if job.job not in deferred]
+        for job in jobs:
+            if not job.part_of:
+                _cancel_displaced(client, job.job)
+    action = UpdateAction.SUBMIT if summary.jobs else UpdateAction.NONE
+    shot, notes = ShotPlan(request.name, action, ""), list(summary.notes)
+    has_several = sum(step.kind is StepKind.RENDER for step in summary.steps) > 1
+    if has_several and summary.shots:
+        shot = replace(shot, stays_stale=any(part.stays_stale for part in summary.shots))
+        notes += (
+            PlanNote(NoteKind.OUTPUT, text, part.name)
+            for part in summary.shots
+            for text in (part.reason, *part.left)
+        )
+    elif summary.shots:
+        shot = summary.shots[0]
+    shot = replace(shot, jobs=tuple(job.job for job in jobs), deferred="")
+    return shot, tuple(note_lines(notes, names_jobs=has_several)), deferred
 
 
-def withdraw(record: PendingRecord, paths: Paths, deferred: str = "") -> None:
+def withdraw(record: PendingRecord, paths: Paths, deferred: Sequence[str] = ()) -> None:
     """Delete the jobs that a request has created. An attempt that was interrupted may have left some, without their movies."""
     ticket = (record.request.spec or {}).get("ticket")
     with ApiClient.connect(paths) as client:
         made = [job.job for job in client.jobs() if render_ticket(job.ticket) == ticket]
-        if jobs := [job for job in (*made, deferred) if job]:
+        if jobs := [*made, *deferred]:
             client.delete_jobs(*jobs)
 
 

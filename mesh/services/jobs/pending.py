@@ -5,7 +5,6 @@ A job's ID is derived from its scene, so each request has a provisional ID, whic
 
 from __future__ import annotations
 
-import math
 import os
 from collections.abc import Iterator
 from contextlib import nullcontext
@@ -16,9 +15,9 @@ import trio
 
 from mesh.api.bodies.core import FramePage, JobDetail, PendingRequest, ResultPage
 from mesh.api.bodies.plans import ShotPlan, UpdateAction
-from mesh.api.legacy.settings import read_options
 from mesh.errors import MeshError
 from mesh.jobs.results.versions import shot_key
+from mesh.model.controls import JobControls
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import covers, format_frames
 from mesh.model.ids import DIGEST_SIZE, JobId, short
@@ -27,6 +26,7 @@ from mesh.model.status import FrameStatus, JobState, JobStatus
 from mesh.node.errors import JobHasEnded, UnknownJob
 from mesh.node.journal.writer import unix_ms
 from mesh.node.monitoring.service_tasks import ServiceTasks
+from mesh.node.status.job_subject import subject_fields
 from mesh.services.jobs.inbox import AddonInbox
 from mesh.services.jobs.pending_shelf import PendingRecord, PendingStore
 from mesh.services.jobs.pending_start import Host, Pauses, PendingStarter
@@ -109,7 +109,6 @@ class PendingJobs:
         record = self._store.records[job]
         request = record.request
         width, height = request.size or (0, 0)
-        options = read_options(request.engine, request.options)
         place = request.terms.destination
         return JobStatus(
             job=job.hex(),
@@ -132,7 +131,7 @@ class PendingJobs:
             shares=(),
             width=width,
             height=height,
-            samples=0 if options is None else options.samples,
+            **subject_fields(request.engine, request.options, request.scene),
             failures=(record.outcome.reason,) if record.outcome and record.has_failed else (),
             priority=request.terms.priority,
             category=request.terms.category,
@@ -146,10 +145,7 @@ class PendingJobs:
             else DeliveryState.NONE,
             destination=place.output if place else "",
             unlisted=request.terms.unlisted,
-            scout=request.terms.scout,
-            frame_timeout=math.ceil(request.terms.frame_timeout),
-            max_nodes=request.terms.max_nodes,
-            start_ms=_start_ms(request.terms.start_at),
+            **JobControls.of(request.terms, start_ms=_start_ms(request.terms.start_at)).as_fields(),
             superseded=self._is_superseded(record),
         )
 

@@ -86,7 +86,7 @@ def plan_arrived(
     )
     spec, wish = (
         replace(spec, ticket=request.terms.ticket),
-        replace(wish_of(request, config), look=look_of(spec)),
+        replace(wish_of(request, config), look=look_of(spec), percent=spec.percent),
     )
     prepared = prepare(wish)
     if destination := prepared.terms.destination:

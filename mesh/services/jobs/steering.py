@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import TypeVar
@@ -11,7 +10,7 @@ from mesh.api.terms import HERE, JobChange, JobTerms
 from mesh.config.names import composed
 from mesh.config.settings import read_site
 from mesh.errors import ExitCode, MeshError, Mistakes
-from mesh.model.controls import MAX_NODES, MAX_SCOUTS, MAX_TIMEOUT, JobControls
+from mesh.model.controls import CONTROL_RANGES, JobControls
 from mesh.model.frames import are_few, format_frames, parse_frames, parse_ranges
 from mesh.model.ids import JobId, NodeId
 from mesh.model.policy import MOST_JOBS, MOST_NODES, MOST_PRIORITY, MOST_TAGS, JobPolicy
@@ -132,15 +131,9 @@ def _each(find: Callable[[str], T], names: tuple[str, ...]) -> tuple[T, ...]:
 
 def _controls(given: JobTerms | JobChange) -> JobControls:
     mistakes, start_ms = Mistakes(), 0
-    numbers = given.scout or 0, given.frame_timeout or 0, given.max_nodes or 0
-    limits = {
-        "number of scout frames": MAX_SCOUTS,
-        "frame timeout in seconds": MAX_TIMEOUT,
-        "machine limit": MAX_NODES,
-    }
-    for number, (what, limit) in zip(numbers, limits.items(), strict=True):
+    for name, (what, limit) in CONTROL_RANGES.items():
         with mistakes:
-            if not 0 <= number <= limit:
+            if not 0 <= (number := getattr(given, name) or 0) <= limit:
                 raise BadTerms(reason=f"its {what} must be from 0 to {limit}, not {number}")
     with mistakes:
         try:
@@ -148,20 +141,18 @@ def _controls(given: JobTerms | JobChange) -> JobControls:
         except ValueError as error:
             raise BadTerms(reason=f"its start time {error}") from None
     mistakes.tell()
-    scout, timeout, nodes = map(math.ceil, numbers)
-    return JobControls(scout, timeout, nodes, start_ms)
+    return JobControls.of(given, start_ms=start_ms)
 
 
 def _control_edits(job: JobId, change: JobChange) -> list[sched.ActOnJob]:
     new = _controls(change)
     start = (str(new.start_ms),) if new.start_ms else ()
-    edits = (
-        (change.scout, sched.ActOnJob(job, EditName.SCOUT, number=new.scout)),
-        (change.frame_timeout, sched.ActOnJob(job, EditName.FRAME_TIMEOUT, number=new.frame_timeout)),
-        (change.max_nodes, sched.ActOnJob(job, EditName.MAX_NODES, number=new.max_nodes)),
-        (change.start_at, sched.ActOnJob(job, EditName.START_AT, words=start)),
-    )
-    return [edit for given, edit in edits if given is not None]
+    edits = {
+        name: sched.ActOnJob(job, EditName[name.upper()], number=getattr(new, name))
+        for name in CONTROL_RANGES
+    }
+    edits["start_at"] = sched.ActOnJob(job, EditName.START_AT, words=start)
+    return [edit for name, edit in edits.items() if getattr(change, name) is not None]
 
 
 def _chunk(frames: int) -> int:

@@ -20,7 +20,6 @@ from mesh.model.frames import covers, format_frames, parse_frames
 from mesh.model.ids import JobId
 from mesh.model.kinds import Kind, kind_of
 from mesh.model.manifest import Manifest
-from mesh.model.start_time import start_text
 from mesh.model.status import MeshStatus
 from mesh.model.traits import MAX_PIECES
 from mesh.model.words import listed
@@ -101,10 +100,7 @@ def current_terms(old: JobView, after: Iterable[JobId]) -> JobTerms:
         memory_bytes=old.policy.memory_bytes,
         source=old.source,
         progressive=old.manifest.progressive,
-        scout=old.controls.scout,
-        frame_timeout=old.controls.frame_timeout,
-        max_nodes=old.controls.max_nodes,
-        start_at=start_text(old.controls.start_ms),
+        **old.controls.as_terms(),
         in_order=old.in_order,
         queued_with=old.queued_with,
     )

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from mesh.api.bodies.core import Refusal
 from mesh.api.convert import Json
-from mesh.engines.contract import Build
+from mesh.engines.contract import Build, SceneContents
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.settings import MovieSettings
 from mesh.media.sound.plans import SoundRequest, SoundSpan
+from mesh.model.controls import NO_CONTROLS, JobControls
 from mesh.model.look import Look
 from mesh.model.progressive import Progressive
 from mesh.model.provenance import SourceRevision
@@ -43,6 +44,7 @@ class PlanTask:
     libraries: tuple[str, ...]
     progressive: Progressive | None = None
     to_bake: bool = False
+    percent: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +68,8 @@ class WorkerTask:
     sound: SoundTask | None = None
     max_bytes: int = 0
     """With `archived`: the size to which it may unpack."""
+    outlines: bool = False
+    """With `plan`: only list the file's scenes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,8 +113,7 @@ class PlannedUpload:
     source: SourceRevision | None = None
     progressive: Progressive | None = None
     mix_builds: bool = False
-    frame_timeout: float = 0.0
-    max_nodes: int = 0
+    controls: JobControls = NO_CONTROLS
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,3 +135,4 @@ class WorkerAnswer:
     """Of the decoded sound."""
     sound_warnings: tuple[str, ...] = ()
     sound_summary: str = ""
+    outline: tuple[SceneContents, ...] = ()

@@ -17,7 +17,7 @@ from mesh.api.convert import to_json
 from mesh.blocks.split import VOLUMES_FILE
 from mesh.config.web import WebPermission
 from mesh.engines.bakes import BakeJob
-from mesh.engines.contract import Plan
+from mesh.engines.contract import Plan, SceneContents
 from mesh.engines.file_map import MAP_FILE
 from mesh.engines.options import pack, unpack
 from mesh.engines.scene_movie import MovieExport, SceneMovie
@@ -69,6 +69,13 @@ class SandboxedScenes:
         planned = await self._plan(WorkerTask(str(self._files), plan=task), task.scene, hear)
         return await self._checked(job, planned, _installed(task))
 
+    async def outline(self, job: JobWish) -> tuple[SceneContents, ...]:
+        """Stands in for `mesh.jobs.submission.outline`."""
+        plan = await self._task(job)
+        task = WorkerTask(str(self._files), plan=plan, outlines=True)
+        async with self._workers:
+            return (await run_task(task, plan.scene, next(self._folders), self._environment)).outline
+
     async def prepare_bake(self, job: JobWish) -> tuple[PlanTask, Prepared, tuple[BakeJob, ...]]:
         task = replace(await self._task(job), to_bake=True)
         planned = await self._plan(WorkerTask(str(self._files), plan=task), task.scene)
@@ -98,6 +105,7 @@ class SandboxedScenes:
             builds=await trio.to_thread.run_sync(renderer.builds, settings),
             libraries=tuple(map(os.path.expanduser, filter(None, job.libraries))) if may_read else (),
             progressive=job.terms.progressive,
+            percent=job.percent,
         )
 
     async def _plan(
@@ -115,8 +123,7 @@ class SandboxedScenes:
             source=planned.source,
             progressive=planned.progressive,
             mix_builds=planned.mix_builds,
-            frame_timeout=planned.frame_timeout,
-            max_nodes=planned.max_nodes,
+            **planned.controls.limits(),
         )
         prepared = await self._checked(replace(job, terms=terms), planned, ())
         files = tuple(file for file in prepared.files if file.tree_path != _UPLOAD_MARK)

@@ -15,7 +15,7 @@ import trio
 
 from mesh.api.bodies.exports import BakeExportRequest
 from mesh.api.bodies.plans import PlanSummary
-from mesh.api.bodies.projects import ProjectJob, ProjectJobRequest, UploadedProject
+from mesh.api.bodies.projects import ProjectJob, ProjectJobRequest, ProjectOutline, UploadedProject
 from mesh.api.errors import BadRequest
 from mesh.api.plain_options import check_resolution
 from mesh.engines.registry import engine_for, renderers
@@ -210,6 +210,11 @@ class ProjectUploads:
             return await self._submission(project, visitor).run(
                 spec, submitted_by, dry_run=dry_run, max_bytes=self._max_unpacked(project)
             )
+
+    async def outline(self, key: str, file: str, visitor: Visitor | None) -> ProjectOutline:
+        async with self._using(key, keep=True) as project:
+            spec = JobSpec((_chosen_scene(project, file),))
+            return ProjectOutline(await self._submission(project, visitor).outline(spec))
 
     @asynccontextmanager
     async def baking(

@@ -16,7 +16,7 @@ from mesh.api.bodies.plans import PlanSummary
 from mesh.api.client import ApiClient
 from mesh.api.errors import BadRequest
 from mesh.config.web import WebPermission
-from mesh.engines.contract import Engine
+from mesh.engines.contract import Engine, SceneContents
 from mesh.engines.registry import engine, engine_for
 from mesh.engines.sandbox.launch import node_environment
 from mesh.jobs.kinds.bake.submitting import CannotBake, submit_bake_jobs
@@ -86,6 +86,16 @@ class UploadSubmission:
             plan = await _in_own_thread(partial(self._submit, spec, submitted_by, dry_run))
         notes = (replace(note, text=without_folder(note.text, str(self._files))) for note in plan.notes)
         return replace(plan, notes=tuple(notes))
+
+    async def outline(self, spec: JobSpec) -> tuple[SceneContents, ...]:
+        with paths_in_upload(self._files):
+            spec = self._placed(spec)
+            if not _engine_of(spec).scene_option:
+                return ()
+            self._check_permissions(spec)
+            return await self._scenes.outline(
+                await trio.to_thread.run_sync(single_wish, spec, self._node.config)
+            )
 
     async def bake(self, spec: JobSpec, submitted_by: str) -> SubmittedBake:
         """Submit the jobs that `mesh bake` would."""
@@ -160,6 +170,7 @@ class UploadSubmission:
                 is_dry_run=dry_run,
                 is_upload=True,
                 prepare=lambda job: trio.from_thread.run(self._scenes.prepare, job),
+                outline=lambda job: trio.from_thread.run(self._scenes.outline, job),
                 check_sound=partial(check_sound_in_child, self._environment),
                 read_subtitles=partial(read_subtitles_in_child, self._environment),
                 how_to_fetch="Play or download it on the job's page",

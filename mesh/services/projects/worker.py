@@ -24,6 +24,7 @@ from mesh.engines.registry import engine
 from mesh.engines.sandbox.launch import enter_sandbox, enter_sandbox_for_data
 from mesh.engines.scene_movie import MovieExport
 from mesh.errors import MeshError
+from mesh.model.controls import JobControls
 from mesh.model.look import Look
 from mesh.services.projects.archives import check_whole, extract
 from mesh.services.projects.errors import BadArchive, NoRoomForUpload, NotInUpload, with_upload_advice
@@ -46,7 +47,7 @@ from mesh.system.child import end_with_parent
 from mesh.system.staging import remove_folder
 
 if TYPE_CHECKING:
-    from mesh.jobs.submission import Prepared
+    from mesh.jobs.submission import JobWish, Prepared
 
 _UNPACKING_MEMORY = 1 << 30
 
@@ -67,11 +68,19 @@ def _confine_to_data(*paths: str) -> None:
 
 
 def _prepare(task: PlanTask, folder: Path, hear_plan: Callable[[Plan[Any]], None] | None = None) -> Prepared:
+    job = _confined_job(task, folder)
+    from mesh.jobs.submission import prepare
+
+    return prepare(replace(job, hear_plan=hear_plan))
+
+
+def _confined_job(task: PlanTask, folder: Path) -> JobWish:
+    """Enter the sandbox, and return the request."""
     installed = (place for build in task.builds for place in build.reads)
     enter_sandbox(task.engine, (str(folder), *task.libraries, *installed), gpu=False)
     end_with_parent()
     # Imported only now, because a process that has started a thread cannot be confined.
-    from mesh.jobs.submission import JobWish, prepare
+    from mesh.jobs.submission import JobWish
 
     renderer, scene = engine(task.engine), folder / task.scene
     options = unpack(renderer.options, task.options, task.engine)
@@ -88,18 +97,16 @@ def _prepare(task: PlanTask, folder: Path, hear_plan: Callable[[Plan[Any]], None
         to_bake=task.to_bake,
     )
     terms = JobTerms(progressive=task.progressive)
-    return prepare(
-        JobWish(
-            renderer,
-            wish,
-            task.name,
-            terms,
-            libraries=task.libraries,
-            extra=task.extra,
-            confined_to=folder,
-            look=task.look,
-            hear_plan=hear_plan,
-        )
+    return JobWish(
+        renderer,
+        wish,
+        task.name,
+        terms,
+        libraries=task.libraries,
+        extra=task.extra,
+        confined_to=folder,
+        look=task.look,
+        percent=task.percent,
     )
 
 
@@ -118,7 +125,7 @@ def _prepare_archived(given: Json, folder: Path, max_bytes: int) -> Prepared:
     check_whole(spec.scenes[0], max_bytes)
     renderer = engine_of_archive(spec.scenes[0])
     target, *others = scene_targets(spec.scenes, chosen_scenes(renderer, spec), spec.name)
-    if others:
+    if others or spec.is_batch:
         raise BadSpec(reason="An archive holds one job. Submit it alone, without choosing scenes.")
     frames = None if spec.frames is None else parse_frames(spec.frames)
     scene = InspectedScene(spec, target, renderer, frames, terms_of(spec), Look(), Existing.SKIP, folder)
@@ -145,8 +152,7 @@ def _planned(prepared: Prepared) -> PlannedUpload:
         source=prepared.terms.source,
         progressive=prepared.terms.progressive,
         mix_builds=prepared.terms.mix_builds,
-        frame_timeout=prepared.terms.frame_timeout,
-        max_nodes=prepared.terms.max_nodes,
+        controls=JobControls.of(prepared.terms),
     )
     return planned if plan.movie is None or bakes else _with_movie(planned, plan.movie)
 
@@ -205,6 +211,11 @@ def _run(task: WorkerTask, plans: list[Plan[Any]]) -> WorkerAnswer:
         return _decode_sound(task.sound)
     if task.archived is not None:
         return WorkerAnswer(_planned(_prepare_archived(task.archived, folder, task.max_bytes)))
+    if task.plan is not None and task.outlines:
+        job = _confined_job(task.plan, folder)
+        from mesh.jobs.submission import outline
+
+        return WorkerAnswer(outline=outline(job))
     if task.plan is not None and not task.caches:
         return WorkerAnswer(_planned(_prepare(task.plan, folder, plans.append)))
     if task.plan is not None:

@@ -17,7 +17,6 @@ from mesh.api.convert import from_json, to_json
 from mesh.blocks.errors import DiskFull, FileChanged
 from mesh.blocks.marks import mark_from
 from mesh.config.paths import Paths
-from mesh.engines.scene_access import SceneAccess
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.inputs.job_files.reading import JobEntry, parse_job_file
 from mesh.jobs.planning.caller import Caller
@@ -29,7 +28,6 @@ from mesh.jobs.planning.submitting import PlanSubmission, attach_movie, attach_p
 from mesh.jobs.results.outputs import parse_output
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.parts import subtitles_of
-from mesh.jobs.submission import JobWish, Prepared, prepare
 from mesh.media.errors import UnusableSound
 from mesh.media.sound.plans import stem_files
 from mesh.model.ids import JobId
@@ -63,7 +61,7 @@ class WatchedSubmission:
                 readable=root,
                 writable=root,
                 may_guess=False,
-                prepare=self._prepare,
+                origin=Path(request.config.folder).expanduser(),
                 # Others may write to the configuration, and could read the node's variables through it.
                 environment={
                     name: os.environ[name] for name in ("OCIO", "BLENDER_OCIO") if name in os.environ
@@ -97,13 +95,6 @@ class WatchedSubmission:
         return self._status(
             WatchState.WAITING if self._held else WatchState.SUBMITTED, self._held.values(), jobs
         )
-
-    def _prepare(self, job: JobWish) -> Prepared:
-        """Mark the scene as somebody else's, even if it may use files outside the folder."""
-        checkout = job.wish.access.checkout
-        origin = checkout or Path(self._request.config.folder).expanduser()
-        access = SceneAccess(origin=origin, checkout=checkout)
-        return prepare(replace(job, wish=replace(job.wish, access=access)))
 
     def _status(
         self, state: WatchState, errors: Iterable[str], jobs: Sequence[WatchedJob] = ()

@@ -149,3 +149,13 @@ export function latestThumbnailUrl(job) {
   const src = thumbnailUrl(job, job.latest.frame, job.latest.version);
   return hasEnded(job) ? src : posters.show(job.job, src, src);
 }
+
+/**
+ * A job's name, with the parts of its subject that tell it from the other jobs of that name.
+ * @param {Api.JobStatus} job
+ */
+export function distinctName(job) {
+  const others = farm.jobs.filter((other) => other.name === job.name && !other.folded && !other.unlisted);
+  const own = job.subject.filter((part) => others.some((other) => !other.subject.includes(part)));
+  return own.length > 0 ? `${job.name} (${own.join(", ")})` : job.name;
+}

@@ -252,3 +252,36 @@ def test_the_form_enables_the_addon_that_is_ticked(blender, pages, tmp_path):
 
         (addon,) = unpack(Options, client.plan("a").manifest.options, "blender").addons
         assert "tint" in addon
+
+
+def test_the_ticked_scenes_cameras_and_layers_become_jobs(farm, pages):
+    outline = [
+        {"name": "Day", "is_default": True, "cameras": ["Wide", "Top"], "layers": ["Fg"]},
+        {"name": "all", "cameras": ["<b>Close, left", "Far"], "layers": ["Fg", "Bg"]},
+    ]
+    page = pages.open(farm.link(), "/submit")
+    choose_file(page, "set.blend", json.dumps(SCENE | {"outline": outline}).encode())
+    for name in ("Top", "all", "<b>Close, left", "Start paused"):
+        page.get_by_label(name, exact=True).check()
+    page.get_by_role("group", name="View layers").get_by_role("button", name="All").click()
+    check_accessibility(page)
+    page.screenshot(path="/tmp/p1.png", full_page=True)
+    page.get_by_role("button", name="Submit job").click()
+    expect(page.locator("main")).to_contain_text("Submitted 2 jobs")
+
+    made = {
+        (job.scene, job.camera, *job.view_layers) for job in farm.client.jobs() if job.file == "set.blend"
+    }
+    assert made == {("all", "<b>Close, left", layer) for layer in ("Fg", "Bg")}
+
+
+def test_every_view_tells_jobs_of_one_name_apart(farm, pages):
+    submit(farm, "twin", "--camera", "Wide")
+    submit(farm, "twin", "--camera", "Close", "--samples", "7")
+
+    page = pages.open(farm.link(), "/jobs")
+    for words in ("camera Wide", "camera Close, 7 samples"):
+        expect(page.locator("main")).to_contain_text(f"twin ({words})")
+        assert f"): {words}" in mesh(farm, "jobs")
+    page.screenshot(path="/tmp/p2.png", full_page=True)
+    assert "shot.blend, camera Close" in mesh(farm, "show", farm.client.jobs()[0].job)

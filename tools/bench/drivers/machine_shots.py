@@ -1,4 +1,5 @@
-"""Runs in Blender for `tools.bench machine`: `make FILE KIND VARIANT`, or `render FILE OUTPUT FIRST LAST STEP`."""
+"""Runs in Blender for `tools.bench machine`: `make FILE KIND VARIANT`, `render FILE OUTPUT FIRST LAST STEP`,
+or `cameras FILE OUTPUT`."""
 
 import math
 import os
@@ -7,7 +8,12 @@ from typing import Any
 
 import bpy
 
-SIZES = {"tracing": (480, 270, 16), "set": (320, 180, 4), "modifiers": (320, 180, 2)}
+SIZES = {
+    "tracing": (480, 270, 16),
+    "set": (320, 180, 4),
+    "modifiers": (320, 180, 2),
+    "cameras": (640, 360, 16),
+}
 """Width, height and samples. The other kinds are HD at one sample."""
 
 
@@ -35,6 +41,12 @@ def make(file: str, kind: str, variant: str) -> None:
     bpy.ops.mesh.primitive_plane_add(size={"png": 6, "exr": 11}.get(kind, 60), location=(0, 0, -1.5))
     if kind == "set":
         build_set(int(variant))
+    elif kind == "cameras":
+        build_set(0)
+        for angle in (number * math.tau / 11 for number in range(11)):
+            bpy.ops.object.camera_add(
+                location=(10 * math.sin(angle), -10 * math.cos(angle), 4), rotation=(1.15, 0, angle)
+            )
     elif kind == "modifiers":
         cube.modifiers.new("Smooth", "SUBSURF").render_levels = 7
         keyed(cube.modifiers.new("Reduce", "DECIMATE"), "ratio", 0.1)
@@ -55,9 +67,16 @@ def render_frames(file: str, output: str, *frames: str) -> None:
     bpy.ops.render.render(animation=True)
 
 
+def render_cameras(file: str, output: str) -> None:
+    bpy.ops.wm.open_mainfile(filepath=file)
+    scene = bpy.context.scene
+    scene.render.use_persistent_data = True
+    for camera in (thing for thing in scene.objects if thing.type == "CAMERA"):
+        scene.camera, scene.render.filepath = camera, os.path.join(output, f"{camera.name}.0001.png")
+        bpy.ops.render.render(write_still=True)
+
+
 if __name__ == "__main__":
-    if sys.argv[1] == "make":
-        make(*sys.argv[2:])
-    else:
-        render_frames(*sys.argv[2:])
+    action: Any = {"make": make, "render": render_frames, "cameras": render_cameras}[sys.argv[1]]
+    action(*sys.argv[2:])
     os._exit(0)  # the module bpy can crash while Python shuts down

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from tools.differential.recipes import Slot, choice
 from tools.differential.shot import LAST_FRAME, Shot, bpy, furnish, set_format, window
 
@@ -71,6 +73,53 @@ def named_scene(shot: Shot) -> None:
     """The file is saved with another scene on the screen."""
     window().scene = furnish(bpy.data.scenes.new("Empty"))
     shot.arguments += ["--scene", shot.rendered]
+
+
+@choice(Slot.OVERRIDE, avoids="split")
+def percentage(shot: Shot) -> None:
+    shot.scene.render.resolution_percentage = 50
+    shot.arguments += ["--resolution", "150%"]
+    shot.overrides.append(lambda: setattr(shot.scene.render, "resolution_percentage", 150))
+
+
+@choice(Slot.OVERRIDE, avoids="scene_strip")
+def every_camera(shot: Shot) -> None:
+    """A marker binds one of the cameras."""
+
+    def look_through(name: str) -> None:
+        shot.scene.timeline_markers.clear()
+        shot.scene.camera = shot.scene.objects[name]
+
+    shot.scene.timeline_markers.new("Cut", frame=2).camera = shot.scene.objects["Front"]
+    shot.arguments += ["--cameras", "all"]
+    shot.output, shot.batch = (
+        "{camera}/shot.####",
+        {name: partial(look_through, name) for name in ("Front", "Side")},
+    )
+
+
+@choice(Slot.OVERRIDE, avoids="compositor other_scene scene_strip file_output composited_plate")
+def every_layer(shot: Shot) -> None:
+    """The second layer has no sky."""
+
+    def keep(name: str) -> None:
+        for layer in shot.scene.view_layers:
+            layer.use = layer.name == name
+
+    shot.scene.view_layers.new("Dark").use_sky = False
+    shot.arguments.append("--each-view-layer")
+    shot.output, shot.batch = (
+        "{layer}/shot.####",
+        {layer.name: partial(keep, layer.name) for layer in shot.scene.view_layers},
+    )
+
+
+@choice(Slot.OVERRIDE, avoids="other_scene scene_strip")
+def every_scene(shot: Shot) -> None:
+    """The file is saved with a scene on the screen that has no camera, and is left out."""
+    window().scene = bpy.data.scenes.new("Empty")
+    shot.arguments += ["--scenes", "all"]
+    shot.output, shot.batch = "{scene}/shot.####", {shot.rendered: lambda: None}
 
 
 @choice(Slot.MODE)

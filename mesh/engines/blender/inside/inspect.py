@@ -20,6 +20,7 @@ from .machine import device_of, of_cycles
 from .names import names
 from .outputs import (
     compositing_nodes,
+    file_outputs,
     has_formatted_names,
     has_scripted_output,
     node_files,
@@ -149,6 +150,7 @@ def look(
         "output_notes": name_notes,
         "moved": moved,
         "beside": beside,
+        "has_file_outputs": any(file_outputs(scene)),
         "problems": list(filter(None, problems)),
         "empty_layers": empty_layers(scene),
         "stamps_path": scene.render.use_stamp and scene.render.use_stamp_filename,

@@ -96,8 +96,12 @@ def scene_called(name: str) -> Any:
 
 def check_camera(scene: Any) -> None:
     """Raises RuntimeError if the picture needs a camera that the scene lacks."""
-    if not (has_viewpoint(scene) or _only_composites(scene)):
+    if needs_camera(scene):
         raise RuntimeError(f"The scene {scene.name!r} has no camera. Add one and save the file.")
+
+
+def needs_camera(scene: Any) -> bool:
+    return not (has_viewpoint(scene) or _only_composites(scene))
 
 
 def has_viewpoint(scene: Any) -> bool:
@@ -113,12 +117,12 @@ def _only_composites(scene: Any) -> bool:
     nodes = list(compositing_nodes(scene))
     inner = {node.node_tree for node in nodes if node.type == "GROUP"}
 
-    def needs_camera(node: Any) -> bool:
+    def lacks_camera(node: Any) -> bool:
         if node.type == "GROUP_INPUT" and node.id_data not in inner:  # since 5.0 it can stand for the render
             return any(socket.is_linked for socket in node.outputs)
         return node.type == "R_LAYERS" and not (node.scene or scene).camera
 
-    return bool(nodes) and not any(map(needs_camera, nodes))
+    return bool(nodes) and not any(map(lacks_camera, nodes))
 
 
 def write_images(scene: Any) -> float:

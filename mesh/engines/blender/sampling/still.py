@@ -53,7 +53,7 @@ class StillSession(BlenderSession, SummingSession):
             file = self._scene.work / "pixels"
             write_passes(file, (passes[name] for name, _ in layout.finished))
             unit = Unit(sums.frame, 0, self._scene.picture.positions)
-            return self._finished(unit, control, "finish", file=str(file))
+            return self._placed(self._finished(unit, control, "finish", file=str(file)))
 
     def _ready(self) -> PassLayout:
         if self._blender is None:

@@ -120,7 +120,7 @@ class JobArchive:
                 )
             job = from_json(ArchivedJob, given, DESCRIPTION)
             encode_record(job.picture)  # checks its bounds
-            encode_record(JobControls(frame_timeout=job.frame_timeout, max_nodes=job.max_nodes))
+            encode_record(JobControls.of(job))
         except (ValueError, RecursionError, Unencodable) as error:
             raise UnusableArchive(self._file, f"its description is not valid ({error})") from None
         if not all(_FRAME_FILE.fullmatch(name) and name.isprintable() for name in job.picture.files):

@@ -27,6 +27,7 @@ from mesh.errors import ExitCode, MeshError
 from mesh.jobs.inputs.archives.layout import CHECKSUMS, DESCRIPTION, FORMAT, FRAMES, LOGS, SCENE, ArchivedJob
 from mesh.jobs.results.collection import Collector, FrameWritten
 from mesh.jobs.results.outputs import OutputPattern, disk_error, parse_output, work_folder
+from mesh.model.controls import JobControls
 from mesh.model.features import Feature
 from mesh.model.frames import format_frames, parse_frames
 from mesh.system import files
@@ -115,9 +116,9 @@ def write_archive(
 
 def _describe(plan: JobPlan, detail: JobDetail) -> ArchivedJob:
     manifest = plan.manifest
-    # Edits can add or remove the two controls that an archive keeps, and 0.2.0 would ignore them.
+    # Edits can add or remove the controls that an archive keeps, and 0.2.0 would ignore them.
     features = manifest.features & ~Feature.JOB_CONTROLS
-    if detail.status.frame_timeout or detail.status.max_nodes:
+    if limits := JobControls.of(detail.status).limits():
         features |= Feature.JOB_CONTROLS
     return ArchivedJob(
         FORMAT,
@@ -134,8 +135,7 @@ def _describe(plan: JobPlan, detail: JobDetail) -> ArchivedJob:
         detail.status.memory_bytes,
         detail.status.source,
         manifest.progressive,
-        detail.status.frame_timeout,
-        detail.status.max_nodes,
+        **limits,
     )
 
 

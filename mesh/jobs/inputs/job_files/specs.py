@@ -9,15 +9,15 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from mesh.config import values
+from mesh.config.paths import with_home
 from mesh.config.unknown_keys import similar
 from mesh.engines.contract import Engine
 from mesh.errors import BadFrameSet, MeshError, Mistakes
 from mesh.jobs.inputs.job_files.reading import BadJobFile, JobEntry, JobKey
 from mesh.jobs.results.outputs import DEFAULT_FOLDER, names_folder
-from mesh.jobs.spec.job_spec import JobSpec, is_built_in_config
+from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.keys import Key, PathBase
-from mesh.jobs.spec.options import keys_for, read_text, with_values
+from mesh.jobs.spec.options import FIELDS, implied_engine, keys_for, read_value, with_values
 from mesh.jobs.spec.values import on_this_machine
 from mesh.model.frames import parse_ranges
 
@@ -42,7 +42,8 @@ def engine_of_entry(entry: JobEntry, choose: Callable[[JobSpec], Engine[Any]]) -
     with suppress(BadJobFile):  # `entry_spec` reports it
         files = _scenes(entry)
     try:
-        return choose(JobSpec(files, str(entry.folder), engine="".join(entry.texts("engine")[:1])))
+        named = "".join(entry.texts("engine")[:1]) or implied_engine(entry.keys, files)
+        return choose(JobSpec(files, str(entry.folder), engine=named))
     except MeshError as error:
         raise BadJobFile(entry.keys["engine"].place, error) from None
 
@@ -68,7 +69,11 @@ def entry_spec(
     for name, key in entry.keys.items():
         with mistakes:
             if name == _BAKE and _PLAY in options:
-                given += [] if _is_on(name, key) else [(options[_PLAY], True)]
+                given += (
+                    []
+                    if _values(replace(options[_PLAY], flag=_BAKE), key, entry.folder)
+                    else [(options[_PLAY], True)]
+                )
             elif name in options and name not in ("after", *replaced, *excluded):
                 given += _values(options[name], key, entry.folder)
             elif name not in (*options, "file"):
@@ -115,7 +120,7 @@ def _scenes(entry: JobEntry) -> tuple[str, ...]:
     if key is None or not all(entry.texts("file") or [""]):
         hint = " The key scene chooses a scene within that file." if "scene" in entry.keys else ""
         raise BadJobFile(entry.place if key is None else key.place, _NO_FILE + hint)
-    return tuple(_path(text, key) for text in _texts("file", key))
+    return tuple(file for _, files in _values(FIELDS["files"], key, entry.folder) for file in files)
 
 
 def _refuse_unknown(name: str, key: JobKey, options: Iterable[str], *, is_sure: bool) -> None:
@@ -134,55 +139,21 @@ def _refuse_unknown(name: str, key: JobKey, options: Iterable[str], *, is_sure: 
 
 def _values(option: Key, key: JobKey, folder: Path) -> GivenValues:
     """Return the option with its value, or nothing if the key leaves it at its default."""
-    name = option.flag
-    if option.is_switch:
-        is_on = _is_on(name, key)
-        return [(option, is_on)] if is_on or option.negatable else []
-    texts = _texts(name, key)
-    if option.path and not is_built_in_config(option.name, "".join(texts)):
-        start = folder if option.path is PathBase.CURRENT and folder != Path() else ""
-        texts = [os.path.join(start, _path(text, key)) for text in texts]
-    if not option.repeats and texts:
-        if len(texts) > 1 and option.read is str and name != "frames":
-            raise BadJobFile(key.place, f"{name} takes one value. Write a [[job]] for each.")
-        texts = [("x" if name == "resolution" else ",").join(texts)]
+    start = folder if option.path is PathBase.CURRENT and folder != Path() else ""
     try:
-        read = tuple(read_text(option, text) for text in texts)
-        if option.name == "frames" and read:
-            parse_ranges(texts[0])
+        value = read_value(option, key.value, lambda text: os.path.join(start, _path(text, key)))
+        if option.name == "frames" and isinstance(value, str):
+            parse_ranges(value)
     except BadFrameSet as error:
         raise BadJobFile(key.place, error) from None
     except ValueError as error:
-        raise BadJobFile(key.place, f"{name}: {str(error).rstrip('.')}.") from None
-    return [(option, read if option.repeats else read[0])] if read else []
-
-
-def _is_on(name: str, key: JobKey) -> bool:
-    try:
-        return values.flag(key.value)
-    except ValueError as error:
-        raise BadJobFile(key.place, f"{name} must be {error}.") from None
-
-
-def _texts(name: str, key: JobKey) -> list[str]:
-    """A table stands for a list of NAME=VALUE."""
-    items = key.value if isinstance(key.value, list) else [key.value]
-    if isinstance(key.value, dict):
-        items = [
-            f"{left}={str(right).lower() if isinstance(right, bool) else right}"
-            for left, right in key.value.items()
-        ]
-    if any(isinstance(item, bool | list | dict) for item in items):
-        raise BadJobFile(key.place, f"{name} needs a text in quotes or a number, as --{name} does.")
-    texts = [str(item) for item in items]
-    if any(character < " " for text in texts for character in text):
-        raise BadJobFile(key.place, f"{name} contains a control character. Write paths with / instead of \\.")
-    return texts
+        raise BadJobFile(key.place, str(error)) from None
+    return [] if value is None or (value is False and not option.negatable) else [(option, value)]
 
 
 def _path(text: str, key: JobKey) -> str:
-    """Expand `~` as a shell would, and accept the separators of Windows."""
+    """Accept the separators of Windows."""
     try:
-        return os.path.expanduser(on_this_machine(text).replace("\\", os.sep))
+        return with_home(on_this_machine(text).replace("\\", os.sep))
     except ValueError as error:
         raise BadJobFile(key.place, f"{error}.") from None

@@ -14,6 +14,7 @@ from mesh.engines.options import pack
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.files.sending import Progress, store_scene
 from mesh.jobs.submission import JobWish, Prepared, find_build, prepare, submitter
+from mesh.model.controls import NO_CONTROLS
 from mesh.model.ids import JobId
 from mesh.model.policy import FrameOrder
 
@@ -66,7 +67,8 @@ def submit_bake_jobs(
 def bake_request(request: SubmitRequest, engine: Engine[Any], bake: BakeJob) -> SubmitRequest:
     """Return the request for a bake of the scene in `request`, on the same nodes."""
     subject = "".join(letter for letter in bake.subject[:30] if letter.isprintable() and letter != "/")
-    terms = replace(request.terms, scout=0, frame_timeout=0.0, max_nodes=0)  # these are meant for the render
+    # The other controls are meant for the render.
+    terms = replace(request.terms, **NO_CONTROLS.as_terms() | {"start_at": request.terms.start_at})
     return replace(
         request,
         name=f"{request.name[:60]} bake {subject}".strip(),

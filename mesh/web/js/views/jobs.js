@@ -3,6 +3,7 @@
 import { jobActions } from "../actions/jobs.js";
 import { farm } from "../farm.js";
 import {
+  distinctName,
   framesText,
   isHidden,
   jobProgress,
@@ -58,7 +59,8 @@ export function open(signal) {
     {
       noun: "job",
       id: (job) => job.job,
-      text: (job) => `${job.name} ${job.short} ${job.submitter} ${job.engine} ${job.category} ${job.tags.join(" ")}`,
+      text: (job) =>
+        `${job.name} ${job.short} ${job.submitter} ${job.engine} ${job.category} ${[...job.tags, ...job.subject].join(" ")}`,
       state: (job) => (queueLabel(job) ? "waiting" : job.verdict),
       states: STATES.map((state) => [state, capitalised(state)]),
       facets: [
@@ -114,7 +116,7 @@ function drawName(job) {
     "a.subject",
     { href: href(`/jobs/${job.job}`) },
     h("div.poster", {}, src ? h("img", { src, alt: "", decoding: "async" }) : icon("jobs")),
-    twoLines(h("strong", {}, job.name), detail),
+    twoLines(h("strong", {}, distinctName(job)), detail),
   );
 }
 

@@ -3,6 +3,7 @@
 import { attention } from "../attention.js";
 import { farm } from "../farm.js";
 import {
+  distinctName,
   framesText,
   hasEnded,
   isHidden,
@@ -134,7 +135,7 @@ function drawJob(job) {
       h(
         "div",
         {},
-        h("div.row", {}, h("h3.grow.clip", {}, job.name), verdictBadge(job)),
+        h("div.row", {}, h("h3.grow.clip", {}, distinctName(job)), verdictBadge(job)),
         jobProgress(job),
         h(
           "div.row.muted",

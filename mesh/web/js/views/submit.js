@@ -36,6 +36,7 @@ class SubmitView {
   #bakes = false;
   #drawExports;
   #dragging = false;
+  #values = new FormData();
 
   /** @param {AbortSignal} signal */
   constructor(signal) {
@@ -67,6 +68,7 @@ class SubmitView {
     this.#upload?.stop.abort();
     if (this.#upload?.project && !this.#submitting.busy) discardProject(this.#upload.project);
     this.#upload = undefined;
+    this.#values = new FormData();
     this.#uploading = new FormRequest();
     this.#submitting = new FormRequest();
   }
@@ -192,10 +194,15 @@ class SubmitView {
       if (!busy) this.#bakes = event.submitter?.id === "bake";
       return project && this.#submitting.handler((values) => this.#submit(project, values))(event);
     };
+    /** @param {{currentTarget: HTMLFormElement, target: HTMLInputElement}} event */
+    const onchange = (event) => {
+      this.#values = new FormData(event.currentTarget);
+      if (event.target.name === "scene") this.#values.delete("scenes");
+    };
     const form = h(
       "form.stack",
-      { onsubmit },
-      drawFields(project),
+      { onsubmit, onchange },
+      drawFields(project, this.#values),
       this.#submitting.drawError(),
       h(
         "div.row",
@@ -218,7 +225,10 @@ function onlyScene(files) {
 }
 
 /** @param {Api.PlanSummary} plan */
-function submittedText({ jobs: [shot, movie] }) {
+function submittedText({ jobs }) {
+  const [shot, movie] = jobs;
+  const shots = jobs.filter((job) => job.kind === "render");
+  if (shots.length > 1) return `Submitted ${shots.length} jobs, from ${shot.name} to ${shots.at(-1)?.name}.`;
   return `Submitted ${shot.name} with ${count(shot.frames_total, "frame")}${movie ? ` and the movie ${movie.name}` : ""}.`;
 }
 
@@ -235,10 +245,14 @@ function drawSubmitted(plan) {
         "div.row",
         {},
         h("span.grow", {}, submittedText(plan)),
-        h("a.button", { href: href(`/jobs/${job}`) }, "Open the job"),
+        plan.jobs.filter((one) => one.kind === "render").length > 1
+          ? h("a.button", { href: href("/jobs") }, "Open the jobs")
+          : h("a.button", { href: href(`/jobs/${job}`) }, "Open the job"),
       ),
     ),
-    plan.notes.map((note) => !MACHINES_NOTE.test(note.text) && callout("warn", `Note: ${note.text}`)),
+    [...new Set(plan.notes.map((note) => note.text))].map(
+      (text) => !MACHINES_NOTE.test(text) && callout("warn", `Note: ${text}`),
+    ),
     status && drawMachines(status),
   );
 }

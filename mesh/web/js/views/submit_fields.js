@@ -4,8 +4,10 @@ import { controlFields, controlsOf } from "../actions/controls.js";
 import { checkField, choiceField, nameFields, textField, textOf, words } from "../actions/fields.js";
 import { PRESETS } from "../actions/movie.js";
 import { farm } from "../farm.js";
+import { ApiError } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { session } from "../session.js";
+import { batchFields, drawBatch, ticked } from "./submit_batch.js";
 
 const MISSING = "Render without missing files";
 const MIX = "Mix Blender builds, so that Macs, PCs and other patch releases share the frames";
@@ -27,18 +29,19 @@ const TEXT_USES = [
 /** @param {string[]} paths */
 const choices = (paths) => paths.map((path) => /** @type {[string, string]} */ ([path, path]));
 
-/** @param {Api.UploadedProject | undefined} project It is undefined until the upload is complete. */
-export function drawFields(project) {
+/**
+ * @param {Api.UploadedProject | undefined} project It is undefined until the upload is complete.
+ * @param {FormData} form The values at the last change.
+ */
+export function drawFields(project, form) {
   const { scenes = [], sounds = [], subtitles = [], archive = "" } = project ?? {};
   const mayBeBlender = !project || scenes.some(isBlend);
   const about = archive
     ? "This is the archive of a job. It is rendered with the files and settings that it holds."
     : "Leave a field empty to use what the file specifies.";
   const ofScene = [
-    textField("resolution", "Resolution", "Such as 1920x1080.", "", { pattern: "\\s*\\d+\\s*[xX×]\\s*\\d+\\s*" }),
+    textField("resolution", "Resolution", "Such as 1920x1080, 4k or 50%."),
     textField("samples", "Samples", "For each pixel.", "", { type: "number", min: 1 }),
-    textField("camera", "Camera", "Its name in the scene."),
-    textField("inner", "Scene", "If the file has several."),
     mayBeBlender && choiceField("reuse", "Reuse unchanged frames", REUSE),
   ];
   return [
@@ -53,6 +56,7 @@ export function drawFields(project) {
       textField("tags", "Machine tags", "Such as gpu, fast."),
       !archive && ofScene,
     ),
+    project && !archive && drawBatch(project, chosenScene(project, form), form),
     h(
       "div.fields",
       { key: "movie" },
@@ -131,11 +135,12 @@ export function jobSpec(project, form) {
     files: [scene],
     name: given("name"),
     frames: given("frames"),
-    resolution: given("resolution")?.split(/[xX×]/).map(Number),
+    resolution: given("resolution"),
+    ...batchFields(form),
     options: {
       ...sceneOptions(scene, form),
       samples: given("samples") && Number(given("samples")),
-      camera: given("camera"),
+      view_layers: form.has("layers") ? ticked(form, "layers") : undefined,
       reuse: isBlend(scene) && given("reuse") ? given("reuse") === "yes" : undefined,
     },
     ...terms(form),
@@ -158,11 +163,13 @@ export function jobSpec(project, form) {
  * @param {FormData} form
  */
 export function bakeRequest(project, form) {
+  const [scene, ...others] = ticked(form, "scenes");
+  if (others.length > 0) throw new ApiError("A bake takes one scene. Untick the others.", 400);
   return {
     project: project.id,
     scene: chosenScene(project, form),
     name: textOf(form, "name"),
-    options: sceneOptions(chosenScene(project, form), form),
+    options: { ...sceneOptions(chosenScene(project, form), form), scene },
     terms: terms(form),
     allow_missing: form.has("missing"),
     submitter: submitter(),
@@ -176,7 +183,6 @@ export function bakeRequest(project, form) {
 function sceneOptions(scene, form) {
   const addons = [...form.getAll("addon").map((path) => `${topOf(scene) || "./"}${path}`), ...form.getAll("offered")];
   return {
-    scene: textOf(form, "inner") || undefined,
     allow_scripts: form.has("scripts") || undefined,
     no_scripts: form.has("no-scripts") || undefined,
     addons: addons.length > 0 ? addons : undefined,
@@ -208,8 +214,8 @@ export function inWordsOfTheForm(message) {
   return nameFields(message, {
     name: "Job name",
     frames: "Frames",
-    camera: "Camera",
-    scene: "Scene",
+    camera: "Cameras",
+    scene: "Scenes",
     fps: "Frame rate",
   })
     .replace(/(Allow|Or allow) it for this job with --allow-scripts\./, scripts)

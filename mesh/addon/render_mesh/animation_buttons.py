@@ -1,0 +1,160 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The buttons Render Animation and Update."""
+
+import os
+from itertools import count
+
+import bpy
+
+from . import edits, encoder, session, ticks, widgets
+from .frames import output_pattern
+from .inbox import Request
+from .operators import Sender, file_name, layer_words, snapshot_words
+from .outputs import in_subfolder
+
+
+def job_name(scene):
+    return scene.render_mesh.job_name.strip() or file_name()
+
+
+def name_notes(scene, output):
+    """Yield the ways in which the names of the farm's files differ from those that Blender would write."""
+    render = scene.render
+    if render.is_movie_format:
+        return
+    cameras = {marker.camera for marker in scene.timeline_markers} - {None, scene.camera}
+    if cameras and "{camera_name" in render.filepath and "{camera_name" not in output:
+        yield "all frames are named after the current camera, although markers switch cameras"
+    if not render.frame_path(frame=1).endswith(render.file_extension):
+        yield f"the frames get the usual file extension: {os.path.basename(output)}{render.file_extension}"
+
+
+def _rival_words(rival, scene):
+    return f"{rival}, a job of another file or scene, has not finished writing to “{scene.render.filepath}”."
+
+
+def _new_output(scene):
+    """Return the output path with a subfolder that does not exist yet."""
+    name = bpy.path.clean_name(job_name(scene) + (f"_{scene.name}" if len(bpy.data.scenes) > 1 else ""))
+    paths = (
+        in_subfolder(scene.render.filepath, f"{name}_{number}" if number > 1 else name) for number in count(1)
+    )
+    return next(path for path in paths if not os.path.exists(os.path.dirname(bpy.path.abspath(path))))
+
+
+def _rival(scene):
+    """The jobs of ticked cameras and view layers have folders of their own."""
+    if ticks.ticked(scene, "cameras") or ticks.ticked(scene, "layers"):
+        return ""
+    return next(
+        filter(None, (session.session.rival(job_name(scene), each) for each in ticks.scenes(scene))), ""
+    )
+
+
+class AnimationSender(Sender):
+    updates = False
+    conflict: bpy.props.EnumProperty(
+        description="What to do if the unfinished job of another file or scene writes the same files",
+        items=(
+            ("ASK", "Ask", "Ask, or refuse if there is no dialog"),
+            (
+                "NEW_FOLDER",
+                "Use a New Folder",
+                "Change this scene's output path to a subfolder that is named after it",
+            ),
+            (
+                "REPLACE",
+                "Replace That Job",
+                "Take the files over. The other job is cancelled if it has no others",
+            ),
+        ),
+        options={"SKIP_SAVE"},
+    )
+    rival: bpy.props.StringProperty(options={"SKIP_SAVE", "HIDDEN"})
+
+    @classmethod
+    def poll(cls, context):
+        cls.poll_message_set("Wait until the movie encoder is downloaded")
+        return not (encoder.is_downloading() and context.scene.render.is_movie_format)
+
+    def has_question(self, scene):
+        if self.conflict == "ASK" and not ticks.words(scene) and (rival := _rival(scene)):
+            self.rival, self.conflict = rival, "NEW_FOLDER"
+        return bool(self.rival)
+
+    def draw(self, context):
+        if self.rival:
+            widgets.explain(self.layout, _rival_words(self.rival, context.scene), "QUESTION")
+            row = self.layout.row(align=True)
+            for choice in ("NEW_FOLDER", "REPLACE"):
+                row.prop_enum(self, "conflict", choice)
+            if self.conflict == "NEW_FOLDER":
+                widgets.explain(
+                    self.layout, f"The output path becomes {_new_output(context.scene)}", "FILE_FOLDER"
+                )
+        if self.start:
+            Sender.draw(self, context)
+
+    def prepare(self, scene):
+        if ticks.words(scene) and not os.path.exists(bpy.data.filepath):
+            raise RuntimeError("Save the file to render a batch")
+        # The other job may have finished while the dialog was open, and its frames are then worth keeping.
+        rival = self.rival or _rival(scene)
+        if rival and self.conflict == "ASK":
+            raise RuntimeError(f"{_rival_words(rival, scene)} Choose another output path, or cancel that job")
+        if rival and self.conflict == "NEW_FOLDER":
+            scene.render.filepath = _new_output(scene)
+
+    def send(self, scene, words, is_saved, start):
+        output = output_pattern(lambda frame: scene.render.frame_path(frame=frame))
+        request = Request(session.session.farm.installation)
+        try:
+            file_words = snapshot_words(request.create(), is_saved)
+            words += scene.render_mesh.animation_words(output)
+            if ticks.words(scene):
+                words = [*file_words, *self._batch_words(scene, words)]
+                return session.session.send_batch(job_name(scene), words, scene, request=request, **start)
+            words = [*file_words, *words, "--frames", scene.render_mesh.frame_set(), *layer_words(scene)]
+            sending = session.session.send_animation(
+                job_name(scene), words, output, scene, is_saved, request, self.updates, **start
+            )
+        except OSError:
+            request.remove()
+            raise
+        sending.notes.extend(name_notes(scene, output))
+        return sending
+
+    def _batch_words(self, scene, words):
+        """Each scene keeps its own frames and output path. `words` begin with the choice of the active scene."""
+        if ticks.ticked(scene, "scenes"):
+            words = words[2:]
+        elif not ticks.ticked(scene, "layers"):
+            words = words + layer_words(scene)
+        frames = ["--frames", scene.render_mesh.frame_set()] if scene.render_mesh.frames.strip() else []
+        may_replace = all(
+            each.render.is_movie_format or each.render.use_overwrite for each in ticks.scenes(scene)
+        )
+        existing = "--update" if self.updates else "--overwrite" if may_replace else "--skip-existing"
+        return [*words, *frames, *ticks.words(scene), "--scene-output", existing]
+
+
+class RENDER_MESH_OT_animation(AnimationSender, bpy.types.Operator):
+    """Render all frames on the farm, into the scene's output folder. You can keep working, close Blender or shut down"""
+
+    bl_idname = "render_mesh.animation"
+    bl_label = "Render Animation on the Farm"
+
+
+class RENDER_MESH_OT_update(AnimationSender, bpy.types.Operator):
+    """Render only the frames that are missing or were made from older files or settings. Frames that were edited are kept"""
+
+    bl_idname = "render_mesh.update"
+    bl_label = "Update Animation on the Farm"
+    updates = True
+
+    def is_unchanged(self, scene):
+        """Saving would change the file's bytes, and make every frame stale."""
+        return edits.is_unmodified(scene)
+
+
+register, unregister = bpy.utils.register_classes_factory((RENDER_MESH_OT_animation, RENDER_MESH_OT_update))

@@ -1,0 +1,67 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The scenes, cameras and view layers that are ticked for a batch.
+
+They are kept on this computer. If the .blend had them, a tick would change the file and make every frame stale.
+"""
+
+import hashlib
+import json
+import os
+from contextlib import suppress
+from functools import lru_cache
+
+import bpy
+
+KINDS = {"scenes": "Scenes", "cameras": "Cameras", "layers": "View Layers"}
+
+
+def _file() -> str:
+    name = hashlib.sha256(os.fsencode(bpy.data.filepath)).hexdigest()
+    return os.path.join(bpy.utils.user_resource("CONFIG"), "render_mesh", f"{name}.ticks")
+
+
+@lru_cache(maxsize=1)
+def _stored(path: str) -> frozenset:
+    """Pairs of a kind and a name."""
+    with suppress(OSError, ValueError, TypeError), open(path, encoding="ascii") as file:
+        return frozenset((kind, name) for kind, name in json.load(file))
+    return frozenset()
+
+
+def scenes(active: bpy.types.Scene) -> list[bpy.types.Scene]:
+    return [bpy.data.scenes[name] for name in ticked(active, "scenes")] or [active]
+
+
+def offered(active: bpy.types.Scene, kind: str) -> list[str]:
+    if kind == "scenes":
+        things = bpy.data.scenes
+    elif kind == "cameras":
+        things = (thing for scene in scenes(active) for thing in scene.objects if thing.type == "CAMERA")
+    else:
+        things = (layer for scene in scenes(active) for layer in scene.view_layers)
+    return sorted({thing.name for thing in things})
+
+
+def ticked(active: bpy.types.Scene, kind: str) -> list[str]:
+    names = {name for other, name in _stored(_file()) if other == kind}
+    return [name for name in offered(active, kind) if name in names] if names else []
+
+
+def toggle(kind: str, names: list[str]) -> None:
+    """Tick these, or untick them if all are ticked. Raises OSError."""
+    before, pairs = _stored(_file()), {(kind, name) for name in names}
+    os.makedirs(os.path.dirname(_file()), exist_ok=True)
+    with open(_file(), "w", encoding="ascii") as file:
+        json.dump(list(before - pairs if pairs <= before else before | pairs), file)
+    _stored.cache_clear()
+
+
+def words(active: bpy.types.Scene) -> list[str]:
+    """The arguments of `mesh submit`. There are none if nothing is ticked. A comma marks `all` as a name."""
+    lists = [
+        f"--{kind}={'all,' if name == 'all' else name}"
+        for kind in ("scenes", "cameras")
+        for name in ticked(active, kind)
+    ]
+    layers = [f"--view-layer={name}" for name in ticked(active, "layers")]
+    return [*lists, *layers, "--each-view-layer"] if layers else lists

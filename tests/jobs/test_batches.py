@@ -1,0 +1,154 @@
+"""A batch becomes one ordinary request for each combination, with a name and files of its own."""
+
+import pytest
+
+from mesh.engines.contract import SceneContents
+from mesh.engines.registry import engine
+from mesh.errors import MeshError
+from mesh.jobs.planning.batches import batch_members
+from mesh.jobs.spec.json_specs import spec_from_json
+from mesh.jobs.spec.options import engine_options
+
+BLENDER = engine("blender")
+FILE = (
+    SceneContents("Day", True, ("Close", "Close, left", "Wide"), "Wide", ("Fg", "Bg", "Off"), ("Fg", "Bg")),
+    SceneContents(
+        "Night", False, ("Wide", "all"), "all", ("Fg",), ("Fg",), shares_output=True, shares_folder=True
+    ),
+    SceneContents("Props", needs_camera=True),
+    SceneContents("Edit", shares_folder=True),
+)
+
+
+@pytest.fixture
+def expand(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for name in ("shot.blend", "other.blend"):
+        (tmp_path / name).touch()
+
+    def expand(outline=FILE, **keys):
+        spec = spec_from_json({"file": "shot.blend", **keys})
+        members = batch_members(spec, BLENDER, spec.scenes, lambda _file: outline, expand.notes.append)
+        return {target.name: member for member, target in members}
+
+    expand.notes = []
+    return expand
+
+
+def with_cameras(*names, layers=()):
+    return (SceneContents("Day", True, names, layers=layers, own_layers=layers),)
+
+
+@pytest.mark.parametrize(
+    ("keys", "names"),
+    [
+        ({"cameras": "all"}, "shot-Close shot-Close_left shot-Wide"),
+        ({"cameras": "Wide, Close, left,Close,Wide"}, "shot-Wide shot-Close_left shot-Close"),
+        ({"cameras": ["Close, left", "Wide"], "name": "v2"}, "v2-Close_left v2-Wide"),
+        ({"cameras": "all,", "scene": "Night"}, "shot-Night-all"),
+        ({"scenes": "all"}, "shot-Day shot-Night shot-Edit"),
+        ({"scenes": "Night,Day", "cameras": "Wide,Close"}, "shot-Night-Wide shot-Day-Wide shot-Day-Close"),
+        ({"each_view_layer": True, "cameras": "Wide"}, "shot-Wide-Fg shot-Wide-Bg"),
+        ({"each_view_layer": True, "view_layer": ["Off", "Fg"]}, "shot-Off shot-Fg"),
+        ({"file": ["shot.blend", "other.blend"], "cameras": "Wide"}, "shot-Wide other-Wide"),
+    ],
+)
+def test_the_jobs_of_a_batch(expand, keys, names):
+    assert list(expand(**keys)) == names.split()
+
+
+def test_each_job_is_an_ordinary_request(expand):
+    spec = expand(scenes="Day", cameras="all", each_view_layer=True, options={"view-layer": ["Fg", "Bg"]})[
+        "shot-Day-Close_left-Bg"
+    ]
+    options = engine_options(BLENDER, spec)
+    assert (spec.is_batch, options.scene, options.camera, options.view_layers) == (
+        False,
+        "Day",
+        "Close, left",
+        ("Bg",),
+    )
+
+
+def test_a_scene_that_is_left_out_is_named(expand):
+    expand(scenes="all", cameras="Close")
+    assert [note.text for note in expand.notes] == [
+        "the scene 'Night' of shot.blend is left out, because it has none of the chosen cameras",
+        "the scene 'Props' of shot.blend is left out, because it has no camera to render",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("output", "filled", "subfolder"),
+    [
+        ("out", "out", "shot-Wide"),
+        ("out/{camera}", "out/Wide", None),
+        ("{scene}/{layer}/{camera}.####", "Day/Fg+Bg/Wide.####", "shot-Wide"),
+        ("{camera}/f.####", "Wide/f.####", None),
+    ],
+)
+def test_file_output_nodes_get_a_subfolder_if_the_jobs_share_a_folder(expand, output, filled, subfolder):
+    for cameras in ("all", "Wide"):
+        spec = expand(cameras=cameras, output=output)["shot-Wide"]
+        assert (spec.output, spec.options.get("file_output_folder")) == (filled, subfolder)
+
+
+def test_scenes_keep_their_own_output_paths_unless_they_share_one(expand):
+    specs = [
+        *expand(scenes="all", scene_output=True).values(),
+        *expand(cameras="Wide", scene_output=True).values(),
+    ]
+    assert [(spec.own_folder, spec.options.get("file_output_folder")) for spec in specs] == [
+        (False, None),
+        (True, None),
+        (False, "shot-Edit"),
+        (True, None),
+    ]
+
+
+def test_movies_and_packages_get_the_names_that_they_lack(expand):
+    spec = expand(cameras="Wide", each_view_layer=True, movie="{layer}/cut.mp4", dcp="dcp/")["shot-Wide-Fg"]
+    assert (spec.movie, spec.dcp) == ("Fg/cut-Wide.mp4", "dcp-Wide-Fg")
+
+
+def test_odd_names_stay_apart_and_inside_the_folder(expand):
+    names = ("cam", "Cam", "a b", "a/b", "..", "../..", "#", "x.png", "{layer}", "カ" * 80, "カ" * 81)
+    jobs = expand(with_cameras(*names), cameras="all", output="out/{camera}", name="n" * 90)
+    folders = {spec.output.removeprefix("out/").rstrip("/").lower() for spec in jobs.values()}
+    assert len(folders) == len(jobs) == len(names)
+    assert all(len(name.encode()) <= 100 for name in jobs)
+    assert not any(set(folder) & set("/#{") or folder in ("", "..") for folder in folders)
+
+
+@pytest.mark.parametrize(
+    ("keys", "words"),
+    [
+        ({"cameras": "Wide,Top"}, "no camera named 'Top'. Available: 'Close', 'Close, left', 'Wide'"),
+        ({"cameras": ""}, "no camera named ''"),
+        ({"scenes": "Dusk"}, "no scene named 'Dusk'"),
+        ({"scenes": "Props"}, "'Props' of shot.blend has no camera"),
+        ({"scenes": "Day,Night", "cameras": "Close"}, "'Night' of shot.blend has none of the chosen cameras"),
+        ({"cameras": "all", "camera": "Wide"}, "cannot be used together"),
+        ({"cameras": "all", "output": "{scene}.####"}, "would both write Day.####.*add {camera}"),
+        ({"cameras": "all", "output": "out/{cam}"}, "no placeholder {cam}"),
+        ({"cameras": "all", "file": "job.zip"}, "holds one job"),
+        ({"cameras": "all", "file": "later.blend"}, "does not exist"),
+        ({"cameras": "all", "outline": ()}, "Write a job file"),
+        (
+            {
+                "cameras": "all",
+                "each_view_layer": True,
+                "outline": with_cameras("a", "a-b", layers=("b-c", "c")),
+            },
+            "two jobs the name shot-a-b-c",
+        ),
+        ({"cameras": "all", "outline": with_cameras(*map(str, range(1001)))}, "1,001 jobs"),
+    ],
+)
+def test_refusals(expand, keys, words):
+    with pytest.raises(MeshError, match=words):
+        expand(**keys)
+
+
+def test_a_thousand_jobs_are_allowed(expand):
+    assert len(expand(with_cameras(*map(str, range(1000))), cameras="all")) == 1000
