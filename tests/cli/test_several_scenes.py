@@ -154,7 +154,7 @@ def test_a_repeated_option_warns_and_its_proposal_renders_both(mesh, node, camer
 
 
 def test_a_percentage_scales_each_job_and_the_tilde_is_the_home_folder(mesh, node, cameras, monkeypatch):
-    monkeypatch.setenv("HOME", str(Path("renders").absolute()))
+    monkeypatch.setenv("HOME", str(Path("../user/ada").resolve()))
     mesh("submit", "set.gltf", "--cameras=all", "--resolution=10%", "--output=~/{camera}.png", "--detach")
     outputs = [request.terms.destination.output for request in node.requests]
     assert outputs == [str(Path.home() / name) for name in ("Wide.png", "Close.png")]

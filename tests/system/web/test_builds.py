@@ -265,7 +265,6 @@ def test_the_ticked_scenes_cameras_and_layers_become_jobs(farm, pages):
         page.get_by_label(name, exact=True).check()
     page.get_by_role("group", name="View layers").get_by_role("button", name="All").click()
     check_accessibility(page)
-    page.screenshot(path="/tmp/p1.png", full_page=True)
     page.get_by_role("button", name="Submit job").click()
     expect(page.locator("main")).to_contain_text("Submitted 2 jobs")
 
@@ -283,5 +282,4 @@ def test_every_view_tells_jobs_of_one_name_apart(farm, pages):
     for words in ("camera Wide", "camera Close, 7 samples"):
         expect(page.locator("main")).to_contain_text(f"twin ({words})")
         assert f"): {words}" in mesh(farm, "jobs")
-    page.screenshot(path="/tmp/p2.png", full_page=True)
     assert "shot.blend, camera Close" in mesh(farm, "show", farm.client.jobs()[0].job)

@@ -10,7 +10,7 @@ from __future__ import annotations
 import linecache
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -18,7 +18,7 @@ from typing import Any
 import bpy
 
 from .addons import is_in_profile
-from .datablocks import strips
+from .datablocks import reachable, strips
 from .overrides import curves
 from .volumes import WINDOWS, translated
 
@@ -124,9 +124,9 @@ def node_places(scene: Any) -> Iterator[tuple[Any, str, str]]:
 def node_files(scene: Any, folder: str) -> list[str]:
     """What the scene's own nodes write of every frame once it is redirected to `folder`, by the names below the user's and with
     hashes for the frame's number. Those that cannot be foreseen are left out."""
-    found = []
+    found, doubtful = [], _fed_by_empty_layers(scene)
     for node in () if scene.render.use_multiview else compositing_nodes(scene):
-        for path, form in files_of(node) if node.type == "OUTPUT_FILE" else ():
+        for path, form in files_of(node, doubtful) if node.type == "OUTPUT_FILE" else ():
             padded = path if "#" in os.path.basename(path) else path + "####"
             name = os.path.relpath(padded, os.path.join(folder, _NODES)).replace(os.sep, "/")
             if form.file_format in _ENDINGS and _FORESEEN.fullmatch(name):
@@ -134,9 +134,27 @@ def node_files(scene: Any, folder: str) -> list[str]:
     return found
 
 
-def files_of(node: Any) -> Iterator[tuple[str, Any]]:
+def _fed_by_empty_layers(scene: Any) -> set[Any]:
+    """Return the input sockets that depend on a view layer that is not rendered. Blender may write no file for those."""
+    nodes = list(compositing_nodes(scene))
+    layers = {
+        node: (node.scene or scene).view_layers.get(node.layer) for node in nodes if node.type == "R_LAYERS"
+    }
+    if not (empty := [node for node, layer in layers.items() if not (layer and layer.use)]):
+        return set()
+    links = [link for tree in {node.id_data for node in nodes} for link in tree.links]
+    readers: dict[Any, list[Any]] = {}
+    for link in links:
+        readers.setdefault(link.from_node, []).append(link.to_node)
+    fed = reachable([*empty, *(node for node in nodes if node.type in ("GROUP", "GROUP_INPUT"))], readers)
+    return {link.to_socket for link in links if link.from_node in fed}
+
+
+def files_of(node: Any, left_out: Container[Any] = ()) -> Iterator[tuple[str, Any]]:
     """The path of each, without number and ending, and its format."""
-    linked = [place for place, socket in enumerate(node.inputs) if socket.is_linked]
+    linked = [
+        place for place, socket in enumerate(node.inputs) if socket.is_linked and socket not in left_out
+    ]
     if node.format.file_format == "OPEN_EXR_MULTILAYER":
         path = os.path.join(node.directory, node.file_name) if hasattr(node, "directory") else node.base_path
         yield from [(path, node.format)] if linked else ()
