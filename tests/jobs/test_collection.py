@@ -5,6 +5,7 @@ from __future__ import annotations
 import errno
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
+from itertools import islice
 from pathlib import Path
 
 import pytest
@@ -29,6 +30,7 @@ from mesh.jobs.results.outputs import (
     parse_output,
     work_folder,
 )
+from mesh.jobs.results.polling import Poller
 from mesh.jobs.results.reader import PayloadsLost, cover
 from mesh.model.ids import Digest, JobId
 from mesh.model.status import JobState
@@ -97,6 +99,25 @@ def test_frames_are_written_as_exr_and_png_under_the_job_s_name(bench: Bench) ->
     last = updates[-1]
     assert isinstance(last, Looked)
     assert (last.written, last.job.state) == (3, JobState.DONE)
+
+
+def test_a_queued_job_is_asked_for_results_only_once_it_has_new_ones(bench, monkeypatch):
+    job, asked = bench.submit((1,)), []
+    page = bench.client.results(job, 0)
+    queued = replace(page.status, state=JobState.WAITING, buckets_done=0)
+    monkeypatch.setattr(
+        Client, "results", lambda *_, **__: asked.append(job) or replace(page, status=queued, entries=())
+    )
+    poller, pattern = Poller(bench.client), parse_output(str(bench.folder), "shot", (), 1)
+    steps = Collector(bench.client, bench.writer, job, (1,), pattern, bench.folder).steps(poller)
+
+    poller.queued = {job: queued}
+    next(steps)
+    asked.clear()
+    assert (len(list(islice(steps, 19))), asked) == (19, [])
+    poller.queued = {job: replace(queued, buckets_done=1)}
+    next(steps)
+    assert asked == [job]
 
 
 def test_a_frame_that_takes_long_to_write_is_announced(bench: Bench, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -194,6 +194,7 @@ def panel():
         "lines": addon_layout.panel().labels,
         "has_node": session.farm.status is not None if session.farm.looked else None,
         "is_submitting": any(not (sending.job or sending.is_over) for sending in session.sent),
+        "is_asking": session.is_waiting_for(object),
         "is_following": not (is_idle() and all(sending.is_over for sending in session.sent)),
     }
 

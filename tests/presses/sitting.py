@@ -328,14 +328,13 @@ class Sitting:
         self._await_submissions()
 
     def _first(self):
-        def queued():
-            return [job.job for job in self._jobs() if job.queue and job.queue.place > 1]
-
-        self._await_submissions()
-        for job in queued()[:1]:
-            self._ask("press", "act", {"job": job, "action": "first"})
-            _until("the job to move to the front", lambda: job not in queued())  # noqa: B023 - it is used at once
-            self._desk.counts["moves"] += 1
+        if job := self._job_in("waiting"):
+            self._ask("select_job", job.job)
+            button = ["TRIA_UP_BAR", "Move to Front"]
+            if self._is_busy and len([job for job in self._newest_jobs() if job.state == "waiting"]) > 1:
+                _until("the button Move to Front", lambda: button in self._ask("panel")["lines"])
+            self._ask("press", "act", {"job": job.job, "action": "first"})
+            _until("the node to answer", lambda: not self._ask("panel")["is_asking"])
 
     def _replace(self):
         """Render Animation, with the answer that another file's job may be replaced."""

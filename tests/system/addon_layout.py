@@ -19,6 +19,9 @@ class Layout:
 
     column = box = split = row
 
+    def separator(self, **_options):
+        pass
+
     def label(self, text, icon="NONE", **_):
         assert icon in _ICONS, icon
         self.lines += [text] if text else []

@@ -2,6 +2,7 @@
 
 import pytest
 
+from mesh.control.client import Client
 from tests.presses.actions import sequence
 from tests.presses.sitting import Violation, running_desk
 from tests.support.soak import few, soak_repeats
@@ -39,7 +40,10 @@ def test_a_batch_and_another_file_are_queued_and_an_update_finds_them_current(de
     desk.perform("busy tick=all animation add=garden first busy wait update wait update".split())  # noqa: SIM905
 
     counted = desk.counts - before
-    assert (counted["animations"], counted["moves"], counted["idle updates"]) == (7, 1, 1)
+    assert (counted["animations"], counted["idle updates"]) == (7, 1)
+    with Client.connect(desk.paths) as client:
+        ends = sorted((job.ended_ms, job.name) for job in client.jobs() if job.frames_done)
+    assert [name for _, name in ends] == ["garden", "kitchen-turned", "kitchen-upright"]
 
 
 @soak_repeats("test_a_generated_sequence_follows_the_rules")

@@ -28,12 +28,12 @@ def nodes(tmp_path_factory):
     folder = tmp_path_factory.mktemp("mixed")
     for name in ("old", "new"):
         (folder / name).mkdir()
-        (folder / name / "mesh.toml").write_text(TEMPLATE)
+        (folder / name / "mesh.toml").write_text(("frames_at_once = 2\n" if name == "new" else "") + TEMPLATE)
     with ExitStack() as stack:
         old = start_node("old", folder / "old", "--create", *LOOPBACK, python=install_previous())
         stack.callback(old.end)
         old.connect().close()
-        new = start_node("new", folder / "new", *LOOPBACK, code=does(old, "invite").strip())
+        new = start_node("new", folder / "new", *LOOPBACK, "--threads=2", code=does(old, "invite").strip())
         stack.callback(new.end)
         for node in (old, new):
             wait_for_members(node, 2)
@@ -121,3 +121,30 @@ def test_a_job_that_was_overwritten_before_the_upgrade_is_replaced(nodes, tmp_pa
         client = stack.enter_context(upgraded.connect())
         assert [client.job(name).status.verdict for name in ("first", "second")] == ["replaced", "current"]
     assert colour_of(tmp_path / "out/1.png") == BLUE
+
+
+def test_the_old_node_shares_a_queue_with_one_that_renders_two_frames_at_once(nodes, tmp_path):
+    scenes = [tmp_path / f"{name}.sh" for name in ("first", "second")]
+    for scene, colour in zip(scenes, (RED, BLUE), strict=True):
+        save_scene(scene, colour)
+        scene.write_text(f"sleep 1\n{scene.read_text()}")
+
+    does(
+        nodes["new"],
+        "submit",
+        *scenes,
+        "--template=paint",
+        "--resolution=8x8",
+        "--frames=1-6",
+        "--in-order",
+        "-o",
+        tmp_path / "out",
+    )
+
+    assert [colour_of(file) for file in sorted((tmp_path / "out").iterdir())] == [RED] * 6 + [BLUE] * 6
+    with nodes["old"].connect() as client:
+        wait_for(client, lambda _: all(client.job(scene.stem).status.frames_done == 6 for scene in scenes))
+        assert {share.name for scene in scenes for share in client.job(scene.stem).status.shares} == {
+            "old",
+            "new",
+        }

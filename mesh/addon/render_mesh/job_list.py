@@ -141,6 +141,20 @@ def _can_continue(job: dict) -> bool:
     return "ceded" in delivery and not _parts(job) and bool(frames_due(job, delivery))
 
 
+def _may_be_behind(job: dict) -> bool:
+    """A job has no place in a queue while it cannot start, for example before its start time."""
+    if job.get("queue"):
+        return job["queue"]["place"] > 1
+    unfinished = [
+        other
+        for other in _jobs()
+        if other["state"] in ("waiting", "running")
+        and other.get("submitter_node")
+        and not other.get("part_of")
+    ]
+    return "queue" in job and job["state"] == "waiting" and job in unfinished and len(unfinished) > 1
+
+
 class RENDER_PT_mesh_jobs(SubPanel, bpy.types.Panel):
     bl_label = "Jobs"
     bl_order = 2
@@ -210,7 +224,7 @@ def _draw_buttons(layout, job: dict) -> None:
     elif _can_continue(job):
         label = "Render All Frames Again" if _parts(job) else RENDER_MESH_OT_remaining.bl_label
         row.operator("render_mesh.remaining", text=label, icon="PLAY").job = job["job"]
-    if job.get("queue") and job["queue"]["place"] > 1:
+    if _may_be_behind(job):
         button = layout.operator("render_mesh.act", text="Move to Front", icon="TRIA_UP_BAR")
         button.job, button.action = job["job"], "first"
 

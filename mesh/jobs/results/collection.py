@@ -210,6 +210,14 @@ class Collector:
             if ended and time.monotonic() - fruitful > self.patience:
                 raise self._give_up(page.status)
             yield Pause(MIN_PAUSE if self.outstanding.coming else MAX_PAUSE)
+            # A command may follow a thousand jobs, and asking for the results of each would keep the node busy.
+            while (
+                (job := poller.queued.get(self.job))
+                and job.buckets_done == page.status.buckets_done
+                and not self.has_ready
+            ):
+                yield Looked(job, poller.snapshot, self.written)
+                yield Pause(MAX_PAUSE)
 
     def poll(self) -> ResultPage:
         """Reads the next page of results. It has no entries once all are known."""

@@ -8,6 +8,7 @@ from typing import TypeVar
 
 from mesh.api.client import ApiClient
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.status import JobStatus
 
 T = TypeVar("T")
 
@@ -30,6 +31,8 @@ class Poller:
     def __init__(self, client: ApiClient) -> None:
         self._client = client
         self.snapshot = client.status()
+        self.queued: dict[str, JobStatus] = {}
+        """The jobs that waited for nothing but their turn at the last poll."""
         self._began = self._polled = time.monotonic()
 
     def run(self, steps: Iterable[T | Pause]) -> Iterator[T]:
@@ -43,8 +46,12 @@ class Poller:
     def wait(self, seconds: float) -> None:
         if seconds:
             self.snapshot = self._client.wait_status(self.snapshot.revision, seconds)
+            self.queued = {job.job: job for job in self.snapshot.jobs if job.is_queued}
             # Each poll takes time from a machine that renders, and after a long wait half a second does not matter.
             shortest = max(MIN_PAUSE, _PAUSE_PER_JOB * len(self.snapshot.jobs))
-            pause = min(shortest + (self._polled - self._began) / 25, MAX_PAUSE / 2)
+            longest = MAX_PAUSE / 2 + min(
+                _PAUSE_PER_JOB * len(self.queued), (self._polled - self._began) / 25
+            )
+            pause = min(shortest + (self._polled - self._began) / 25, longest)
             time.sleep(max(0.0, pause - (time.monotonic() - self._polled)))
         self._polled = time.monotonic()

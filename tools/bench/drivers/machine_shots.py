@@ -12,7 +12,7 @@ SIZES = {
     "tracing": (480, 270, 16),
     "set": (320, 180, 4),
     "modifiers": (320, 180, 2),
-    "cameras": (640, 360, 16),
+    "cameras": (640, 360, 8),
 }
 """Width, height and samples. The other kinds are HD at one sample."""
 
