@@ -107,8 +107,8 @@ class Feature(IntEnum):
     """The node knows the templates that come with mesh, and the first and last frame of a template's animation."""
     QUEUES = 1 << 44
     """The node renders the jobs of a queue in their order (docs/design/queues.md). No job needs this."""
-    FILE_OUTPUT_FOLDER = 1 << 45
-    """The node can put the files of Blender's File Output nodes into a folder of their job."""
+    BATCHES = 1 << 45
+    """The node knows Blender's options `file_output_folder` and `composite_layer`."""
 
 
 SUPPORTED: int = sum(Feature)

@@ -101,6 +101,6 @@ class SceneContents:
     shares_output: bool = False
     """Another scene of the file has the same `Plan.output`."""
     shares_folder: bool = False
-    """Another scene's is in the same folder."""
+    """It names further files itself, and another scene's output is in the same folder."""
     size: tuple[int, int] | None = None
     """Its resolution at 100 %, if it has a percentage of its own."""

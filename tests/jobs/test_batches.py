@@ -42,15 +42,17 @@ def with_cameras(*names, layers=()):
 @pytest.mark.parametrize(
     ("keys", "names"),
     [
-        ({"cameras": "all"}, "shot-Close shot-Close_left shot-Wide"),
-        ({"cameras": "Wide, Close, left,Close,Wide"}, "shot-Wide shot-Close_left shot-Close"),
-        ({"cameras": ["Close, left", "Wide"], "name": "v2"}, "v2-Close_left v2-Wide"),
+        ({"cameras": "all"}, "shot-Day-Close shot-Day-Close_left shot-Day-Wide"),
+        ({"cameras": "Wide, Close, left,Close,Wide"}, "shot-Day-Wide shot-Day-Close_left shot-Day-Close"),
+        ({"cameras": ["Close, left", "Wide"], "name": "v2"}, "v2-Day-Close_left v2-Day-Wide"),
         ({"cameras": "all,", "scene": "Night"}, "shot-Night-all"),
+        ({"scenes": "all", "cameras": "all", "outline": with_cameras("Top")}, "shot-Top"),
+        ({"scenes": "all", "camera": "Close"}, "shot-Day shot-Edit"),
         ({"scenes": "all"}, "shot-Day shot-Night shot-Edit"),
         ({"scenes": "Night,Day", "cameras": "Wide,Close"}, "shot-Night-Wide shot-Day-Wide shot-Day-Close"),
-        ({"each_view_layer": True, "cameras": "Wide"}, "shot-Wide-Fg shot-Wide-Bg"),
-        ({"each_view_layer": True, "view_layer": ["Off", "Fg"]}, "shot-Off shot-Fg"),
-        ({"file": ["shot.blend", "other.blend"], "cameras": "Wide"}, "shot-Wide other-Wide"),
+        ({"each_view_layer": True, "cameras": "Wide"}, "shot-Day-Wide-Fg shot-Day-Wide-Bg"),
+        ({"each_view_layer": True, "view_layer": ["Off", "Fg"]}, "shot-Day-Off shot-Day-Fg"),
+        ({"file": ["shot.blend", "other.blend"], "cameras": "Wide"}, "shot-Day-Wide other-Day-Wide"),
     ],
 )
 def test_the_jobs_of_a_batch(expand, keys, names):
@@ -81,15 +83,15 @@ def test_a_scene_that_is_left_out_is_named(expand):
 @pytest.mark.parametrize(
     ("output", "filled", "subfolder"),
     [
-        ("out", "out", "shot-Wide"),
+        ("out", "out", "shot-Day-Wide"),
         ("out/{camera}", "out/Wide", None),
-        ("{scene}/{layer}/{camera}.####", "Day/Fg+Bg/Wide.####", "shot-Wide"),
+        ("{scene}/{layer}/{camera}.####", "Day/Fg+Bg/Wide.####", "shot-Day-Wide"),
         ("{camera}/f.####", "Wide/f.####", None),
     ],
 )
 def test_file_output_nodes_get_a_subfolder_if_the_jobs_share_a_folder(expand, output, filled, subfolder):
     for cameras in ("all", "Wide"):
-        spec = expand(cameras=cameras, output=output)["shot-Wide"]
+        spec = expand(cameras=cameras, output=output)["shot-Day-Wide"]
         assert (spec.output, spec.options.get("file_output_folder")) == (filled, subfolder)
 
 
@@ -107,8 +109,17 @@ def test_scenes_keep_their_own_output_paths_unless_they_share_one(expand):
 
 
 def test_movies_and_packages_get_the_names_that_they_lack(expand):
-    spec = expand(cameras="Wide", each_view_layer=True, movie="{layer}/cut.mp4", dcp="dcp/")["shot-Wide-Fg"]
+    spec = expand(cameras="Wide", each_view_layer=True, movie="{layer}/cut.mp4", dcp="dcp/")[
+        "shot-Day-Wide-Fg"
+    ]
     assert (spec.movie, spec.dcp) == ("Fg/cut-Wide.mp4", "dcp-Wide-Fg")
+
+
+def test_several_files_share_no_movie_and_no_file_output(expand):
+    spec = expand(file=["shot.blend", "other.blend"], cameras="Wide", output="{camera}", movie="cut.mp4")[
+        "other-Day-Wide"
+    ]
+    assert (spec.movie, spec.options["file_output_folder"]) == ("cut-other-Wide.mp4", "other-Day-Wide")
 
 
 def test_odd_names_stay_apart_and_inside_the_folder(expand):

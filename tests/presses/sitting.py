@@ -321,11 +321,13 @@ class Sitting:
         """Add Other Files, with Overwrite. The file is read when its turn comes, so nothing may save it until then."""
         self._start()
         settings = self._desk.reference.settings_of(self._path(name))
-        self._replaced |= {press.blend for _, press in self._animations} - {name}
-        if self._ask("add_file", self._path(name)) == "FINISHED":
-            self._record(Shot.of(settings, self._texture), rules.Press(name, {}, EDITS["frame"]))
+        self._ask("add_file", self._path(name))
         self._rendered.clear()
         self._await_submissions()
+        if "a job of another file" in "".join(self._jobs()[0].failures):
+            self._desk.counts["refusals"] += 1
+        else:
+            self._record(Shot.of(settings, self._texture), rules.Press(name, {}, EDITS["frame"]))
 
     def _first(self):
         if job := self._job_in("waiting"):

@@ -34,6 +34,14 @@ def test_a_generated_sequence_follows_the_rules(desk, seed):
     assert {"animations", "windows", "verdicts"} <= (desk.counts - before).keys()
 
 
+def test_an_added_file_does_not_take_the_output_of_an_unfinished_job(desk):
+    before = desk.counts["refusals"]
+
+    desk.perform(["busy", "show_while=off", "animation", "add=garden"])
+
+    assert desk.counts["refusals"] == before + 1
+
+
 def test_a_batch_and_another_file_are_queued_and_an_update_finds_them_current(desk):
     before = desk.counts.copy()
 

@@ -116,7 +116,7 @@ class Animation(Sending):
             self.folder = os.path.dirname(self._words[self._words.index("--output") + 1])
         self.notes.append(
             f"all frames already exist. Press “{UPDATE}” to bring them up to date, "
-            "or Output > Overwrite to render them all again"
+            "or enable Output > Overwrite to render them all again"
         )
 
     def _add_note(self, text):

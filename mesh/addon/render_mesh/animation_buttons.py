@@ -43,12 +43,17 @@ def _new_output(scene):
 
 
 def _rival(scene):
-    """The jobs of ticked cameras and view layers have folders of their own."""
-    if ticks.ticked(scene, "cameras") or ticks.ticked(scene, "layers"):
-        return ""
-    return next(
-        filter(None, (session.session.rival(job_name(scene), each) for each in ticks.scenes(scene))), ""
-    )
+    """Only the node knows the files of a batch, and refuses it if another file's job is writing them."""
+    return "" if ticks.words(scene) else session.session.rival(job_name(scene), scene)
+
+
+def _keeping_frames(scene):
+    """The names of the chosen scenes that have Overwrite off. Blender always replaces a movie."""
+    return [
+        each.name
+        for each in ticks.scenes(scene)
+        if not (each.render.is_movie_format or each.render.use_overwrite)
+    ]
 
 
 class AnimationSender(Sender):
@@ -78,7 +83,7 @@ class AnimationSender(Sender):
         return not (encoder.is_downloading() and context.scene.render.is_movie_format)
 
     def has_question(self, scene):
-        if self.conflict == "ASK" and not ticks.words(scene) and (rival := _rival(scene)):
+        if self.conflict == "ASK" and (rival := _rival(scene)):
             self.rival, self.conflict = rival, "NEW_FOLDER"
         return bool(self.rival)
 
@@ -98,6 +103,10 @@ class AnimationSender(Sender):
     def prepare(self, scene):
         if ticks.words(scene) and not os.path.exists(bpy.data.filepath):
             raise RuntimeError("Save the file to render a batch")
+        if not self.updates and 0 < len(keeping := _keeping_frames(scene)) < len(ticks.scenes(scene)):
+            raise RuntimeError(
+                f"Output > Overwrite is off in “{keeping[0]}” and on in another ticked scene. Make them equal, or press Update"
+            )
         # The other job may have finished while the dialog was open, and its frames are then worth keeping.
         rival = self.rival or _rival(scene)
         if rival and self.conflict == "ASK":
@@ -131,10 +140,9 @@ class AnimationSender(Sender):
         elif not ticks.ticked(scene, "layers"):
             words = words + layer_words(scene)
         frames = ["--frames", scene.render_mesh.frame_set()] if scene.render_mesh.frames.strip() else []
-        may_replace = all(
-            each.render.is_movie_format or each.render.use_overwrite for each in ticks.scenes(scene)
+        existing = (
+            "--update" if self.updates else "--skip-existing" if _keeping_frames(scene) else "--overwrite"
         )
-        existing = "--update" if self.updates else "--overwrite" if may_replace else "--skip-existing"
         return [*words, *frames, *ticks.words(scene), "--scene-output", existing]
 
 

@@ -119,7 +119,12 @@ class Blender(Engine[Options]):
         return outline(wish)
 
     def batch_options(self, camera: str, layer: str, folder: str) -> dict[str, Any]:
-        chosen = {"camera": camera, "view_layers": layer and [layer], "file_output_folder": folder}
+        chosen = {
+            "camera": camera,
+            "view_layers": layer and [layer],
+            "composite_layer": bool(layer),
+            "file_output_folder": folder,
+        }
         return {name: value for name, value in chosen.items() if value}
 
     def inspecting(self) -> AbstractContextManager[object]:

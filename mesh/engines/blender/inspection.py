@@ -7,6 +7,7 @@ from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from functools import cache
 from pathlib import Path
+from typing import Any
 
 from mesh.engines.blender.program import Program
 from mesh.engines.blender.scanning import Scanner
@@ -18,6 +19,8 @@ class Inspection:
         self.in_place_of = cache(in_place_of)
         self.printed: list[str] = []
         """The log of the Blender that was started last."""
+        self.outlines: dict[object, Any] = {}
+        """By the file and its version."""
         self._stack = ExitStack()
         self._running: tuple[Scanner, Path, Program] | None = None
 

@@ -52,6 +52,7 @@ from mesh.model.traits import Picture
 from mesh.scenes.pack import listed
 from mesh.scenes.project import is_inside, project_of
 from mesh.system import locations
+from mesh.system.changes import version_of
 
 ABOVE = 2
 """Folders above a file's own that may be its project's: `film/shots/010/010.blend` has its textures in `film/textures`."""
@@ -96,6 +97,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     options = replace(options, looked_by=numbers(build.name)[:2], colors=colors.name)
     if not (facts.get("has_file_outputs") or options.allow_scripts):
         options = replace(options, file_output_folder="")
+    options = replace(options, composite_layer=bool(facts.get("replaced_layer")))
     (first, last, _), frames = facts["frames"], job_frames(facts, wish)
     if wish.live and wish.snapshot and frames[0] == facts["frame"]:
         options = replace(options, keeps_unkeyed=facts["has_unkeyed"])
@@ -167,10 +169,13 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
 def outline(wish: Wish[Options]) -> tuple[SceneContents, ...]:
     """Raises the errors of `plan`."""
     with inspecting() as inspection:
-        wish, *_, scanner = _set_up(wish, inspection)
-        scenes = inspection.blender(scanner, wish.scene).ask(
-            "outline.scenes", file=str(wish.scene), mapped=foreign_prefixes(wish.volumes)
-        )
+        key = wish.scene, version_of((wish.snapshot or wish.scene).stat())
+        if (scenes := inspection.outlines.get(key)) is None:
+            wish, *_, scanner = _set_up(wish, inspection)
+            blender, mapped = inspection.blender(scanner, wish.scene), foreign_prefixes(wish.volumes)
+            scenes = inspection.outlines[key] = blender.ask(
+                "outline.scenes", file=str(wish.scene), mapped=mapped
+            )
     frozen: Iterator[Any] = (
         {name: tuple(value) if isinstance(value, list) else value for name, value in scene.items()}
         for scene in scenes
@@ -298,6 +303,8 @@ def _notes(facts: Any, options: Options) -> Iterator[str]:
             "nodes from an add-on or from another Blender version are not available, and have no effect in "
             f"{listed(facts['undefined'])}"
         )
+    if options.composite_layer:
+        yield f"the compositor gets the job's view layer in place of {facts['replaced_layer']!r}"
     if facts["empty_layers"]:
         yield (
             f"the compositor reads the view layer {listed(facts['empty_layers'])}, which is not rendered, "

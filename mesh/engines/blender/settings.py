@@ -216,9 +216,15 @@ class Options:
         "A batch uses each job's name if its jobs share a folder.",
         metavar="NAME",
         read=_folder_name,
-        feature=Feature.FILE_OUTPUT_FOLDER,
+        feature=Feature.BATCHES,
     )
     """Planning clears it if the scene writes no such files, so that older nodes can take part."""
+    composite_layer: bool = option(
+        False,
+        "If the compositor reads just one other view layer, give it the --view-layer instead. --each-view-layer implies this.",
+        feature=Feature.BATCHES,
+    )
+    """Planning clears it if it changes nothing."""
 
     def in_folder(self, name: str) -> str:
         """Return the name that a file of a frame gets, as in `File.name`."""
@@ -241,6 +247,7 @@ class Options:
             "scene": self.scene,
             "camera": self.camera,
             "view_layers": self.view_layers,
+            "composite_layer": self.composite_layer,
             "renderer": self.renderer and self.renderer.value,
             "samples": self.samples,
             "file_format": self.file_format and self.file_format.value,

@@ -99,6 +99,8 @@ class _Batch:
                 raise BadSpec(
                     reason=f"--{name} and --{name}s cannot be used together. List every {name} in --{name}s."
                 )
+        if getattr(engine_options(self._engine, spec), "file_output_folder", ""):
+            raise BadSpec(reason="A batch chooses --file-output-folder itself. Leave that option out.")
         if spec.destination:
             raise BadSpec(reason="A batch cannot have a `destination`. Use `output`.")
         for file in files:
@@ -141,7 +143,7 @@ class _Batch:
         )
         labels, is_named, choices = (
             _labels(by_name),
-            bool(spec.scene_names or (names and len(scenes) > 1)),
+            len(scenes) > 1,
             [],
         )
         for scene in chosen:
@@ -150,7 +152,9 @@ class _Batch:
                 own_cameras = list(
                     scene.cameras if spec.cameras == ALL else filter(scene.cameras.__contains__, cameras)
                 )
-            elif scene.needs_camera and self._camera not in scene.cameras:
+            elif (
+                scene.needs_camera or (self._camera and scene.cameras)
+            ) and self._camera not in scene.cameras:
                 own_cameras = []
             own_layers = [""]
             if spec.each_view_layer and scene.layers:
@@ -162,7 +166,9 @@ class _Batch:
                 )
                 continue
             kind, asked = (
-                ("view layer", layers) if own_cameras else ("camera", spec.cameras and scene.cameras)
+                ("view layer", layers)
+                if own_cameras
+                else ("camera", (spec.cameras or self._camera) and scene.cameras)
             )
             lack = f"has none of the chosen {kind}s" if asked else f"has no {kind} to render"
             if spec.scene_names != ALL:
@@ -202,15 +208,22 @@ class _Batch:
         named: Mapping[str, str],
         labels: Mapping[str, str],
     ) -> tuple[JobSpec, SceneTarget]:
-        """`named` has the labels that tell this job from the others, and `labels` those of all placeholders."""
+        """`named` has the labels in the job's name, and `labels` those of all placeholders."""
         spec, target = self._spec, choice.target
         name = _shortened("-".join((target.name or target.file.stem, *named.values())), MAX_NAME)
+
+        varied = {"file": file_name(target.name or target.file.stem)} if len(spec.files) > 1 else {}
+        varied |= {
+            axis: label
+            for axis, label in named.items()
+            if axis != "scene" or spec.scene_names or self._scenes[1:]
+        }
 
         def filled(path: str) -> str:
             return PLACEHOLDER.sub(lambda found: labels[found[1]], path)
 
         def lacking(path: str) -> list[str]:
-            return [label for axis, label in named.items() if f"{{{axis}}}" not in path]
+            return [label for axis, label in varied.items() if f"{{{axis}}}" not in path]
 
         def apart(path: str, extension: str = "") -> str:
             return "-".join((filled(path.rstrip("/\\")), *lacking(path))) + extension

@@ -32,6 +32,11 @@ def spec_from_json(body: Mapping[str, Json]) -> JobSpec:
     )
     keys = {key.flag: key for key in keys_for(renderer)}
     given = list(_written_options(renderer, spec.options))
+    if rest.get("percent") and rest.get("resolution"):
+        mistakes.add(BadSpec(reason="percent and resolution cannot be used together."))
+    if "bake" in rest and (play := keys.get("play-simulations")):
+        with mistakes:
+            given.append((play, not _read(replace(play, flag="bake"), rest.pop("bake"))))
     for name, value in rest.items():
         field, key = FIELDS.get(name), keys.get(name.replace("_", "-"))
         with mistakes:

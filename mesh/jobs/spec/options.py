@@ -73,7 +73,11 @@ def read_value(key: Key, value: object, place: Callable[[str], str] = str) -> An
     texts = _texts(name, value)
     if not key.repeats and texts:
         if len(texts) > 1 and key.read is str and name != "frames":
-            remedy = "Use cameras to render several" if name == "camera" else "Write a [[job]] for each"
+            remedy = (
+                "Use cameras to render several"
+                if name == "camera"
+                else "Write a [[job]] for each, or submit them one by one"
+            )
             raise ValueError(f"{name} takes one value. {remedy}.")
         texts = [("x" if name == "resolution" else ",").join(texts)]
     try:

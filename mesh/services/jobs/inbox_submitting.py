@@ -25,6 +25,7 @@ from mesh.errors import MeshError
 from mesh.jobs.planning.plan import PlannedJob, note_lines
 from mesh.jobs.planning.submitting import render_ticket
 from mesh.jobs.planning.whole import StatusUnknown, plan_and_submit
+from mesh.jobs.results.recipes import Records
 from mesh.jobs.spec.arguments import spec_from_arguments
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.options import chosen_scenes, engine_options, guess_engine, with_absolute_paths
@@ -34,7 +35,7 @@ from mesh.model.builds import BLENDER
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import parse_frames
 from mesh.model.ids import JobId
-from mesh.model.status import JobState
+from mesh.model.status import JobState, JobStatus
 from mesh.model.words import listed
 from mesh.node.errors import JobHasEnded
 from mesh.node.journal.writer import unix_ms
@@ -48,6 +49,10 @@ _NAMED_FILES = 3
 
 class ChangedSinceRequest(MeshError):
     """{files} changed before the upload, so the job would not show the scene as it was sent. Render {name} again."""
+
+
+class OutputInUse(MeshError):
+    """{name}, a job of another file, has not finished writing to {output}. Choose another output path, or cancel that job."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,6 +122,9 @@ def submit_request(
     def check(jobs: Sequence[PlannedJob]) -> None:
         check_wanted()
         _check_unchanged(record.as_of_ns, jobs)
+        # The add-on knows the files of one open scene, and has asked about those.
+        if spec.scene_output and (spec.is_batch or not spec.snapshot):
+            _check_no_rival(client, jobs)
 
     withdraw(record, paths)
     with ApiClient.connect(paths) as client, temporary_scope():
@@ -132,9 +140,7 @@ def submit_request(
         # An update that has to wait has become a record of its own.
         deferred = tuple(shot.deferred for shot in summary.shots if shot.deferred)
         jobs = [job for job in summary.jobs if job.job not in deferred]
-        for job in jobs:
-            if not job.part_of:
-                _cancel_displaced(client, job.job)
+        _cancel_displaced(client, [job.job for job in jobs if not job.part_of])
     action = UpdateAction.SUBMIT if summary.jobs else UpdateAction.NONE
     shot, notes = ShotPlan(request.name, action, ""), list(summary.notes)
     has_several = sum(step.kind is StepKind.RENDER for step in summary.steps) > 1
@@ -160,12 +166,32 @@ def withdraw(record: PendingRecord, paths: Paths, deferred: Sequence[str] = ()) 
             client.delete_jobs(*jobs)
 
 
-def _cancel_displaced(client: ApiClient, job: str) -> None:
-    """Cancel the jobs that have lost all their files to this one, and have no movie or package left to write."""
-    for other in client.delivery(job).displaced:
+def _check_no_rival(client: ApiClient, jobs: Sequence[PlannedJob]) -> None:
+    """Raises OutputInUse."""
+    records, writers = Records.of(client.paths), dict[str, list[JobStatus]]()
+    for other in client.jobs():
+        if other.delivery in UNDER_WAY and other.state is not JobState.CANCELLED:
+            writers.setdefault(os.path.realpath(other.destination), []).append(other)
+    for job in jobs:
+        for output in (str(job.pattern), *job.parts):
+            for other in writers.get(os.path.realpath(output), ()):
+                recipe = records.recipe(other.part_of or other.job)
+                is_foreign = (
+                    recipe
+                    and recipe.inputs
+                    and recipe.inputs[0].path != os.path.realpath(job.scene.target.file)
+                )
+                if is_foreign and (other.part_of or set(parse_frames(other.frames)) & set(job.frames)):
+                    raise OutputInUse(name=other.name, output=output)
+
+
+def _cancel_displaced(client: ApiClient, jobs: Sequence[str]) -> None:
+    """Cancel the jobs that have lost all their files to these, and have no movie or package left to write."""
+    displaced = [other for job in jobs for other in client.delivery(job).displaced]
+    with_parts = {part.part_of for part in client.jobs() if part.delivery in UNDER_WAY} if displaced else ()
+    for other in displaced:
         with suppress(RefusedByNode):  # it has ended or was deleted
-            has_parts = any(part.part_of == other and part.delivery in UNDER_WAY for part in client.jobs())
-            if client.job(other).status.delivery is DeliveryState.REPLACED and not has_parts:
+            if client.job(other).status.delivery is DeliveryState.REPLACED and other not in with_parts:
                 client.act(other, JobAction.CANCEL)
 
 

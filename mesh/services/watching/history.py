@@ -86,7 +86,13 @@ class FileHistory:
         """A change to one of the `others`, such as a sound or a colour configuration, makes a new version too."""
         flags = [key.flag for key in keys_for(prepared.engine) if key.flag in _CONTROLS and not key.of_engine]
         controls = tuple(f"{flag}={entry.keys[flag].value}" for flag in flags if flag in entry.keys)
-        found = self._identify(entry, prepared, others, _request_digest(entry, flags))
+        # The jobs of a batch differ in their names, so a longer list changes none of them.
+        lists = [
+            key.flag
+            for key in keys_for(prepared.engine)
+            if key.name in ("cameras", "scene_names") and not key.of_engine
+        ]
+        found = self._identify(entry, prepared, others, _request_digest(entry, [*flags, *lists]))
         return replace(found, controls=controls)
 
     def _identify(

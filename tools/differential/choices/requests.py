@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from tools.differential.recipes import Slot, choice
-from tools.differential.shot import LAST_FRAME, Shot, bpy, furnish, set_format, window
+from tools.differential.shot import LAST_FRAME, Shot, bpy, compositor, furnish, set_format, window
 
 
 def _frames(shot: Shot, frames: range) -> None:
@@ -98,15 +98,19 @@ def every_camera(shot: Shot) -> None:
     )
 
 
-@choice(Slot.OVERRIDE, avoids="compositor other_scene scene_strip file_output composited_plate")
+@choice(Slot.OVERRIDE, avoids="compositor other_scene scene_strip file_output composited_plate progressive")
 def every_layer(shot: Shot) -> None:
-    """The second layer has no sky."""
+    """The second layer has no sky, and the compositor reads the first."""
 
     def keep(name: str) -> None:
         for layer in shot.scene.view_layers:
             layer.use = layer.name == name
+        if shot.scene.render.image_settings.file_format != "OPEN_EXR_MULTILAYER":
+            tree = getattr(shot.scene, "compositing_node_group", None) or shot.scene.node_tree
+            tree.nodes["Render Layers"].layer = name
 
     shot.scene.view_layers.new("Dark").use_sky = False
+    compositor(shot.scene)
     shot.arguments.append("--each-view-layer")
     shot.output, shot.batch = (
         "{layer}/shot.####",

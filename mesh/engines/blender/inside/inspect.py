@@ -40,6 +40,7 @@ from .settle import (
     generates_mipmaps,
     has_viewpoint,
     knows_format,
+    layer_nodes,
     open_file,
     saves_output,
     scene_called,
@@ -99,6 +100,7 @@ def look(
     scan, second_scan = Scan(), Scan()
     problems = [against_size(scene_called(wishes.get("scene", "")), wishes.get("size"))]
     as_saved = contested(scene_called(wishes.get("scene", "")))
+    composited = {node: node.layer for node in layer_nodes(scene_called(wishes.get("scene", "")))}
     scene = settle(**wishes)
     if wishes.get("view_layers"):
         problems.append(against_layers(scene))
@@ -150,6 +152,7 @@ def look(
         "output_notes": name_notes,
         "moved": moved,
         "beside": beside,
+        "replaced_layer": next((layer for node, layer in composited.items() if node.layer != layer), ""),
         "has_file_outputs": any(file_outputs(scene)),
         "problems": list(filter(None, problems)),
         "empty_layers": empty_layers(scene),

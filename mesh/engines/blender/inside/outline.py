@@ -10,7 +10,7 @@ import bpy
 
 from .datablocks import rendered_layers
 from .files import Scan
-from .outputs import output_path
+from .outputs import file_outputs, frame_path, output_path
 from .sequencer import is_sequence
 from .settle import needs_camera, open_file, size_at
 from .volumes import map_prefixes
@@ -23,13 +23,21 @@ def scenes(file: str, mapped: dict[str, str]) -> list[dict[str, Any]]:
     Scan()  # it loads the libraries whose paths are misspelled, and those may have cameras
     # Of several scenes with one name, a job gets the first.
     named = [scene for scene in bpy.data.scenes if scene == bpy.data.scenes[scene.name]]
-    outputs = [os.path.normpath(output_path(scene) + "*").casefold() for scene in named]
+    outputs = [os.path.normpath(_output(scene)).casefold() for scene in named]
     places = Counter((*outputs, *map(os.path.dirname, outputs)))
     return [
         _outline(scene)
-        | {"shares_output": places[output] > 1, "shares_folder": places[os.path.dirname(output)] > 1}
+        | {
+            "shares_output": places[output] > 1,
+            "shares_folder": places[os.path.dirname(output)] > 1 and any(file_outputs(scene)),
+        }
         for scene, output in zip(named, outputs, strict=True)
     ]
+
+
+def _output(scene: Any) -> str:
+    pattern = output_path(scene)
+    return frame_path(scene, 1) if scene.render.is_movie_format else pattern
 
 
 def _outline(scene: Any) -> dict[str, Any]:

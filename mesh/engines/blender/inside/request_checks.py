@@ -9,9 +9,8 @@ import shlex
 from subprocess import list2cmdline
 from typing import Any
 
-from .outputs import compositing_nodes
 from .sequencer import is_sequence
-from .settle import percent_for, size_at
+from .settle import layer_nodes, percent_for, size_at
 from .volumes import WINDOWS
 
 
@@ -36,10 +35,11 @@ def against_layers(scene: Any) -> str:
     read = _layers_read(scene)
     if not read or any(read.values()) or scene.render.image_settings.file_format == "OPEN_EXR_MULTILAYER":
         return ""
+    chosen = " and ".join(repr(layer.name) for layer in scene.view_layers if layer.use)
     words = [word for name in read for word in ("--view-layer", name)]
     flags = list2cmdline(words) if WINDOWS else shlex.join(words)  # this process cannot know the user's shell
     return (
-        "Its compositor reads none of the requested view layers, so the frames would be empty. "
+        f"Its compositor reads none of the requested view layers, so the frames of {chosen} would be empty. "
         f"Add {flags}, or use --file-format exr-layers to get the layers themselves."
     )
 
@@ -51,10 +51,5 @@ def empty_layers(scene: Any) -> list[str]:
 
 def _layers_read(scene: Any) -> dict[str, bool]:
     """Return the scene's own view layers that the compositor reads, and whether each is rendered."""
-    nodes = () if is_sequence(scene) else compositing_nodes(scene)
-    read = {
-        node.layer
-        for node in nodes
-        if node.type == "R_LAYERS" and node.scene == scene and any(one.is_linked for one in node.outputs)
-    }
+    read = () if is_sequence(scene) else {node.layer for node in layer_nodes(scene)}
     return {layer.name: layer.use for layer in scene.view_layers if layer.name in read}

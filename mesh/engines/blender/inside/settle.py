@@ -41,6 +41,7 @@ def settle(
     scene: str = "",
     camera: str = "",
     view_layers: tuple[str, ...] = (),
+    composite_layer: bool = False,
     renderer: str | None = None,
     samples: int | None = None,
     file_format: str | None = None,
@@ -78,7 +79,25 @@ def settle(
     if file_format == "exr-layers":  # for whoever goes on with them: nothing of the passes may be lost
         chosen.render.image_settings.color_depth, chosen.render.image_settings.exr_codec = "32", "ZIP"
     set_colors(chosen, view, look, exposure)
+    if (
+        composite_layer
+        and len(view_layers) == 1
+        and chosen.render.image_settings.file_format != _FORMATS["exr-layers"]
+    ):
+        nodes = layer_nodes(chosen)
+        for node in nodes if len({node.layer for node in nodes}) == 1 else ():
+            if node.layer != view_layers[0]:
+                node.layer = view_layers[0]
     return chosen
+
+
+def layer_nodes(scene: Any) -> list[Any]:
+    """The compositor's connected nodes that read the scene's own view layers."""
+    return [
+        node
+        for node in compositing_nodes(scene)
+        if node.type == "R_LAYERS" and node.scene == scene and any(one.is_linked for one in node.outputs)
+    ]
 
 
 def set_samples(scene: Any, samples: int) -> None:
