@@ -173,7 +173,7 @@ def _check_no_rival(client: ApiClient, jobs: Sequence[PlannedJob]) -> None:
         if other.delivery in UNDER_WAY and other.state is not JobState.CANCELLED:
             writers.setdefault(os.path.realpath(other.destination), []).append(other)
     for job in jobs:
-        for output in (str(job.pattern), *job.parts):
+        for output in map(str, (job.pattern, *job.parts)):
             for other in writers.get(os.path.realpath(output), ()):
                 recipe = records.recipe(other.part_of or other.job)
                 is_foreign = (
