@@ -9,7 +9,7 @@ from typing import Annotated, Any
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.bounds import Range
-from mesh.model.extensible import Extensible, known_fields
+from mesh.model.extensible import Extensible
 from mesh.model.start_time import start_text
 from mesh.model.words import plural, size
 
@@ -46,7 +46,7 @@ class JobControls(Extensible):
 
     def as_fields(self) -> dict[str, Any]:
         """The arguments for a `JobStatus`."""
-        return {field.name: getattr(self, field.name) for field in known_fields(JobControls)}
+        return {name: getattr(self, name) for name in (*CONTROL_RANGES, "start_ms")}
 
     def as_terms(self) -> dict[str, Any]:
         """The arguments for a `JobTerms`."""
