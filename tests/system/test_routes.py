@@ -154,6 +154,11 @@ def test_all_six_routes_make_the_same_batch_and_it_equals_blender_alone(blender,
 
         (tmp_path / "job.toml").write_text(text.replace("shot.", "share/shot."))
         submit(tmp_path / "job.toml", "--detach")
+        assert [mesh_command(home, "cancel", "shot-*-Wide-*").returncode for _ in range(2)] == [0, 2]
+        assert {(job.camera, job.state) for job in client.jobs() if job.kind == "render"} == {
+            ("Wide", "cancelled"),
+            ("Close, left", "waiting"),
+        }
         batches["job file"] = take_batch(client)
 
         (share / "job.toml").write_text(text)

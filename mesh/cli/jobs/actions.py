@@ -5,11 +5,13 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterable, Sequence
 from datetime import datetime
+from fnmatch import fnmatchcase
 
 import click
 
 from mesh.api.bodies.core import JobAction, JobDetail
 from mesh.api.bodies.delivery import DeliveryDetail, FilesOnDisk
+from mesh.api.choosing import JobChoice, this_user
 from mesh.api.convert import to_json
 from mesh.api.errors import RefusedByNode
 from mesh.cli.following.delivering import remembered
@@ -18,7 +20,8 @@ from mesh.cli.shared.common import connect, json_option, print_facts, print_json
 from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand
 from mesh.config.paths import Paths
-from mesh.errors import Mistakes
+from mesh.control.client import Client
+from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.results.on_disk import files_on_disk
 from mesh.jobs.results.recipes import Records
 from mesh.model.controls import start_in_words
@@ -275,6 +278,12 @@ def _left(job: JobStatus) -> str:
     return "time left unknown" if under_way else "nothing left"
 
 
+class NoJobMatches(MeshError):
+    """You have no job to {action} whose name matches {text!r}. `mesh jobs` lists all jobs."""
+
+    exit_code = ExitCode.USAGE
+
+
 def _action(action: JobAction, about: str, done: Callable[[JobStatus], str]) -> click.Command:
     """Build a command that applies `action` to jobs. `done` describes the result, given a job's earlier status."""
 
@@ -282,7 +291,7 @@ def _action(action: JobAction, about: str, done: Callable[[JobStatus], str]) -> 
         mistakes = Mistakes()
         found: dict[str, JobDetail] = {}
         with connect() as client:
-            for name in jobs:
+            for name in (name for text in jobs for name in _matching(client, text, action)):
                 with mistakes:
                     is_cancel = action is JobAction.CANCEL
                     detail = client.job(name, changing=True) if is_cancel else client.newest_version(name)
@@ -299,7 +308,8 @@ def _action(action: JobAction, about: str, done: Callable[[JobStatus], str]) -> 
         mistakes.tell()
 
     act.__doc__ = (
-        f"{about}\n\nJOB is a job's name, its ID or a prefix of its ID. If any of the jobs is unknown, none is changed."
+        f"{about}\n\nJOB is a job's name, its ID or a prefix of its ID. A pattern such as 'shot-*' selects among your own jobs. "
+        "If any of the jobs is unknown, none is changed."
         f"\n\n\b\nExamples:\n  mesh {action.value} still-life\n  mesh {action.value} 7f3a-91c2 0c1d-22ef"
     )
     decorate: Callable[[Callable[..., None]], Callable[..., None]] = click.argument(
@@ -308,13 +318,31 @@ def _action(action: JobAction, about: str, done: Callable[[JobStatus], str]) -> 
     return click.command(action.value, cls=MeshCommand)(decorate(json_option(act)))
 
 
+def _states_for(action: JobAction) -> tuple[JobState, ...]:
+    special = {JobAction.RETRY: (JobState.FAILED,), JobAction.RESUME: (JobState.PAUSED,)}
+    return special.get(action, (JobState.WAITING, JobState.RUNNING, JobState.PAUSED))
+
+
+def _matching(client: Client, text: str, action: JobAction) -> list[str]:
+    """Expand a pattern to the user's jobs that the action changes. Raises NoJobMatches.
+
+    A queue is stopped from its back and started from its front, so that no job starts out of turn meanwhile.
+    """
+    if "*" not in text or any(job.name == text for job in client.jobs()):
+        return [text]
+    own = (
+        job
+        for job in client.jobs(JobChoice(_states_for(action), this_user()))
+        if not (job.part_of or job.folded)
+    )
+    if not (found := [job.job for job in own if fnmatchcase(job.name, text)]):
+        raise NoJobMatches(action=action.value, text=text)
+    return found if action in (JobAction.CANCEL, JobAction.PAUSE) else found[::-1]
+
+
 def _affected(before: JobDetail, action: JobAction) -> list[JobStatus]:
     """The job, and the movies of its request that the action changes. A job that has ended is left out in favour of those."""
-    states = {
-        JobAction.RETRY: (JobState.FAILED,),
-        JobAction.RESUME: (JobState.PAUSED,),
-    }.get(action, (JobState.WAITING, JobState.RUNNING, JobState.PAUSED))
-    job = before.status
+    job, states = before.status, _states_for(action)
     movies = [one for one in map(as_shown, before.movies) if one.part_of == job.job and one.state in states]
     return movies if movies and job.state in ENDED and job.state not in states else [job, *movies]
 

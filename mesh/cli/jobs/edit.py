@@ -161,6 +161,8 @@ def _change(job: str, change: JobChange, as_json: bool) -> None:
             "Note: it is in no queue with other jobs now. To give it more machines, raise its --priority.",
             err=True,
         )
+    elif change.first and status.queue is None:
+        click.echo("It will go first in its queue once it can run.")
     if status.waiting:
         click.echo(f"Note: {status.waiting}.", err=True)
 

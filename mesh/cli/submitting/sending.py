@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Sequence
+from contextlib import nullcontext
 
 import click
 
@@ -12,6 +13,7 @@ from mesh.api.convert import to_json
 from mesh.cli.following.delivering import where_frames_go
 from mesh.cli.following.waiting import Awaited, report_left, wait_for_jobs, wait_for_parts
 from mesh.cli.jobs.collect import nothing_to_write
+from mesh.cli.shared.common import telling
 from mesh.cli.shared.printed import collect_command
 from mesh.cli.shared.solo import any_node, for_commands, is_farm_member
 from mesh.cli.submitting.farm import NO_ANSWER, find_farm, hand_over
@@ -26,7 +28,9 @@ from mesh.jobs.planning.submitting import PlanSubmission, SubmittedJob, with_lat
 from mesh.jobs.spec.job_spec import SHARED
 from mesh.jobs.spec.parts import given_options, look_words
 from mesh.model.ids import short
-from mesh.system import commands
+from mesh.system import commands, processes
+
+_MANY = 10
 
 
 class NothingSubmitted(MeshError):
@@ -101,7 +105,11 @@ def _report_shots(shots: Sequence[ShotPlan], *, as_json: bool) -> ExitCode:
 
 def _submit(planner: Planner, submission: PlanSubmission, jobs: Sequence[PlannedJob]) -> None:
     try:
-        submission.submit(jobs)
+        with (
+            telling(f"Submitting {len(jobs)} jobs.") if len(jobs) > _MANY else nullcontext(),
+            processes.interrupt_on_terminate(),
+        ):
+            submission.submit(jobs)
     except BaseException:
         report_left([_awaited(one) for one in submission.jobs if not one.planned.update])
         raise

@@ -59,6 +59,8 @@ from mesh.jobs.submission import FramesUnknown, find_build, job_name, prepare, u
 from mesh.model.frames import parse_frames
 from mesh.model.look import Look
 from mesh.model.needs import unmet
+from mesh.model.status import JobStatus
+from mesh.model.words import plural
 from mesh.system.staging import staging_folder
 
 if TYPE_CHECKING:  # most requests check nothing out, and update nothing
@@ -86,6 +88,7 @@ class Planner:
         self._unused_folders: list[str] = []
         self._updater: Updater | None = None
         self._client: ApiClient | None = None
+        self._jobs: Sequence[JobStatus] | None = None
 
     def __enter__(self) -> Self:
         return self
@@ -178,10 +181,11 @@ class Planner:
 
         with mistakes, common.engine.inspecting():
             members = batch_members(common.spec, common.engine, files, outline, self.caller.note)
-            return [
-                self._inspect(replace(common, spec=spec, target=target), checkout, mistakes)
-                for spec, target in members
-            ]
+            with self.caller.working(f"Checking {plural(len(members), 'job')}."):
+                return [
+                    self._inspect(replace(common, spec=spec, target=target), checkout, mistakes)
+                    for spec, target in members
+                ]
         return []
 
     def _inspect(
@@ -403,10 +407,16 @@ class Planner:
                 ):
                     find_build(scene.engine, options, (), client)
             mistakes.tell()
-            replaced = () if update else inputs_being_replaced(scene, owners, client.jobs)
+            replaced = () if update else inputs_being_replaced(scene, owners, lambda: self._farm_jobs(client))
             return notes + [
                 PlanNote(NoteKind.SCENE, str(error).rstrip("."), scene.name) for error in replaced
             ]
+
+    def _farm_jobs(self, client: ApiClient) -> Sequence[JobStatus]:
+        """One list serves the whole request, which may have a thousand jobs."""
+        if self._jobs is None:
+            self._jobs = client.jobs()
+        return self._jobs
 
     def _check_alone(self, scene: InspectedScene) -> None:
         """A refused scene starts no temporary node that could be asked. Without a farm, this machine's builds answer. Raises NoBuild."""

@@ -16,6 +16,7 @@ from mesh.node.errors import AmbiguousJob, AmbiguousNode, JobWasDeleted, Unknown
 from mesh.node.runtime import Node
 from mesh.services.jobs.pending import PendingJobs
 
+_MAX_CANDIDATES = 20
 _FULL_ID = re.compile("[0-9a-f]{64}")
 _SHORT_ID = 8
 """Hex digits."""
@@ -102,7 +103,8 @@ def find_job(
         names = (pending.name(job) or "" for job in waiting)
         raise UnknownJob(text, (*map(node.directory.job_name, jobs), *names))
     if len(found) > 1:
-        candidates = (_candidate(node, pending, job) for job in found)
+        candidates = [_candidate(node, pending, job) for job in found[:_MAX_CANDIDATES]]
+        candidates += [f"and {len(found) - _MAX_CANDIDATES} more"] if found[_MAX_CANDIDATES:] else []
         raise AmbiguousJob(text=text, candidates=", ".join(candidates))
     return found[0]
 

@@ -103,7 +103,7 @@ def look(
     composited = {node: node.layer for node in layer_nodes(scene_called(wishes.get("scene", "")))}
     scene = settle(**wishes)
     if wishes.get("view_layers"):
-        problems.append(against_layers(scene))
+        problems.append(against_layers(scene, is_alone=wishes.get("composite_layer", False)))
     renderers = {one.name: one.render.engine for one in scenes_of(scene)}
     of_addons = addons.renderers()
     moved, beside, output = {}, [], output_path(scene)

@@ -29,17 +29,22 @@ def against_size(scene: Any, size: tuple[int, int] | None) -> str:
     )
 
 
-def against_layers(scene: Any) -> str:
+def against_layers(scene: Any, *, is_alone: bool) -> str:
     """Check the selected view layers against the compositor. A multilayer EXR always contains the rendered
-    layers."""
+    layers. If a layer `is_alone`, as in a batch, no other can be added to its job."""
     read = _layers_read(scene)
     if not read or any(read.values()) or scene.render.image_settings.file_format == "OPEN_EXR_MULTILAYER":
         return ""
     chosen = " and ".join(repr(layer.name) for layer in scene.view_layers if layer.use)
+    if is_alone:
+        return (
+            f"Its compositor combines other view layers, so the frames of {chosen} would be empty. "
+            "Leave that layer out, or use --file-format exr-layers to get the layers themselves."
+        )
     words = [word for name in read for word in ("--view-layer", name)]
     flags = list2cmdline(words) if WINDOWS else shlex.join(words)  # this process cannot know the user's shell
     return (
-        f"Its compositor reads none of the requested view layers, so the frames of {chosen} would be empty. "
+        f"Its compositor reads none of the requested view layers, so the frames would be empty. "
         f"Add {flags}, or use --file-format exr-layers to get the layers themselves."
     )
 
