@@ -40,3 +40,13 @@ def test_only_the_frames_of_an_earlier_movie_are_replaced(tmp_path, earlier, is_
             os.utime(file, (time, time))
 
     assert press() == (str(tmp_path / "take_2.mp4.####") if is_renamed else "")
+
+
+def test_updates_keep_the_names_even_if_the_movie_is_gone(tmp_path):
+    frames = History(str(tmp_path / "history"), "shot.blend", "Night").movie_frames(str(tmp_path))
+    names = []
+    for _ in range(3):
+        names.append(frames.other_names(str(tmp_path / "take.mp4"), "shot", "Night", False, update=True))
+        (tmp_path / "shot.0001.png").touch()
+
+    assert names == ["", "", ""]

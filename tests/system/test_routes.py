@@ -161,9 +161,17 @@ def test_all_six_routes_make_the_same_batch_and_it_equals_blender_alone(blender,
         }
         batches["job file"] = take_batch(client)
 
-        (share / "job.toml").write_text(text)
+        (share / "job.toml").write_text(text.replace("Close, left,", ""))
         ended = (WatchState.SUBMITTED, WatchState.REFUSED)
         wait_for(client, lambda _: (status := read_status(share / "job.toml")) and status.state in ended)
+        (share / "job.toml").write_text(text)  # a further camera leaves the jobs of the first as they are
+        wait_for(
+            client,
+            lambda _: (
+                len((status := read_status(share / "job.toml")).jobs) == 5
+                or status.state is WatchState.REFUSED
+            ),
+        )
         (share / "job.toml").unlink()
         batches["watched folder"] = take_batch(client)
 

@@ -220,6 +220,11 @@ def test_time_that_has_passed_is_not_taken_for_time_that_is_left() -> None:
     assert lines[1].endswith("8 s so far")
 
 
+def test_whole_frames_have_no_columns_for_buckets_or_redone_work():
+    job = job_status(shares=(ShareStatus("aa", "desk", 3, 130, 70.0, 0),), frames_done=3)
+    assert text(shares_table(job), 80)[0].split() == ["node", "frames", "render", "time"]
+
+
 def test_the_closing_table_puts_the_busiest_first() -> None:
     shares = (ShareStatus("aa", "slow", 3, 130, 70.0, 12), ShareStatus("bb", "fast", 21, 830, 65.0, 0))
     lines = text(shares_table(job_status(shares=shares)), 80)

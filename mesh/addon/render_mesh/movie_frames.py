@@ -15,11 +15,14 @@ class MovieFrames:
         """The file `record` names the last movie whose frames got the usual names in this folder."""
         self._record = record
 
-    def other_names(self, movie: str, name: str, scene: str, is_rendering: bool) -> str:
+    def other_names(self, movie: str, name: str, scene: str, is_rendering: bool, update: bool = False) -> str:
         """Return a pattern for `--output` if the usual names are taken, or else an empty string.
 
-        `is_rendering` means that the previous movie may still be under way.
+        `is_rendering` means that the previous movie may still be under way. An `update` keeps the names of the last
+        render, because it replaces only its own frames anyway.
         """
+        if update and os.path.exists(self._record):
+            return ""
         folder, file = os.path.split(movie)
         times = _frame_times(folder, name, scene)
         if times and not self._are_own(max(times), is_rendering):

@@ -116,7 +116,9 @@ class Session:
         existing = "--overwrite" if is_movie or scene.render.use_overwrite else "--skip-existing"
         if is_movie:
             is_rendering = any(one.is_animation and not one.is_over for one in self.sent)
-            renamed = movie_frames.other_names(scene.render.frame_path(), name, scene.name, is_rendering)
+            renamed = movie_frames.other_names(
+                scene.render.frame_path(), name, scene.name, is_rendering, update
+            )
             output = renamed or output
         else:
             movie_frames.forget()
