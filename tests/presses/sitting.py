@@ -321,10 +321,16 @@ class Sitting:
         """Add Other Files, with Overwrite. The file is read when its turn comes, so nothing may save it until then."""
         self._start()
         settings = self._desk.reference.settings_of(self._path(name))
+        earlier = self._ids("failed")
         self._ask("add_file", self._path(name))
         self._rendered.clear()
         self._await_submissions()
-        if "a job of another file" in "".join(self._jobs()[0].failures):
+        if any(
+            "a job of another file" in text
+            for job in self._jobs()
+            if job.job not in earlier
+            for text in job.failures
+        ):
             self._desk.counts["refusals"] += 1
         else:
             self._record(Shot.of(settings, self._texture), rules.Press(name, {}, EDITS["frame"]))

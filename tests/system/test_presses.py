@@ -25,7 +25,7 @@ def desk(tmp_path_factory):
         yield running
 
 
-@pytest.mark.parametrize("seed", few([37, 25]))
+@pytest.mark.parametrize("seed", few([2, 25]))
 def test_a_generated_sequence_follows_the_rules(desk, seed):
     before = desk.counts.copy()
 

@@ -105,6 +105,33 @@ def test_this_command_notices_a_deleted_frame_of_the_old_node(nodes, tmp_path):
     assert "frame 1 can no longer be found" in does(nodes["old"], "show", "gone")
 
 
+def test_the_old_node_shares_a_queue_with_one_that_renders_two_frames_at_once(nodes, tmp_path):
+    scenes = [tmp_path / f"{name}.sh" for name in ("sh010", "sh020")]
+    for scene, colour in zip(scenes, (RED, BLUE), strict=True):
+        save_scene(scene, colour)
+        scene.write_text(f"sleep 1\n{scene.read_text()}")
+
+    does(
+        nodes["new"],
+        "submit",
+        *scenes,
+        "--template=paint",
+        "--resolution=8x8",
+        "--frames=1-8",
+        "--in-order",
+        "-o",
+        tmp_path / "out",
+    )
+
+    assert [colour_of(file) for file in sorted((tmp_path / "out").iterdir())] == [RED] * 8 + [BLUE] * 8
+    with nodes["old"].connect() as client:
+        wait_for(client, lambda _: all(client.job(scene.stem).status.frames_done == 8 for scene in scenes))
+        assert {share.name for scene in scenes for share in client.job(scene.stem).status.shares} == {
+            "old",
+            "new",
+        }
+
+
 def test_a_job_that_was_overwritten_before_the_upgrade_is_replaced(nodes, tmp_path):
     """This test comes last, because it upgrades the old node."""
     for name, colour in (("first", RED), ("second", BLUE)):
@@ -121,30 +148,3 @@ def test_a_job_that_was_overwritten_before_the_upgrade_is_replaced(nodes, tmp_pa
         client = stack.enter_context(upgraded.connect())
         assert [client.job(name).status.verdict for name in ("first", "second")] == ["replaced", "current"]
     assert colour_of(tmp_path / "out/1.png") == BLUE
-
-
-def test_the_old_node_shares_a_queue_with_one_that_renders_two_frames_at_once(nodes, tmp_path):
-    scenes = [tmp_path / f"{name}.sh" for name in ("first", "second")]
-    for scene, colour in zip(scenes, (RED, BLUE), strict=True):
-        save_scene(scene, colour)
-        scene.write_text(f"sleep 1\n{scene.read_text()}")
-
-    does(
-        nodes["new"],
-        "submit",
-        *scenes,
-        "--template=paint",
-        "--resolution=8x8",
-        "--frames=1-6",
-        "--in-order",
-        "-o",
-        tmp_path / "out",
-    )
-
-    assert [colour_of(file) for file in sorted((tmp_path / "out").iterdir())] == [RED] * 6 + [BLUE] * 6
-    with nodes["old"].connect() as client:
-        wait_for(client, lambda _: all(client.job(scene.stem).status.frames_done == 6 for scene in scenes))
-        assert {share.name for scene in scenes for share in client.job(scene.stem).status.shares} == {
-            "old",
-            "new",
-        }

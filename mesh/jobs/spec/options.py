@@ -125,7 +125,12 @@ def with_values(spec: JobSpec, given: Iterable[tuple[Key, Any]]) -> JobSpec:
 
 
 def with_implied_engine(spec: JobSpec) -> JobSpec:
-    return replace(spec, engine=spec.engine or implied_engine(spec.options, spec.files))
+    """A spec for an upload may not name its file yet, and that may be an archive."""
+    return (
+        spec
+        if spec.engine or not spec.files
+        else replace(spec, engine=implied_engine(spec.options, spec.files))
+    )
 
 
 def implied_engine(given: Iterable[str], files: Sequence[str]) -> str | None:

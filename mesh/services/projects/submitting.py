@@ -25,7 +25,7 @@ from mesh.jobs.planning.whole import plan_and_submit
 from mesh.jobs.planning.wishes import single_wish
 from mesh.jobs.spec.job_spec import JobSpec, is_built_in_config
 from mesh.jobs.spec.keys import PathBase, Permission
-from mesh.jobs.spec.options import ARCHIVE, FIELDS, is_container
+from mesh.jobs.spec.options import ARCHIVE, FIELDS, is_container, with_implied_engine
 from mesh.jobs.spec.permissions import permission_needs
 from mesh.jobs.submission import submitter
 from mesh.lazy.dataclasses import dataclass
@@ -79,7 +79,7 @@ class UploadSubmission:
         An archive may unpack to `max_bytes`.
         """
         with paths_in_upload(self._files):
-            spec = self._placed(spec)
+            spec = with_implied_engine(self._placed(spec))
             if is_container(spec.files[0], ARCHIVE, spec.engine):
                 spec = replace(spec, engine=await self._scenes.open_archive(spec, max_bytes))
             self._check_permissions(spec)
