@@ -67,7 +67,7 @@ def proxied(tmp_path):
 @pytest.mark.needs("nginx")
 def test_links_are_shared_used_and_revoked_under_a_sub_path(proxied, pages, tmp_path):
     pages.allow("status of 401")
-    pages.allow("status of 400")  # the large file is no scene, so its cameras cannot be listed
+    pages.allow("status of 409")  # the large file is no scene, so its cameras cannot be listed
     own = proxied.web_link(WebLinkRequest(WebRole.ADMIN, shared=True))
     admin = pages.open(own.url, "/access", ignore_https_errors=True)
     (cookie,) = admin.context.cookies()
