@@ -253,6 +253,8 @@ class Reachability:
 
     def _witnessed(self, seen: Seen) -> None:
         """Who cannot dial us may be behind a firewall himself: it takes two failures in a row to give an address up."""
+        if self._is_tunnel(seen.by, seen.dialled):
+            seen = replace(seen, dialled=NOWHERE)
         self._seen.pop(seen.by, None)
         self._seen[seen.by] = seen
         while len(self._seen) > MOST_WITNESSES:
@@ -268,8 +270,21 @@ class Reachability:
         """Where one from outside has dialled us, others can."""
         if node in self._came_by and self.seems_outside(node):
             address = self._came_by.pop(node)
-            if self._doubted or self._outside in (NOWHERE, address):
+            if (self._doubted or self._outside in (NOWHERE, address)) and not self._is_tunnel(node, address):
                 self._dialled(node, address)
+
+    def _is_tunnel(self, by: NodeId, address: Address) -> bool:
+        """Whether a peer has dialled this node over a second private network, such as a VPN, which its neighbours may lack."""
+        peer = self._peers.get(by)
+        if (
+            self._owner_says
+            or self._local.site
+            or peer is None
+            or address == NOWHERE
+            or not self._has_moved(peer)
+        ):
+            return False
+        return is_private(address[0]) and is_private(self._met[by][0])
 
     def _dialled(self, by: NodeId | None, address: Address) -> None:
         self._outside, self._voucher, self._doubted = address, by, False

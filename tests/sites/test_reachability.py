@@ -122,6 +122,18 @@ def test_a_node_with_an_address_of_its_own_stays_at_the_site_without_a_name() ->
     assert node.told == [ReachChanged("", CLOUD, (), gets_out=True)]
 
 
+def test_a_laptop_that_is_dialled_over_a_vpn_keeps_that_peer_as_its_relay():
+    laptop = ("100.64.0.2", 7401)
+    node = Driver(laptop)
+    node.feed(
+        peer(ANN, HOME),
+        Met(ANN, ("100.64.0.1", 7401)),
+        ReachedAt(ANN, laptop),
+        Seen(ANN, laptop[0], laptop, 0.04),
+    )
+    assert node.told == [ReachChanged("", NOWHERE, (ANN,), gets_out=True)]
+
+
 def test_whoever_was_met_elsewhere_than_it_says_sees_us_from_outside() -> None:
     node = Driver()
     node.feed(peer(ANN, ("192.168.1.21", 7401)), Met(ANN, ("render.example.com", 7401)))

@@ -10,10 +10,12 @@ from pathlib import Path
 
 import pytest
 
+from mesh.api.terms import JobTerms
 from tests.integration.test_commands import mesh_command
+from tests.integration.test_processes import submit_naps
 from tests.journeys.computers import wait_until
 from tests.support.manual_pages import page
-from tests.support.real_nodes import wait_for
+from tests.support.real_nodes import is_done, wait_for
 from tools.harness.namespaces import Network
 from tools.harness.processes import start_node, wait_for_members
 
@@ -109,6 +111,11 @@ def test_a_job_says_that_the_farm_is_out_of_reach_and_its_remedy_works(tmp_path,
         assert "cannot reach" not in on_laptop("jobs")
         on_laptop("collect", "shot", "-o", tmp_path / "frames")
         assert len({file.stem for file in (tmp_path / "frames").iterdir()}) == 2
+
+        # And the two connect to each other, which a job needs if the laptop holds its work
+        with laptop.connect() as client:
+            job = submit_naps(client, tmp_path, frames=2, milliseconds=1, terms=JobTerms(on=("render",)))
+            wait_for(client, is_done(job))
 
         # And the address is remembered, but a seed also works without that
         laptop.end()

@@ -33,6 +33,9 @@ class Routing:
             met = self._reach.address_of(node)
             return None if met is None else Directions((met,), proxies=self._site.proxies_to(met))
         relays = self._nodes(member.meta.via)
+        if not me.meta.site or member.meta.site != me.meta.site:
+            # Our own relays can forward to any node that they reach.
+            relays += tuple(relay for relay in self._nodes(me.meta.via) if relay not in relays)
         if member.meta.site == me.meta.site:
             if me.meta.site or not self._reach.seems_outside(node):
                 return Directions((member.address,), relays)
@@ -40,8 +43,6 @@ class Routing:
             met = self._reach.address_of(node) or member.address
             proxies = dict.fromkeys((None, *self._site.proxies_to(met)))
             return Directions(tuple(dict.fromkeys((member.address, met))), relays, tuple(proxies))
-        # Our own relays can forward to any node that they reach.
-        relays += tuple(relay for relay in self._nodes(me.meta.via) if relay not in relays)
         address = member.meta.outside
         if address == NOWHERE:
             # A node that lists relays has found that it cannot be dialled.
