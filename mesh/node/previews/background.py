@@ -6,6 +6,7 @@ from collections import OrderedDict
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
+import psutil
 import trio
 
 from mesh.engines.display_protocol import has_images
@@ -16,18 +17,23 @@ from mesh.sched.notifications import ResultKnown
 from mesh.system import resources
 
 SHARE = 0.005
-"""The part of the machine's processor time that thumbnails may take while it renders."""
+"""The part of the machine's processor time that thumbnails may take while rendering leaves no thread idle."""
 BURST_SECONDS = 0.5
-"""How much unused time may be saved up."""
-DELAY_SECONDS = 3.0
-"""How long a thumbnail waits while the machine renders. A short job ends before the image libraries are loaded."""
+"""How much unused time may be saved up. A new frame waits until that much has been earned, so a short job ends first."""
 MAX_QUEUED = 20_000
 """Further frames get their thumbnails on demand."""
+
+
+def busy_seconds() -> float:
+    """The processor time that all programs of this machine have used."""
+    times = psutil.cpu_times()
+    return times.user + times.system + getattr(times, "nice", 0.0)
 
 
 class ThumbnailQueue:
     def __init__(self, node: Node, make: Callable[[JobId, int], Awaitable[None]]) -> None:
         self._node, self._make = node, make
+        self._share = min(1.0, SHARE * resources.cores())
         self._queue: OrderedDict[tuple[JobId, int], float] = OrderedDict()
         """The earliest time for each frame."""
         self._added = trio.Event()
@@ -44,23 +50,33 @@ class ThumbnailQueue:
         else:
             is_mine = not picture.has_last_step and views.leads(news.job)
         if is_mine:
-            self._queue[news.job, unit.frame] = trio.current_time() + DELAY_SECONDS
+            self._queue[news.job, unit.frame] = trio.current_time() + BURST_SECONDS / self._share
             self._added.set()
 
     async def run(self) -> None:
-        share = min(1.0, SHARE * resources.cores())
-        due = float("-inf")
+        share, due = self._share, float("-inf")
         while True:
             while not self._queue:
                 self._added = trio.Event()
                 await self._added.wait()
             earliest = max(due, next(iter(self._queue.values())))
-            if self._node.rendering.is_working() and trio.current_time() < earliest:
-                await trio.sleep_until(min(earliest, trio.current_time() + 1))  # the render may end sooner
+            is_spare = not self._node.rendering.is_working()
+            if (
+                not is_spare
+                and trio.current_time() < earliest
+                and not (is_spare := await self._is_thread_idle())
+            ):
                 continue
             (job, frame), _ = self._queue.popitem(last=False)
             began = trio.current_time()
             with self._node.survived(self), suppress(MeshError):  # a client that asks later gets the error
                 await self._make(job, frame)
             await trio.lowlevel.checkpoint()
-            due = min(began, max(due, began - BURST_SECONDS / share)) + (trio.current_time() - began) / share
+            if not is_spare:
+                due = max(due, began - BURST_SECONDS / share) + (trio.current_time() - began) / share
+
+    async def _is_thread_idle(self) -> bool:
+        """Measure whether one of the threads that the owner allows stays unused, as it does beside a graphics card."""
+        before = busy_seconds()
+        await trio.sleep(1)
+        return busy_seconds() - before <= self._node.rendering.host.threads - 1
