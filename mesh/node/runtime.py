@@ -203,6 +203,7 @@ class Node(NodeParts):
                 self.revision.bump()
             if second % SCENES_SECONDS == 0:
                 self.rendering.keep_scenes(self.core.scheduler.views.open_scenes())
+                self.rendering.forget_jobs(self.core.scheduler.views.has_ended)
                 self.disk.leases.expire()
                 resources.give_memory_back()
             if second % 3600 == 0:

@@ -201,6 +201,10 @@ class Views:
         job = self._core.jobs.get(job_id)
         return job is None or job.cancelled
 
+    def has_ended(self, job_id: JobId) -> bool:
+        job = self._core.jobs.get(job_id)
+        return job is None or job.ended
+
     def after(self, job_id: JobId) -> tuple[JobId, ...]:
         """What a job comes after; nothing where it is not known."""
         job = self._core.jobs.get(job_id)

@@ -132,3 +132,11 @@ def test_only_failures_beside_other_frames_are_excused(tmp_path):
 def test_a_live_view_waits_for_one_frame_only(tmp_path):
     machine = Machine(tmp_path)
     assert [machine.run(is_lent=is_lent).renderers for is_lent in (False, True, False)] == [4, 1, 4]
+
+
+def test_a_job_that_has_ended_starts_again_with_one_renderer(tmp_path):
+    machine = Machine(tmp_path)
+    machine.run()
+    assert machine.counts.forget(lambda _job: False) == []
+    assert [change.count for change in machine.counts.forget(lambda _job: True)] == [1]
+    assert machine.counts.sharing(JOB, machine.job) == ALONE

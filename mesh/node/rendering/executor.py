@@ -209,7 +209,10 @@ class RenderExecutor:
         use."""
         roots = needed | {running.scene for running in self._running.values()}
         self._unpacked.keep(roots, self.host.folders | self.live_folders())
-        self.counts.forget(self._cancelled)
+
+    def forget_jobs(self, has_ended: Callable[[JobId], bool]) -> None:
+        for change in self.counts.forget(has_ended):
+            self._answer(change)
 
     def _start(
         self,

@@ -116,8 +116,10 @@ class RendererCounts:
         state.limit = 1
         return self._set(job, 1)
 
-    def forget(self, is_over: Callable[[JobId], bool]) -> None:
-        self._jobs = {job: state for job, state in self._jobs.items() if not is_over(job)}
+    def forget(self, has_ended: Callable[[JobId], bool]) -> list[SetRenderers]:
+        """A job that is started again begins with one renderer."""
+        ended = {job: self._jobs.pop(job) for job in list(filter(has_ended, self._jobs))}
+        return [SetRenderers(job, 1) for job, state in ended.items() if state.count > 1]
 
     def tick(
         self, running: Collection[JobId], frames_ahead: Callable[[JobId], float], *, is_lent: bool

@@ -371,7 +371,9 @@ class Runner:
     def set_renderers(self, event: SetRenderers) -> None:
         core = self._core
         if (job := core.jobs.get(event.job)) is not None:
-            core.renderers[job.id] = event.count
+            core.renderers.pop(job.id, None)
+            if event.count > 1:
+                core.renderers[job.id] = event.count
             self._keep_oldest(job, 0 if event.restart else core.at_once(job))
             self._slots.advance()
             core.touch(job)
@@ -384,12 +386,8 @@ class Runner:
                 len(first.manifest.frames) == 1 and not ranking.queues.place(first) and not first.work.loads
             )
             if is_awaited and self.ready(first) and self.first_to_try(first):
-                for job in core.awake.values():
-                    if (
-                        (count := core.renderers.get(job.id, 1)) > 1
-                        and job.work.runs
-                        and not job.layout.has_inputs
-                    ):
+                for job_id, count in core.renderers.items():
+                    if (job := core.jobs.get(job_id)) and job.work.runs and not job.layout.has_inputs:
                         self._awaited = first
                         self._keep_oldest(job, core.at_once(job) // count)
 

@@ -82,7 +82,7 @@ class Core:
         told others something else (`sync/recorder.py`)."""
         self.capacity = SetCapacity(slots=0, engines=())
         self.renderers: dict[JobId, int] = {}
-        """See `SetRenderers`."""
+        """The jobs that have several: see `SetRenderers`."""
         self.leaving = False
         self.audits_running = 0
         """Slots taken by audits."""
