@@ -52,7 +52,7 @@ class ChangedSinceRequest(MeshError):
 
 
 class OutputInUse(MeshError):
-    """{name}, a job of another file, has not finished writing to {output}. Choose another output path, or cancel that job."""
+    """{name}, a job of another file or an earlier release, has not finished writing to {output}. Choose another output path, or cancel that job."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -176,11 +176,8 @@ def _check_no_rival(client: ApiClient, jobs: Sequence[PlannedJob]) -> None:
         for output in map(str, (job.pattern, *job.parts)):
             for other in writers.get(os.path.realpath(output), ()):
                 recipe = records.recipe(other.part_of or other.job)
-                is_foreign = (
-                    recipe
-                    and recipe.inputs
-                    and recipe.inputs[0].path != os.path.realpath(job.scene.target.file)
-                )
+                source = recipe.inputs[0].path if recipe and recipe.inputs else None
+                is_foreign = source != os.path.realpath(job.scene.target.file)
                 if is_foreign and (other.part_of or set(parse_frames(other.frames)) & set(job.frames)):
                     raise OutputInUse(name=other.name, output=output)
 
