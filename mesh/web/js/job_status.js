@@ -2,9 +2,12 @@
 
 import { farm } from "./farm.js";
 import { url } from "./lib/api.js";
+import { h } from "./lib/dom.js";
 import { capitalised, count, duration, number } from "./lib/format.js";
 import { Throttle } from "./lib/throttle.js";
 import { badge, progress } from "./lib/widgets.js";
+
+const MAX_QUEUES = 3;
 
 /**
  * The colour of each verdict, in the order in which lists sort them.
@@ -83,6 +86,19 @@ export function queueText({ queue }) {
   const left = queue.queue_seconds_left;
   const end = left === null ? "" : `, which ends in about ${duration(Math.ceil(left))}`;
   return `${queue.place} of ${queue.length} in its queue${end}`;
+}
+
+/**
+ * When the queues end, for the few that take longest.
+ * @param {Api.JobStatus[]} jobs
+ */
+export function drawQueueEnds(jobs) {
+  const left = (/** @type {Api.JobStatus} */ job) => job.queue?.queue_seconds_left ?? 0;
+  const fronts = jobs.filter((job) => job.queue?.first === job.job && left(job)).sort((a, b) => left(b) - left(a));
+  return fronts.slice(0, MAX_QUEUES).map((job) => {
+    const end = `the queue of ${count(job.queue?.length ?? 0, "job")} ends in about ${duration(Math.ceil(left(job)))}`;
+    return h("p.muted", { key: `queue-${job.job}` }, `${distinctName(job)} goes first, and ${end}.`);
+  });
 }
 
 /**

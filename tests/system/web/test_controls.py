@@ -86,3 +86,19 @@ def test_an_animation_is_queued_needs_no_attention_and_can_be_moved_to_the_front
         farm.client.delete_jobs(later)
     finally:
         farm.client.delete_jobs(earlier)
+
+
+def test_the_overview_and_the_list_say_when_a_queue_ends(farm, pages):
+    jobs = [
+        farm.submit(name, frames=2000, milliseconds=300, chunk=1, priority=14, in_order=True)
+        for name in ("dusk", "dawn")
+    ]
+    try:
+        page = pages.open(farm.link(), "/")
+        for path in ("/", "/jobs"):
+            go(page, path)
+            expect(page.locator("main")).to_contain_text(
+                "dusk goes first, and the queue of 2 jobs ends in about"
+            )
+    finally:
+        farm.client.delete_jobs(*jobs)

@@ -4,6 +4,7 @@ import { jobActions } from "../actions/jobs.js";
 import { farm } from "../farm.js";
 import {
   distinctName,
+  drawQueueEnds,
   framesText,
   isHidden,
   jobProgress,
@@ -87,6 +88,7 @@ export function open(signal) {
       const nothing = h("div.card", {}, empty("There are no jobs yet.", submit));
       return [
         h("div.row", {}, h("h1.grow", {}, "Jobs"), fold),
+        drawQueueEnds(jobs.all),
         jobs.all.length > 0 ? list.draw(showsOlder ? jobs.all : jobs.newest) : nothing,
       ];
     },

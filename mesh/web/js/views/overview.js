@@ -4,6 +4,7 @@ import { attention } from "../attention.js";
 import { farm } from "../farm.js";
 import {
   distinctName,
+  drawQueueEnds,
   framesText,
   hasEnded,
   isHidden,
@@ -118,6 +119,7 @@ function drawJobs() {
   return card(
     "Jobs",
     h("ul.plain.stack", {}, shown.map(drawJob)),
+    drawQueueEnds(active),
     total > shown.length && h("p", {}, h("a", { href: href("/jobs") }, `All ${count(total, "job")}`)),
   );
 }
