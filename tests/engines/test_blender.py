@@ -15,6 +15,7 @@ from mesh.engines.blender import Blender, builds, discovery, install
 from mesh.engines.blender import plan as plans
 from mesh.engines.blender import session as sessions
 from mesh.engines.blender.builds import BuildLocation, version_name
+from mesh.engines.blender.inspection import inspecting
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.progress import ProgressEstimator
 from mesh.engines.blender.session import (
@@ -564,3 +565,14 @@ def test_the_log_leaves_out_that_the_sound_server_is_unreachable(tmp_path: Path)
     ):
         blender.ask("open")
     assert lines == ["Out of memory"]
+
+
+def test_what_blender_prints_about_one_file_is_not_held_against_the_next(looked):
+    foreign = "Error: Engine 'LUXCORE' not available for scene 'Scene' (an add-on may need to be installed)"
+    colour = 'Color management: scene view "Film" not found, setting default "AgX".'
+
+    with inspecting():
+        first, second = looked(prints=f"{foreign}\n{colour}"), looked()
+
+    assert (len(first.problems), len(first.notes)) == (1, 1)
+    assert (second.problems, second.notes) == ((), ())

@@ -12,6 +12,8 @@ import stat
 import sys
 from pathlib import Path
 
+from mesh.engines.blender.inside.rpc import END_OF_LOG
+
 _PROGRAM = """#!{python}
 import json, os, signal, sys, time
 from pathlib import Path
@@ -53,8 +55,8 @@ for line in requests:
         facts = json.loads(Path(given["file"]).read_text())
         facts["problems"] += [f"It has read {{file}}." for file in filter(opens, facts.get("scan reads", ()))]
         addon.get("scan", len)(facts)
-        print(facts.get("prints", ""), flush=True)
-        say(done=facts)
+        print(facts.get("prints", "") + {end_of_log!r}, flush=True)
+        say(done=facts, marked=True)
         continue
     if request["do"] == "outline.scenes":
         say(done=json.loads(Path(given["file"]).read_text()).get("outline", [dict(name="Scene", is_default=True)]))
@@ -112,6 +114,8 @@ def write_stand_in(folder: Path, build: str = "4.5.1") -> Path:
     """The program."""
     version, _, processor = build.partition("-")
     program = folder / "blender"
-    program.write_text(_PROGRAM.format(python=sys.executable, version=version, processor=processor))
+    program.write_text(
+        _PROGRAM.format(python=sys.executable, version=version, processor=processor, end_of_log=END_OF_LOG)
+    )
     program.chmod(program.stat().st_mode | stat.S_IXUSR)
     return program

@@ -6,11 +6,14 @@ import re
 import shlex
 import subprocess
 import sys
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
 import pytest
 
+from mesh.engines.blender.inspection import inspecting
+from mesh.engines.blender.scanning import Scanner
 from mesh.engines.blender.settings import Device, Options
 from mesh.jobs.submission import wanted
 from mesh.model.extensible import features_of
@@ -202,3 +205,21 @@ def test_a_still_on_one_card_is_told_of_progressive_rendering_if_that_is_possibl
 
     assert plain.notes[-1].endswith("--progressive")
     assert with_region.notes[-1].endswith("to render on CPUs)")
+
+
+@pytest.mark.parametrize("version", VERSIONS)
+def test_a_file_has_the_same_plan_after_other_files_of_its_request(scene, version, monkeypatch):
+    blender, starts = blender_or_skip(version), []
+    files = [scene(case, version) for case in ("read", "optix", "unread", "no_camera")]
+
+    def plans(files):
+        found = (planned(blender, file) for file in files)
+        return [replace(plan, movie=None, problems=tuple(map(str, plan.problems))) for plan in found]
+
+    alone = plans(files)
+    start = Scanner.start
+    monkeypatch.setattr(Scanner, "start", lambda *arguments: starts.append(1) or start(*arguments))
+    with inspecting():
+        together = plans([*files, *files[::-1]])
+
+    assert (together, len(starts)) == ([*alone, *alone[::-1]], 1)

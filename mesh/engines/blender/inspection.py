@@ -1,4 +1,4 @@
-"""Keeps one Blender running while a request inspects a file several times, as a batch does for each of its jobs."""
+"""Keeps one Blender running while a request inspects its files, because starting one takes longer than most inspections."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from functools import cache
-from pathlib import Path
 from typing import Any
 
 from mesh.engines.blender.program import Program
@@ -18,24 +17,23 @@ class Inspection:
     def __init__(self) -> None:
         self.in_place_of = cache(in_place_of)
         self.printed: list[str] = []
-        """The log of the Blender that was started last."""
+        """What Blender has printed since the last call of `blender`."""
         self.outlines: dict[object, Any] = {}
         """By the file and its version."""
         self._stack = ExitStack()
-        self._running: tuple[Scanner, Path, Program] | None = None
+        self._running: tuple[Scanner, Program] | None = None
 
-    def blender(self, scanner: Scanner, file: Path) -> Program:
-        """An inspection changes the open file, so each opens it again. What an add-on has changed would outlast that."""
+    def blender(self, scanner: Scanner) -> Program:
+        """An inspection changes the open file, so each opens its file again. What an add-on has changed would outlast that."""
         running = self._running
-        if running is None or running[:2] != (scanner, file) or scanner.addons or running[2].is_closed:
+        if running is None or running[0] != scanner or scanner.addons or running[1].is_closed:
             self.close()
-            self.printed = []
-            running = self._running = (
-                scanner,
-                file,
-                self._stack.enter_context(scanner.start("inspect", self.printed.append)),
-            )
-        return running[2]
+            blender = self._stack.enter_context(scanner.start("inspect", self.printed.append))
+            running = self._running = scanner, blender
+        else:
+            running[1].take_warnings()
+        self.printed.clear()
+        return running[1]
 
     def close(self) -> None:
         self._running = None

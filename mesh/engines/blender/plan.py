@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -81,7 +82,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     scene = Path(os.path.normpath(wish.scene.absolute()))
     with inspecting() as inspection:
         wish, build, colors, project, addons, scanner = _set_up(wish, inspection)
-        facts = _look(inspection.blender(scanner, wish.scene), scanner, wish, project)
+        facts = _look(inspection.blender(scanner), scanner, wish, project)
     foreign = {name: renderer for renderer, name in _FOREIGN.findall("\n".join(inspection.printed))}
     facts = with_real_paths(facts, wish.scene, scene) | {"foreign": foreign}
     if addons.local:
@@ -169,10 +170,12 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
 def outline(wish: Wish[Options]) -> tuple[SceneContents, ...]:
     """Raises the errors of `plan`."""
     with inspecting() as inspection:
-        key = wish.scene, version_of((wish.snapshot or wish.scene).stat())
+        key: object = wish.scene
+        with suppress(OSError):  # Blender reports a file that has gone
+            key = wish.scene, version_of((wish.snapshot or wish.scene).stat())
         if (scenes := inspection.outlines.get(key)) is None:
             wish, *_, scanner = _set_up(wish, inspection)
-            blender, mapped = inspection.blender(scanner, wish.scene), foreign_prefixes(wish.volumes)
+            blender, mapped = inspection.blender(scanner), foreign_prefixes(wish.volumes)
             scenes = inspection.outlines[key] = blender.ask(
                 "outline.scenes", file=str(wish.scene), mapped=mapped
             )

@@ -163,7 +163,8 @@ class Planner:
             text = f"{found[0]} stays in the output's name, because only --cameras, --scenes and --each-view-layer replace it"
             self.caller.note(PlanNote(NoteKind.OUTPUT, text))
         targets = scene_targets(files, chosen_scenes(renderer, spec), spec.name)
-        return [self._inspect(replace(common, target=target), checkout, mistakes) for target in targets]
+        with renderer.inspecting():
+            return [self._inspect(replace(common, target=target), checkout, mistakes) for target in targets]
 
     def _inspect_batch(
         self, common: InspectedScene, files: Sequence[Path], checkout: Checkout | None, mistakes: Mistakes

@@ -91,7 +91,7 @@ def look(
 
     Raises RuntimeError if the file cannot be opened or lacks something that the options name.
     """
-    global _inspected  # noqa: PLW0603 - one Blender inspects one file
+    global _inspected  # noqa: PLW0603 - one Blender has one file open
     saved = SavedValues()
     with saved.reading() if mode == "live" else nullcontext(), listing_saved() as in_file:
         open_file(file, scripts=False)  # whatever the job allows: this process may have no sandbox
