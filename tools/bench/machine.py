@@ -30,7 +30,7 @@ FRAMES = {"tracing": 20, "set": 20, "modifiers": 44, "png": 20, "exr": 11}
 """Blender alone takes about a minute for these on two cores of a 2 GHz Xeon."""
 SPEEDUPS = {"set": 2.0, "modifiers": 1.25}
 QUEUES = {"queue-1": 1, "queue-2": 2}
-QUEUED_SHOTS, QUEUED_FRAMES = 4, 96
+QUEUED_SHOTS, QUEUED_FRAMES = 4, 24
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
