@@ -1,1 +1,1 @@
-"""Each line of SECURITY.md, tried."""
+"""Each line of docs/design/threats.md, tried."""

@@ -1,4 +1,4 @@
-"""SECURITY.md says what is true: its rights are those of the code, and each line has tests in this folder."""
+"""The rights in SECURITY.md are those of the code, and each line of the threat model has tests in this folder."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 from mesh.identity.roles import RIGHTS, Right, Role
 
 HERE = Path(__file__).parent
-DOCUMENT = (HERE.parents[1] / "SECURITY.md").read_text()
+DOCUMENT = "\n".join((HERE.parents[1] / name).read_text() for name in ("SECURITY.md", "docs/design/threats.md"))
 
 
 def rows(heading: str) -> list[list[str]]:

@@ -356,7 +356,7 @@ class Withdrawal:
 class Removed:
     name: str
     final: bool
-    """False if an admin was removed without the root key. SECURITY.md explains how that can be overruled."""
+    """False if an admin was removed without the root key. docs/design/threats.md explains how that can be overruled."""
     same_name: tuple[str, ...] = ()
     """The short IDs of the remaining members that have the name that was given."""
 

@@ -1,4 +1,4 @@
-"""Restricts renderers as far as Windows allows without an administrator. This is not a sandbox: see SECURITY.md.
+"""Restricts renderers as far as Windows allows without an administrator. This is not a sandbox: see docs/design/threats.md.
 
 `spawning.py` gives every renderer a restricted token and a job object. `confine` adds low integrity, at which a process can
 write only to folders that are labelled for it, and cannot read the files of `files.create_private`.
