@@ -50,6 +50,8 @@ from mesh.scenes.pack import SceneFile as LocalFile
 from mesh.scenes.pack import SceneNames, gather
 from mesh.system import paths as system_paths
 
+_OLDER_NODE = "the node on this machine still runs an older release. Restart it"
+
 
 class BadJobName(MeshError):
     """The job name {name!r} cannot be used: {reason}. Choose another with --name."""
@@ -169,11 +171,13 @@ class Prepared:
             warnings.append(f"one node renders all of this frame, because of {why}")
         if self.terms.mix_builds and (why := self._why_unmixed(build, mesh)):
             warnings.append(f"this job does not mix builds, because {why}")
+        if self.terms.in_order and mesh and not _has_here(mesh, Feature.QUEUES):
+            warnings.append(f"this job is not queued behind your others, because {_OLDER_NODE}")
         return tuple(warnings)
 
     def _why_unmixed(self, build: str, mesh: MeshStatus | None) -> str:
         if mesh and not can_mix_builds(mesh):
-            return "the node on this machine still runs an older release. Restart it"
+            return _OLDER_NODE
         engine, plan = self.engine, self.plan
         shares = shares_its_frame(picture_for(engine, plan.options, plan.picture, build), len(plan.frames))
         return why_unmixable(engine.name, build, engine.traits(plan.options), shares_frames=shares)
@@ -190,7 +194,11 @@ class Prepared:
 
 def can_mix_builds(mesh: MeshStatus) -> bool:
     """Whether the local node knows the requests to mix or choose builds. An older one would ignore them."""
-    return all(feature_names(Feature.MIXED_BUILDS)[0] in node.features for node in mesh.nodes if node.is_me)
+    return _has_here(mesh, Feature.MIXED_BUILDS)
+
+
+def _has_here(mesh: MeshStatus, feature: Feature) -> bool:
+    return all(feature_names(feature)[0] in node.features for node in mesh.nodes if node.is_me)
 
 
 def picture_for(engine: Engine[Any], options: Any, planned: Picture, build: str) -> Picture:

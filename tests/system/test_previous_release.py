@@ -13,6 +13,7 @@ from tests.integration.test_processes import check_every_pixel, submit_naps
 from tests.security.people import does
 from tests.support.real_nodes import is_done, wait_for
 from tests.system.test_lowest_versions import run
+from tools.harness.fork_server import run_mesh
 from tools.harness.processes import LOOPBACK, start_node, wait_for_members
 from tools.releases.install import PREVIOUS, has_history, install_previous
 
@@ -103,6 +104,16 @@ def test_this_command_notices_a_deleted_frame_of_the_old_node(nodes, tmp_path):
     assert "✓" in does(nodes["old"], "show", "gone")
     (tmp_path / "out/1.png").unlink()
     assert "frame 1 can no longer be found" in does(nodes["old"], "show", "gone")
+
+
+@pytest.mark.parametrize(("node", "is_ignored"), [("old", True), ("new", False)])
+def test_this_command_warns_if_its_node_ignores_the_order(nodes, tmp_path, node, is_ignored):
+    save_scene(scene := tmp_path / "late.sh", RED)
+    words = ("submit", str(scene), *PAINT, "--in-order", "-o", str(tmp_path / "out"))
+
+    done = run_mesh(nodes[node].environment, *words)
+
+    assert (done.returncode, "is not queued behind your others" in done.stderr) == (0, is_ignored)
 
 
 def test_the_old_node_shares_a_queue_with_one_that_renders_two_frames_at_once(nodes, tmp_path):
