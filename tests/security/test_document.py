@@ -10,7 +10,9 @@ import pytest
 from mesh.identity.roles import RIGHTS, Right, Role
 
 HERE = Path(__file__).parent
-DOCUMENT = "\n".join((HERE.parents[1] / name).read_text() for name in ("SECURITY.md", "docs/design/threats.md"))
+DOCUMENT = "\n".join(
+    (HERE.parents[1] / name).read_text() for name in ("SECURITY.md", "docs/design/threats.md")
+)
 
 
 def rows(heading: str) -> list[list[str]]:
