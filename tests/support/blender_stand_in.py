@@ -61,6 +61,9 @@ for line in requests:
     if request["do"] == "outline.scenes":
         say(done=json.loads(Path(given["file"]).read_text()).get("outline", [dict(name="Scene", is_default=True)]))
         continue
+    if request["do"] == "close_file":
+        say(done=None)
+        continue
     if request["do"] == "read_files":
         say(done=dict(files=facts["files"], sequences=facts["scan"]["sequences"]))
         continue

@@ -292,6 +292,26 @@ def optix(scene):
     node.script = bpy.data.texts.new("red.osl")
 
 
+@case
+def in_background_layer(scene):
+    scene.view_layers[0].name = "Background"
+
+
+@case
+def collider_of_one_layer(scene):
+    """The hidden soft body acts on the cloth only in the active layer."""
+    scene.view_layers[0].name = "Foreground"
+    cube(material()).modifiers.new("Cloth", "CLOTH")
+    proxy = bpy.data.objects.new("Proxy", bpy.context.object.data.copy())
+    proxy.hide_render = True
+    proxy.modifiers.new("Soft", "SOFT_BODY")
+    proxy.modifiers.new("Collision", "COLLISION")
+    proxies = bpy.data.collections.new("Proxies")
+    proxies.objects.link(proxy)
+    scene.collection.children.link(proxies)
+    scene.view_layers.new("Background").layer_collection.children["Proxies"].exclude = True
+
+
 def build(folder, make):
     home = os.path.join(folder, "film", "shots", "010")
     os.makedirs(os.path.join(home, "gone"))

@@ -27,7 +27,8 @@ from tools.harness.system_blender import NEWEST, USUAL
 
 SCRIPT = Path(__file__).with_name("blender_refusals.py")
 VERSIONS = few((USUAL, NEWEST, "debian"))
-IN_EVERY_VERSION = ("unread", "read", "edit", "only_composites", "no_camera", "optix")
+LAYERED = ("in_background_layer", "collider_of_one_layer")
+IN_EVERY_VERSION = ("unread", "read", "edit", "only_composites", "no_camera", "optix", *LAYERED)
 
 
 @pytest.fixture(scope="module")
@@ -210,7 +211,7 @@ def test_a_still_on_one_card_is_told_of_progressive_rendering_if_that_is_possibl
 @pytest.mark.parametrize("version", VERSIONS)
 def test_a_file_has_the_same_plan_after_other_files_of_its_request(scene, version, monkeypatch):
     blender, starts = blender_or_skip(version), []
-    files = [scene(case, version) for case in ("read", "optix", "unread", "no_camera")]
+    files = [scene(case, version) for case in ("read", "optix", "unread", *LAYERED)]
 
     def plans(files):
         found = (planned(blender, file) for file in files)

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from contextvars import ContextVar
 from functools import cache
 from typing import Any
 
-from mesh.engines.blender.program import Program
+from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.scanning import Scanner
 from mesh.engines.blender.snapshot import in_place_of
 
@@ -25,15 +25,22 @@ class Inspection:
 
     def blender(self, scanner: Scanner) -> Program:
         """An inspection changes the open file, so each opens its file again. What an add-on has changed would outlast that."""
-        running = self._running
-        if running is None or running[0] != scanner or scanner.addons or running[1].is_closed:
+        blender = None if scanner.addons else self._emptied(scanner)
+        if blender is None:
             self.close()
             blender = self._stack.enter_context(scanner.start("inspect", self.printed.append))
-            running = self._running = scanner, blender
-        else:
-            running[1].take_warnings()
+            self._running = scanner, blender
         self.printed.clear()
-        return running[1]
+        return blender
+
+    def _emptied(self, scanner: Scanner) -> Program | None:
+        """Return the running Blender without anything of its last file, if it suits."""
+        if self._running and self._running[0] == scanner and not (blender := self._running[1]).is_closed:
+            with suppress(BlenderDied, BlenderFailed):
+                blender.ask("close_file")
+                blender.take_warnings()
+                return blender
+        return None
 
     def close(self) -> None:
         self._running = None

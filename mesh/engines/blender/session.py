@@ -444,8 +444,9 @@ def start_blender(scene: Scene[Options], module: str, log: LogSplitter, monitor:
 
 
 def _one_blender_does(before: Scene[Options], now: Scene[Options]) -> bool:
-    """Colours are read as Blender starts, and simulations leave in it what no file replaces."""
-    if before.options.simulates or before.options.colors != now.options.colors:
+    """Colours are read as Blender starts. Simulations leave in it what no file replaces, and are baked in the active view layer,
+    which it takes from the previous file."""
+    if before.options.simulates or now.options.simulates or before.options.colors != now.options.colors:
         return False
     return not now.options.colors or before.folder == now.folder
 

@@ -188,6 +188,13 @@ def look(
     return facts | _about_rendered_data(scene, usage)
 
 
+def close_file() -> None:
+    """Return to the state after the start. Otherwise the next file would be opened in the view layer that was active in this one."""
+    global _inspected  # noqa: PLW0603 - as above
+    _inspected = None
+    bpy.ops.wm.read_homefile(use_factory_startup=True)
+
+
 def read_files(frames: list[int]) -> dict[str, Any]:
     """Return the `sequences` that these frames of the inspected scene can read, and the files that they are sure not to.
 
