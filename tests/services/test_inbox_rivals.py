@@ -14,17 +14,26 @@ EARLIER = "ab" * 32
 
 
 @pytest.mark.parametrize(
-    ("source", "frames", "is_refused"),
-    [("shot.blend", "1-3", False), ("other.blend", "1-3", True), (None, "1-3", True), (None, "4-6", False)],
+    ("source", "waits", "frames", "is_refused"),
+    [
+        ("shot.blend", False, "1-3", False),
+        ("other.blend", False, "1-3", True),
+        ("shot.blend", True, "1-3", False),
+        ("other.blend", True, "1-3", True),
+        (None, False, "1-3", True),
+        (None, False, "4-6", False),
+    ],
 )
-def test_an_output_that_is_still_being_written(tmp_path, source, frames, is_refused):
+def test_an_output_that_is_still_being_written(tmp_path, source, waits, frames, is_refused):
     paths, output = Paths(tmp_path, tmp_path), tmp_path / "out/####.png"
-    if source:
+    if source and not waits:
         paths.recipes.mkdir()
         Records.of(paths).save(EARLIER, JobRecipe("earlier", inputs=(Input(source, str(tmp_path / source)),)))
     earlier = SimpleNamespace(
         job=EARLIER,
         name="earlier",
+        file=source,
+        submitter_node="" if waits else "cd" * 32,
         part_of="",
         frames=frames,
         state=JobState.RUNNING,

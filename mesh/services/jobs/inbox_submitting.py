@@ -175,11 +175,16 @@ def _check_no_rival(client: ApiClient, jobs: Sequence[PlannedJob]) -> None:
     for job in jobs:
         for output in map(str, (job.pattern, *job.parts)):
             for other in writers.get(os.path.realpath(output), ()):
-                recipe = records.recipe(other.part_of or other.job)
-                source = recipe.inputs[0].path if recipe and recipe.inputs else None
-                is_foreign = source != os.path.realpath(job.scene.target.file)
+                is_foreign = not _is_of_file(other, job.scene.target.file, records)
                 if is_foreign and (other.part_of or set(parse_frames(other.frames)) & set(job.frames)):
                     raise OutputInUse(name=other.name, output=output)
+
+
+def _is_of_file(job: JobStatus, file: Path, records: Records) -> bool:
+    if not job.submitter_node:  # a request that waits has no recipe yet
+        return job.file == file.name
+    recipe = records.recipe(job.part_of or job.job)
+    return bool(recipe and recipe.inputs and recipe.inputs[0].path == os.path.realpath(file))
 
 
 def _cancel_displaced(client: ApiClient, jobs: Sequence[str]) -> None:
