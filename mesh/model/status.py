@@ -377,6 +377,8 @@ class JobStatus:
     """This and the next two are empty if the file decides."""
     camera: str = ""
     view_layers: tuple[str, ...] = ()
+    queued_with: str = ""
+    """Submit another job with this `queued_with` to put it into the same queue."""
 
     DERIVED_FIELDS = ("verdict", "verdict_reason", "folded", "subject")
 

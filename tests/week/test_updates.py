@@ -78,6 +78,16 @@ def test_a_test_frame_does_not_hide_its_cancelled_shot(film):
         assert (jobs[-1].verdict, jobs[-1].superseded) == ("cancelled", is_folded)
 
 
+def test_an_updated_shot_joins_the_queue_of_those_that_continue(film):
+    submit(film, ["van", "hall"], "--deliver", "--tags", "later")
+    edit(film, "tree")
+    assert submit(film, ["van", "hall"], "--update", "--deliver", "--tags", "later")[0] == 0
+    new, *old = film.client(DESK).jobs()
+    assert (new.name, sorted(job.name for job in old)) == ("van", ["hall", "van"])
+    assert new.queued_with
+    assert {job.queued_with for job in old} == {new.queued_with}
+
+
 def test_shots_that_read_each_other_are_refused(film):
     film.shots["hall"] = Shot("hall", plate="comp")
     code, output = submit(film, ["hall", "comp"], "--update")

@@ -351,6 +351,7 @@ def job_status(
         reuse_summary=view.reuse.text(len(manifest.frames)) if view.reuse else "",
         verdict_ms=_last_report_ms(node, view),
         queue=view.queue,
+        queued_with=view.queued_with,
         awaits_turn=bool(waiting) and waiting == told.turn(view),
     )
     return with_relations(status, view, node.core.scheduler.views, told)
