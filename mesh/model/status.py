@@ -406,7 +406,9 @@ class JobStatus:
     @property
     def seconds_left(self) -> float | None:
         """The estimated time until the job ends, including its wait in a queue."""
-        return self.queue.seconds_left if self.queue and self.queue.place > 1 else self.eta_seconds
+        if self.queue and (self.queue.place > 1 or self.eta_seconds is None):
+            return self.queue.seconds_left
+        return self.eta_seconds
 
     @property
     def is_queued(self) -> bool:

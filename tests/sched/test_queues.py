@@ -211,6 +211,22 @@ def test_a_job_knows_its_place_and_when_it_and_its_queue_end():
     assert night.view("a").queue.queue_seconds_left == night.view("c").queue.seconds_left
 
 
+def test_a_queue_of_stills_is_estimated_from_those_that_have_ended():
+    night = Night(seconds=10.0, load=5.0)
+    night.submit("abcde", 1)
+    night.wait(16)
+    left, began = night.view("e").queue.queue_seconds_left, night.farm.simulation.now
+    assert left == pytest.approx(ends(night.farm, [night.jobs["e"]])[0] - began, rel=0.15)
+
+
+def test_a_job_that_is_moved_to_the_front_takes_no_turns_with_its_queue():
+    night = Night(seconds=100.0)
+    night.submit("ab")
+    night.wait(1)
+    night.edit("b", EditName.FIRST)
+    assert night.why("b").endswith("; a running frame is finished first")
+
+
 def test_places_are_written_as_ordinals():
     labels = [QueueStatus(place, 200, True, "").label for place in (2, 4, 11, 13, 21, 103, 112)]
     assert [label.removeprefix("queued, ") for label in labels] == [
@@ -239,7 +255,24 @@ def test_test_frames_take_at_most_a_tenth_of_the_queue():
     night = Night(seconds=200.0)
     night.submit("abcde", 4)
     night.wait(12.5 * 200)
-    assert night.frames() == "aacaabbbbcccd"
+    assert night.frames() == "aadeaabbbbccc"
+
+
+def test_a_long_shot_pays_for_the_test_frames_of_short_ones_behind_it():
+    night = Night(seconds=10.0, load=2.0)
+    night.submit("a", 100, request="night")
+    night.submit("bc", 4, request="night")
+    night.wait(70)
+    assert sorted(night.frames().replace("a", "")) == ["b", "c"]
+
+
+def test_jobs_that_join_one_by_one_share_one_budget():
+    night = Night(seconds=100.0)
+    night.submit("a", 30, in_order=True)
+    for name in "bcdefgh":
+        night.submit(name, 2, in_order=True)
+        night.wait(210)
+    assert len(night.frames().replace("a", "")) == (30 + 7 * 2) // 10
 
 
 def test_a_failed_test_frame_is_reported_while_the_job_is_still_queued():

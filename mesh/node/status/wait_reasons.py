@@ -256,6 +256,10 @@ class WaitReasons:
             parts.append(
                 f"jobs of priority {greatest} get more turns than this one of priority {view.priority}: {edit}"
             )
+        elif others and all(
+            view.queue and one.queue and one.queue.first == view.queue.first for one in others
+        ):
+            parts.append("a running frame is finished first")
         elif others:
             parts.append("jobs take turns, and a running frame is finished first")
         if behind.idle:

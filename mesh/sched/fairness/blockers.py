@@ -49,7 +49,8 @@ class Blockers:
             return None
         if self._queued_at != self._core.events:
             queues = Queues(self._core, queueable(self._core, self._core.awake.values()))
-            self._queued_at, self._queues = self._core.events, dict(queue_statuses(queues))
+            self._queued_at = self._core.events
+            self._queues = dict(queue_statuses(queues, self._core.jobs.values()))
         return self._queues.get(job.id)
 
     def before(self, job: Job) -> QueueView:

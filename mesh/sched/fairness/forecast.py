@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from itertools import accumulate, zip_longest
 from statistics import fmean
 
 from mesh.model.controls import QueueStatus
 from mesh.model.ids import JobId
 from mesh.sched.fairness.queues import Queues
+from mesh.sched.fairness.quotas import user_of
 from mesh.sched.state.job import Job
+from mesh.wire.jobs import EditName
 
 TEST_SHARE = 0.1
 """The largest part of a queue's time that its test frames take."""
@@ -17,16 +19,17 @@ SOON_SECONDS = 600.0
 """A job that starts within this time needs no test frame."""
 
 
-def frame_seconds(queue: Sequence[Job]) -> list[float]:
+def frame_seconds(queue: Sequence[Job], earlier: Sequence[Job] = ()) -> list[float]:
     """One machine's time for a frame of each job, or the mean of the others if it has no result. Empty if none has."""
-    measured = [(job.facts.effort.pace or job.work.latest_pace) * job.layout.buckets for job in queue]
-    shots = [seconds for job, seconds in zip(queue, measured, strict=True) if seconds and not _is_bake(job)]
+    shots = [_measured(job) for job in (*earlier, *queue) if _measured(job) and not _is_bake(job)]
     if not shots:
         return []
     usual = fmean(shots)
-    return [
-        seconds or (0.0 if _is_bake(job) else usual) for job, seconds in zip(queue, measured, strict=True)
-    ]
+    return [_measured(job) or (0.0 if _is_bake(job) else usual) for job in queue]
+
+
+def _measured(job: Job) -> float:
+    return (job.facts.effort.pace or job.work.latest_pace) * job.layout.buckets
 
 
 def _is_bake(job: Job) -> bool:
@@ -37,14 +40,30 @@ def frames_left(job: Job) -> float:
     return max(0, min(job.open_work().size, job.layout.total - job.replica.summary_done)) / job.layout.buckets
 
 
-def queue_statuses(queues: Queues) -> Iterator[tuple[JobId, QueueStatus]]:
-    """The estimates assume that the queue keeps the machines that it has now. A bake has the place of its shot."""
+def _request_of(job: Job) -> tuple[str, tuple[str, ...]] | None:
+    edit = job.edits.get(EditName.QUEUE)
+    return (user_of(job.manifest), edit.words) if edit else None
+
+
+def queue_statuses(queues: Queues, jobs: Collection[Job]) -> Iterator[tuple[JobId, QueueStatus]]:
+    """The estimates assume that the queue keeps the machines that it has now. A bake has the place of its shot.
+
+    Until one of its jobs has a result, a queue is judged by the ended `jobs` of its requests.
+    """
     for queue in queues.queues:
         shots = [job for job in queue if not _is_bake(job)]
         if len(shots) < 2:
             continue
         lanes = sum(map(_lanes_at_work, queue))
-        work = (seconds * frames_left(job) for job, seconds in zip(queue, frame_seconds(queue), strict=False))
+        earlier: list[Job] = []
+        if lanes and not any(map(_measured, shots)):
+            requests = set(filter(None, map(_request_of, queue)))
+            earlier = [job for job in jobs if job.ended and _request_of(job) in requests]
+        load = max(job.work.load_seconds for job in (*earlier, *queue))
+        work = (
+            seconds * frames_left(job) + (0.0 if job.nodes_at_work() else load * min(lanes, frames_left(job)))
+            for job, seconds in zip(queue, frame_seconds(queue, earlier), strict=False)
+        )
         ends = [seconds / lanes for seconds in accumulate(work)] if lanes else []
         place = 1
         for job, end in zip_longest(queue, ends):
@@ -70,25 +89,23 @@ def _lanes_at_work(job: Job) -> int:
 
 
 def worth_testing(queue: Sequence[Job], nodes: int) -> Iterator[Job]:
-    """The jobs that start late, and whose test frames fit into the budget.
-
-    Each is paid for by its job and those behind it, so the choice stays the same while the queue advances.
-    """
+    """The jobs that start late and have had no frame, as far as their test frames fit into what is left of the budget."""
     timed = list(zip(queue, frame_seconds(queue), strict=False))
     start = sum(seconds * frames_left(job) for job, seconds in timed) / nodes
-    load, budget = max(job.work.load_seconds for job in queue), 0.0
+    loads = 2 * max(job.work.load_seconds for job in queue)  # the node may have to load the first job again
+    budget = TEST_SHARE * sum(seconds * len(job.manifest.frames) for job, seconds in timed)
+    budget -= sum(seconds + loads for job, seconds in timed[1:] if not _is_untried(job))
     for job, seconds in reversed(timed):
         start -= seconds * frames_left(job) / nodes
         if start <= SOON_SECONDS:
             return
-        frames = len(job.manifest.frames)
-        budget += TEST_SHARE * seconds * frames
-        cost = seconds + 2 * load  # the node may have to load the first job again
-        if cost <= budget and frames > 1 and not (job.manifest.traits.in_order or job.layout.has_inputs):
-            budget -= cost
+        is_cheap = len(job.manifest.frames) > 1 and not (
+            job.manifest.traits.in_order or job.layout.has_inputs
+        )
+        if is_cheap and _is_untried(job) and (budget := budget - seconds - loads) >= 0:
             yield job
 
 
-def is_untried(job: Job) -> bool:
+def _is_untried(job: Job) -> bool:
     facts = job.facts
     return not (facts.results or facts.failures.all or job.replica.summary_done or job.is_in_progress)

@@ -10,7 +10,7 @@ from collections.abc import Hashable, Iterable, Iterator
 from mesh.model.ids import JobId, NodeId
 from mesh.model.status import JobState
 from mesh.model.weights import mixed
-from mesh.sched.fairness.forecast import is_untried, worth_testing
+from mesh.sched.fairness.forecast import worth_testing
 from mesh.sched.fairness.queues import Queues
 from mesh.sched.fairness.quotas import Quotas
 from mesh.sched.fairness.turns import Turns
@@ -177,7 +177,7 @@ class Ranking:
         if len(queue) < 2:
             return iter(())
         nodes = max(1, *(len(self._turns.able(job)) for job in queue))
-        return filter(self._turns.is_tester, filter(is_untried, worth_testing(queue, nodes)))
+        return filter(self._turns.is_tester, worth_testing(queue, nodes))
 
     def _ratings(self, jobs: list[Job]) -> dict[JobId, float]:
         """Netrender's ratings from what is known to be running now; the least goes first."""

@@ -143,7 +143,8 @@ export function machinesText({ machines }) {
 /** @param {Api.JobStatus} job */
 export function timeText(job) {
   if (hasEnded(job)) return job.elapsed_seconds ? `took ${duration(job.elapsed_seconds)}` : "";
-  const left = job.queue && job.queue.place > 1 ? job.queue.seconds_left : job.eta_seconds;
+  const left =
+    job.queue && (job.queue.place > 1 || job.eta_seconds === null) ? job.queue.seconds_left : job.eta_seconds;
   return left === null ? "" : `${duration(Math.ceil(left))} left`;
 }
 
