@@ -96,7 +96,8 @@ export function drawQueueEnds(jobs) {
   const left = (/** @type {Api.JobStatus} */ job) => job.queue?.queue_seconds_left ?? 0;
   const fronts = jobs.filter((job) => job.queue?.first === job.job && left(job)).sort((a, b) => left(b) - left(a));
   return fronts.slice(0, MAX_QUEUES).map((job) => {
-    const end = `the queue of ${count(job.queue?.length ?? 0, "job")} ends in about ${duration(Math.ceil(left(job)))}`;
+    const time = duration(Math.ceil(left(job))).replaceAll(" ", "\u00a0");
+    const end = `the queue of ${count(job.queue?.length ?? 0, "job")} ends in about ${time}`;
     return h("p.muted", { key: `queue-${job.job}` }, `${distinctName(job)} goes first, and ${end}.`);
   });
 }
