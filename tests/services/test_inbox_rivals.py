@@ -19,7 +19,7 @@ EARLIER = "ab" * 32
         ("shot.blend", False, "1-3", False),
         ("other.blend", False, "1-3", True),
         ("shot.blend", True, "1-3", False),
-        ("other.blend", True, "1-3", True),
+        ("copy/shot.blend", True, "1-3", True),
         (None, False, "1-3", True),
         (None, False, "4-6", False),
     ],
@@ -32,8 +32,6 @@ def test_an_output_that_is_still_being_written(tmp_path, source, waits, frames, 
     earlier = SimpleNamespace(
         job=EARLIER,
         name="earlier",
-        file=source,
-        submitter_node="" if waits else "cd" * 32,
         part_of="",
         frames=frames,
         state=JobState.RUNNING,
@@ -43,8 +41,10 @@ def test_an_output_that_is_still_being_written(tmp_path, source, waits, frames, 
     scene = SimpleNamespace(target=SimpleNamespace(file=tmp_path / "shot.blend"))
     planned = SimpleNamespace(pattern=output, parts=(), frames=(1, 2), scene=scene)
 
+    waiting = {EARLIER: str(tmp_path / source)} if waits else {}
+
     try:
-        _check_no_rival(SimpleNamespace(paths=paths, jobs=lambda: [earlier]), [planned])
+        _check_no_rival(SimpleNamespace(paths=paths, jobs=lambda: [earlier]), [planned], waiting)
         refusal = ""
     except OutputInUse as error:
         refusal = str(error)

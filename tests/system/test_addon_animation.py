@@ -136,7 +136,7 @@ def test_a_request_that_is_tried_again_or_cancelled_leaves_no_second_job(tmp_pat
     config = load_config(paths.config_file)
 
     def submit(name: int, is_wanted: Callable[[], bool]) -> list[tuple[str, str]]:
-        submit_request(read_request(JobId(bytes([name]) * 32), file), config, paths, is_wanted)
+        submit_request(read_request(JobId(bytes([name]) * 32), file), config, paths, is_wanted, {})
         return [(job["job"], job["delivery"]) for job in farm.node.get("/v1/jobs")["jobs"]]
 
     submit(1, lambda: True)

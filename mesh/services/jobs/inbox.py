@@ -141,6 +141,7 @@ class AddonInbox:
                 host.config,
                 host.paths,
                 partial(self._store.waits, record.job),
+                {job.hex(): other.request.scene for job, other in self._store.records.items()},
                 abandon_on_cancel=True,
             )
         except MeshError:

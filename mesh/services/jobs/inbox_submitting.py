@@ -106,11 +106,15 @@ def read_request(job: JobId, file: Path) -> PendingRecord:
 
 
 def submit_request(
-    record: PendingRecord, config: NodeConfig, paths: Paths, is_wanted: Callable[[], bool]
+    record: PendingRecord,
+    config: NodeConfig,
+    paths: Paths,
+    is_wanted: Callable[[], bool],
+    waiting: Mapping[str, str],
 ) -> tuple[ShotPlan, tuple[str, ...], tuple[str, ...]]:
     """Return what was done, with a rendering job first, the notes, and the IDs of the updates that wait.
 
-    Raises NoNode, NodeGone and StatusUnknown.
+    `waiting` has the scene file of each waiting request by its ID. Raises NoNode, NodeGone and StatusUnknown.
     """
     request = record.request
     spec, config = from_json(JobSpec, request.spec), _with_blender(config, record.blender)
@@ -124,7 +128,7 @@ def submit_request(
         _check_unchanged(record.as_of_ns, jobs)
         # The add-on knows the files of one open scene, and has asked about those.
         if spec.scene_output and (spec.is_batch or not spec.snapshot):
-            _check_no_rival(client, jobs)
+            _check_no_rival(client, jobs, waiting)
 
     withdraw(record, paths)
     with ApiClient.connect(paths) as client, temporary_scope():
@@ -166,7 +170,7 @@ def withdraw(record: PendingRecord, paths: Paths, deferred: Sequence[str] = ()) 
             client.delete_jobs(*jobs)
 
 
-def _check_no_rival(client: ApiClient, jobs: Sequence[PlannedJob]) -> None:
+def _check_no_rival(client: ApiClient, jobs: Sequence[PlannedJob], waiting: Mapping[str, str]) -> None:
     """Raises OutputInUse."""
     records, writers = Records.of(client.paths), dict[str, list[JobStatus]]()
     for other in client.jobs():
@@ -175,16 +179,17 @@ def _check_no_rival(client: ApiClient, jobs: Sequence[PlannedJob]) -> None:
     for job in jobs:
         for output in map(str, (job.pattern, *job.parts)):
             for other in writers.get(os.path.realpath(output), ()):
-                is_foreign = not _is_of_file(other, job.scene.target.file, records)
+                is_foreign = _source_of(other, records, waiting) != os.path.realpath(job.scene.target.file)
                 if is_foreign and (other.part_of or set(parse_frames(other.frames)) & set(job.frames)):
                     raise OutputInUse(name=other.name, output=output)
 
 
-def _is_of_file(job: JobStatus, file: Path, records: Records) -> bool:
-    if not job.submitter_node:  # a request that waits has no recipe yet
-        return job.file == file.name
+def _source_of(job: JobStatus, records: Records, waiting: Mapping[str, str]) -> str:
+    """The real path of its scene file, or an empty string if that is unknown."""
+    if job.job in waiting:
+        return os.path.realpath(waiting[job.job])
     recipe = records.recipe(job.part_of or job.job)
-    return bool(recipe and recipe.inputs and recipe.inputs[0].path == os.path.realpath(file))
+    return recipe.inputs[0].path if recipe and recipe.inputs else ""
 
 
 def _cancel_displaced(client: ApiClient, jobs: Sequence[str]) -> None:
