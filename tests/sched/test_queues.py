@@ -219,6 +219,16 @@ def test_a_queue_of_stills_is_estimated_from_those_that_have_ended():
     assert left == pytest.approx(ends(night.farm, [night.jobs["e"]])[0] - began, rel=0.15)
 
 
+def test_an_earlier_request_says_nothing_about_the_length_of_a_queue():
+    night = Night(seconds=10.0)
+    night.submit("p", 1, in_order=True)
+    night.order()
+    for name in "ab":
+        night.submit(name, in_order=True)
+    night.wait(2)
+    assert night.view("b").queue.queue_seconds_left is None
+
+
 def test_a_job_that_is_moved_to_the_front_takes_no_turns_with_its_queue():
     night = Night(seconds=100.0)
     night.submit("ab")

@@ -81,7 +81,7 @@ class PlanSubmission:
         new = [job for job in plan if (job.frames or job.update) and job not in ids]
         # The jobs that an update continues stay in their queue, so its new ones join them there.
         joined = (one.job.queued_with for job in new if job.update for one in job.update.continued)
-        self._queue = next(filter(None, joined), secrets.token_hex(8)) if len(new) > 1 else ""
+        self._queue = next(filter(None, joined), secrets.token_hex(8) if len(new) > 1 else "")
         for job in new:
             if job.package is not None:
                 self.client.require_this_release("a job's package", since="0.3.0")

@@ -42,7 +42,7 @@ def frames_left(job: Job) -> float:
 
 def _request_of(job: Job) -> tuple[str, tuple[str, ...]] | None:
     edit = job.edits.get(EditName.QUEUE)
-    return (user_of(job.manifest), edit.words) if edit else None
+    return (user_of(job.manifest), edit.words) if edit and edit.words else None
 
 
 def queue_statuses(queues: Queues, jobs: Collection[Job]) -> Iterator[tuple[JobId, QueueStatus]]:
@@ -50,6 +50,10 @@ def queue_statuses(queues: Queues, jobs: Collection[Job]) -> Iterator[tuple[JobI
 
     Until one of its jobs has a result, a queue is judged by the ended `jobs` of its requests.
     """
+    ended: dict[object, list[Job]] = {}
+    for job in jobs if queues.queues else ():
+        if job.ended and (request := _request_of(job)):
+            ended.setdefault(request, []).append(job)
     for queue in queues.queues:
         shots = [job for job in queue if not _is_bake(job)]
         if len(shots) < 2:
@@ -57,8 +61,7 @@ def queue_statuses(queues: Queues, jobs: Collection[Job]) -> Iterator[tuple[JobI
         lanes = sum(map(_lanes_at_work, queue))
         earlier: list[Job] = []
         if lanes and not any(map(_measured, shots)):
-            requests = set(filter(None, map(_request_of, queue)))
-            earlier = [job for job in jobs if job.ended and _request_of(job) in requests]
+            earlier = [job for key in dict.fromkeys(map(_request_of, queue)) for job in ended.get(key, ())]
         load = max(job.work.load_seconds for job in (*earlier, *queue))
         work = (
             seconds * frames_left(job) + (0.0 if job.nodes_at_work() else load * min(lanes, frames_left(job)))
