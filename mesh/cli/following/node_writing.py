@@ -76,7 +76,8 @@ class NodeWriting:
             click.echo(f"mesh: {error}", err=True)
             return
         if job.successor and (job.state is not JobState.DONE or job.kind is Kind.PACKAGE):
-            job = self._client.job(job.successor).status
+            before, job = job, self._client.job(job.successor).status
+            self._sources |= _shots_of(job) - _shots_of(before)  # they were resubmitted together
         if outcome := self._frames_outcome(job) if _is_render(job) else self._part_outcome(job):
             del self._told[awaited]
             self.ended[awaited] = job
@@ -110,8 +111,8 @@ class NodeWriting:
             reason += f" Fetch it with: mesh collect {job.short} -o FOLDER" * bool(job.movie)
         else:
             encoding = self._segments(job) or job
-            sources = () if encoding.state is JobState.DONE else (job.part_of, job.movie and job.movie.shot)
-            shot = next((newest(self._client, one) for one in sources if one in self._sources), None)
+            sources = () if encoding.state is JobState.DONE else _shots_of(job) & self._sources
+            shot = next((newest(self._client, one) for one in sources), None)
             if not (reason := why_stopped(self._client, shot, encoding, job)):
                 return None
             reason = f"The {job.kind} was not made: {reason}"
@@ -151,6 +152,10 @@ class NodeWriting:
             }
             segments = self._segments(job)
             click.echo(json.dumps(to_json(facts | ({"segments": segments.job} if segments else {}))))
+
+
+def _shots_of(part: JobStatus) -> set[str]:
+    return {part.part_of, part.movie.shot if part.movie else ""} - {""}
 
 
 def _is_render(job: JobStatus) -> bool:
