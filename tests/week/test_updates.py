@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shutil
 import sys
 from contextlib import closing
@@ -311,3 +312,41 @@ def test_an_update_renders_all_frames_of_a_simulation_if_no_job_has_the_missing_
     assert "all frames must come from one simulation" in submit(film, ["van"], "--update")[1]
     (job,) = film.client(DESK).jobs()
     assert job.frames_total == len(film.shots["van"].frames) > 1
+
+
+def job_table(film, shot, **keys):
+    pairs = (film.keys(film.shots[shot]) | keys).items()
+    return "[[job]]\n" + "".join(f"{key} = {json.dumps(value)}\n" for key, value in pairs)
+
+
+def test_a_shot_waits_for_a_file_that_no_plan_names(film):
+    submit(film, ["van"], "--update")
+    mask = "out/van/mask.0001.png"
+    film.save("comp.txt", f"1 {mask}")
+    file = film.save("two.toml", job_table(film, "comp", **{"with": mask}) + job_table(film, "van"))
+    run(film, DESK, "submit", file, "--update")
+    before = film.files()["out/comp/comp.0001.png"]
+    edit(film, "van")
+    code, output = run(film, DESK, "submit", file, "--update")
+    assert (code, "comp: waits for van" in output) == (0, True), output
+    assert film.files()["out/comp/comp.0001.png"] != before
+
+
+def test_a_shot_is_stale_if_another_of_its_files_becomes_the_scene(film):
+    edit(film, "yard")
+    for scene in ("hall.txt", "yard.txt"):
+        table = job_table(film, "hall", file=scene, **{"with": ["*.txt", "lib/chair.txt"]})
+        _, output = run(film, DESK, "submit", film.save("one.toml", table), "--update")
+    assert "hall: the scene is now yard.txt" in output
+    assert film.is_clean(film.shots["yard"], 1, film.files()["out/hall/hall.0001.png"], {})
+
+
+def test_the_wait_for_a_movie_ends_if_its_resubmitted_shot_fails(film):
+    film.farm.set_rendering(False)
+    film.farm.set_conditions(0, [2])
+    command = film.start(DESK, "submit", film.save("one.toml", job_table(film, "yard")))
+    wait_for(film.client(DESK), lambda mesh: any(job.movie for job in mesh.jobs))
+    film.client(DESK).resubmit("yard")
+    film.farm.set_rendering(True)
+    assert command.process.wait(PATIENCE) == 1
+    assert "The movie was not made: yard has failed" in command.output()

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from mesh.engines.payloads.complete import is_complete
-from mesh.jobs.results.freshness import differences, frame_files, trace
+from mesh.jobs.results.freshness import differences, frame_files, late_inputs, trace
 from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.receipts import FileReceipt, is_below, real_file
 from mesh.jobs.results.recipes import JobRecipe, Records
@@ -149,8 +149,7 @@ class Comparison:
                 files = self._records.written_by(old.folder, old.name).values() if is_renamed else ()
                 if any(one.job == job and one.frame not in frames for one in files):
                     continue  # a request for some of a shot's frames does not take over the others
-                late = (one for one in old.inputs if not one.name)
-                inputs = (*self._records.with_digests(self.today.inputs), *late)
+                inputs = (*self._records.with_digests(self.today.inputs), *late_inputs(old, self.today))
                 self._records.save(
                     job, replace(old, name=self.today.name, inputs=inputs, scan=self.today.scan)
                 )

@@ -206,10 +206,14 @@ class PlannedJob:
         return [*movies, self.package.output] if self.package else movies
 
     @property
+    def has_new_jobs(self) -> bool:
+        return bool(self.frames or self.movies or self.package)
+
+    @property
     def has_work(self) -> bool:
         """Whether anything is going to be written for it."""
         is_continued = self.update is not None and bool(self.update.continued or self.update.is_deferred)
-        return bool(self.frames or self.movies or self.package) or is_continued
+        return self.has_new_jobs or is_continued
 
     def writes(self, path: str) -> bool:
         """Whether a real path is one of its outputs."""
@@ -243,9 +247,8 @@ def shot_plan(job: PlannedJob, update: ShotUpdate) -> ShotPlan:
         *job.frames,
         *(frame for one in update.continued if one.frames for frame in parse_frames(one.frames)),
     }
-    is_new = bool(job.frames or job.movies or job.package)
-    action = UpdateAction.SUBMIT if is_new else UpdateAction.CONTINUE if jobs else UpdateAction.NONE
-    reasons = [update.reason] if update.reason and (is_new or jobs) else []
+    action = UpdateAction.SUBMIT if job.has_new_jobs else UpdateAction.CONTINUE if jobs else UpdateAction.NONE
+    reasons = [update.reason] if update.reason and (job.has_new_jobs or jobs) else []
     reasons += [f"continues {listed(one.short for one in jobs.values())}"] if jobs else []
     reason = "; ".join(reasons) or ("stays stale" if update.stays_stale else "up to date")
     if update.other_build and not job.frames:

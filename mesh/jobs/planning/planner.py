@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from functools import cached_property
+from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
 
@@ -18,6 +19,7 @@ from mesh.config.load import load_config
 from mesh.config.settings import NodeConfig
 from mesh.engines.contract import Engine, Plan, SceneContents, Wish
 from mesh.engines.protocol import Existing
+from mesh.engines.support.job_names import scene_job_name
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.kinds.movie.wish import OVERWRITE_IT
 from mesh.jobs.planning.caller import Caller
@@ -55,7 +57,7 @@ from mesh.jobs.results.versions import existing_versions, in_version, next_versi
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
 from mesh.jobs.spec.options import ARCHIVE, chosen_scenes, engine_options, is_container, with_implied_engine
 from mesh.jobs.spec.parts import check_look, existing_of, look_of, terms_of
-from mesh.jobs.submission import FramesUnknown, find_build, job_name, prepare, unmet_needs
+from mesh.jobs.submission import FramesUnknown, JobWish, find_build, job_name, prepare, unmet_needs
 from mesh.model.frames import parse_frames
 from mesh.model.look import Look
 from mesh.model.needs import unmet
@@ -131,7 +133,7 @@ class Planner:
         if self._updater is not None:
             from mesh.jobs.planning.update_order import in_update_order
 
-            jobs = in_update_order(jobs, self._updater.jobs, self._client, mistakes)
+            jobs = in_update_order(jobs, self._updater.jobs, self._client, self.records, mistakes)
         check_together(jobs, mistakes)
         return list(jobs)
 
@@ -201,6 +203,8 @@ class Planner:
                 with self.caller.working(f"Unpacking {file.name}."):
                     return replace(scene, prepared=prepare_archived(scene, self._scratch_folder()))
             wish = replace(job_wish(scene, self._config, checkout, self.caller), hear_plan=plans.append)
+            if spec.update and scene.target.scene and not (wish.name or spec.scene_output):
+                wish = self._named_as_before(scene, wish)
             scene = replace(scene, wish=wish)
             # A scene that is opened in a sandbox is checked there too.
             if spec.update and not self.caller.is_foreign and (known := unchanged_scan(scene, self.records)):
@@ -219,6 +223,20 @@ class Planner:
             originals = plans[-1].originals if plans else ()
             return replace(scene, is_late=True, late_movie=movie, late_originals=originals)
         return replace(scene, refused=plans[-1] if plans else None)
+
+    def _named_as_before(self, scene: InspectedScene, job: JobWish) -> JobWish:
+        """`--deliver` adds a chosen scene to the job's name. An update keeps the name that the scene's files have."""
+        spec, stem, chosen = scene.spec, scene.target.file.stem, scene.target.scene
+        versions = existing_versions(spec.output) if spec.new_version else [""]
+        for version, by_scene in product(
+            versions, (job.wish.name_after_scene, not job.wish.name_after_scene)
+        ):
+            folder = os.path.realpath(versions_folder(spec.output) / version)
+            written = self.records.written_by(folder, scene_job_name(stem, chosen) if by_scene else stem)
+            recipes = filter(None, (self.records.recipe(receipt.job) for receipt in written.values()))
+            if any(recipe.options.get(scene.engine.scene_option) == chosen for recipe in recipes):
+                return replace(job, wish=replace(job.wish, name_after_scene=by_scene))
+        return job
 
     def _scan(self, scene: InspectedScene, *, may_prepare: bool) -> InspectedScene:
         """If it `may_prepare`, a missing renderer is offered, and idle nodes start theirs."""
@@ -267,10 +285,11 @@ class Planner:
         is_known = scene.known is not None and not has_new_files(job, self.records, scene.known)
         if is_known or scene.known is None:
             job = self._updater.update(job)
-        if scene.known is not None and (not is_known or job.frames or job.movies or job.package):
+        needs_version = version and job.update and (job.update.is_stale or job.update.is_protected)
+        if scene.known is not None and (not is_known or needs_version or job.has_new_jobs):
             return self._update(self._scan(scene, may_prepare=True))
         assert job.update is not None
-        if version and (job.update.is_stale or job.update.is_protected) and scene.known is None:
+        if needs_version:
             whole = self._updater.update(self._place(scene) or job)
             job = replace(whole, update=whole.update and replace(whole.update, reason=job.update.reason))
         elif version:  # if it has to wait, the node looks for its version again
@@ -377,7 +396,7 @@ class Planner:
     def _ask_node(self, scene: InspectedScene, job: PlannedJob | None) -> list[PlanNote]:
         """Have the node check the request against the nodes and jobs that it knows. Raises every validation error together."""
         update = job.update if job else None
-        if job is not None and update is not None and not (job.frames or job.movies or job.package):
+        if job is not None and update is not None and not job.has_new_jobs:
             return []
         # A job that waits for files may depend on jobs that are still waiting for their own.
         waits = scene.spec.wait_for_files or (

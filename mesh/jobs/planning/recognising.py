@@ -96,7 +96,7 @@ def rebuild_recipe(client: ApiClient, records: Records, job: JobStatus, today: J
     with suppress(MeshError):
         plan, paths = client.plan(job.job), {one.name: one.path for one in today.inputs}
         manifest, inputs = plan.manifest, []
-        for file in plan.files:
+        for file in sorted(plan.files, key=lambda file: file.path != manifest.entry):
             digest = hashlib.sha256()
             for chunk in client.get_blob(file.blob, job.job):
                 digest.update(chunk)

@@ -20,6 +20,7 @@ from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.results.freshness import frame_files
 from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.receipts import real_file
+from mesh.jobs.results.recipes import Records
 from mesh.jobs.submission import wanted
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.frames import parse_frames
@@ -39,7 +40,8 @@ class ReadEachOther(MeshError):
 class _Outputs:
     """The files that jobs write, by their real folders."""
 
-    def __init__(self) -> None:
+    def __init__(self, records: Records) -> None:
+        self._records = records
         self._in: dict[str, list[tuple[_Writer, OutputPattern, Sequence[int]]]] = defaultdict(list)
         self._below: dict[str, set[str]] = defaultdict(set)
         self._files: dict[str, dict[str, _Writer]] = {}
@@ -52,7 +54,17 @@ class _Outputs:
                 self._below[name_key(str(above))].add(key)
 
     def writer_of(self, path: str) -> _Writer | None:
-        return self._named(name_key(os.path.dirname(path))).get(name_key(path))
+        return self._named(name_key(os.path.dirname(path))).get(name_key(path)) or self._last_writer_of(path)
+
+    def _last_writer_of(self, path: str) -> _Writer | None:
+        """No plan names some files. The shot that has written such a file is going to write it again."""
+        receipt = self._records.receipts.own(path)
+        if receipt is None or (recipe := self._records.recipe(receipt.job)) is None:
+            return None
+        here = reversed(self._in.get(name_key(recipe.folder), []))
+        return next(
+            (job for job, _, frames in here if job.name == recipe.name and receipt.frame in frames), None
+        )
 
     def matching(self, pattern: str) -> dict[_Writer, str]:
         """The jobs that write a file which matches a pattern of `Plan.patterns`, each with one such file."""
@@ -85,10 +97,14 @@ def _matches(pattern: Sequence[str], path: Sequence[str]) -> bool:
 
 
 def in_update_order(
-    jobs: Sequence[PlannedJob], farm: Mapping[str, JobStatus], client: ApiClient | None, mistakes: Mistakes
+    jobs: Sequence[PlannedJob],
+    farm: Mapping[str, JobStatus],
+    client: ApiClient | None,
+    records: Records,
+    mistakes: Mistakes,
 ) -> list[PlannedJob]:
     """Return the jobs, each after those whose files it reads. Adds ReadEachOther, and the errors for files that no job writes."""
-    outputs = _Outputs()
+    outputs = _Outputs(records)
     for status, pattern in _being_written(jobs, farm, client) if client else ():
         outputs.add(status, pattern, parse_frames(status.frames))
     for job in jobs:

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
-from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.results.outputs import DEFAULT_FOLDER, Format, OutputPattern, name_key
+from mesh.jobs.results.receipts import absolute_look
 from mesh.model.delivery import Destination
 from mesh.model.look import Look
 
@@ -61,12 +61,10 @@ def destination_of(
     output: str | None, formats: Sequence[Format], look: Look, existing: Existing, frames: str = ""
 ) -> Destination:
     """The user's output options with absolute paths, because the node has another working directory."""
-    if look.ocio is not None and os.path.isfile(look.ocio.config):
-        look = replace(look, ocio=replace(look.ocio, config=os.path.abspath(look.ocio.config)))
     return Destination(
         os.path.join(os.getcwd(), output or DEFAULT_FOLDER),  # this keeps a trailing slash
         tuple(one.value for one in formats),
-        look,
+        absolute_look(look),
         overwrite=existing is Existing.OVERWRITE,
         skip_existing=existing is Existing.SKIP,
         frames=frames,

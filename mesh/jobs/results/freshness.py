@@ -6,6 +6,8 @@ import os
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import field
+from itertools import chain
+from pathlib import Path
 
 from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.receipts import FileReceipt, real_file
@@ -70,6 +72,15 @@ def _sources(
 
 def differences(records: Records, old: JobRecipe, new: JobRecipe) -> Iterator[str]:
     """Yield the reasons why two recipes may give other results. Each names a file or an option."""
+    files = _other_files(records, old, new)
+    yield from chain([first], files) if (first := next(files, "")) else _other_order(records, old, new)
+    yield from changed_inputs(records, late_inputs(old, new))
+    for option in dict.fromkeys((*new.options, *old.options)):  # last, because a scene sets some of them
+        if new.options.get(option) != old.options.get(option):
+            yield f"--{option} changed"
+
+
+def _other_files(records: Records, old: JobRecipe, new: JobRecipe) -> Iterator[str]:
     # A moved project has other paths. Names change if a file outside the scene's folder is added.
     by_name: dict[str, dict[str, Input]] = defaultdict(dict)
     for one in old.inputs:
@@ -89,10 +100,28 @@ def differences(records: Records, old: JobRecipe, new: JobRecipe) -> Iterator[st
             elif now.exists or (then and then.exists):
                 yield f"{now.name} {'was added' if now.exists else 'is missing'}"
     yield from (f"{then.name} is no longer used" for then in unmatched if then.name and then.exists)
-    yield from changed_inputs(records, (one for one in old.inputs if not one.name))
-    for option in dict.fromkeys((*new.options, *old.options)):  # last, because a scene sets some of them
-        if new.options.get(option) != old.options.get(option):
-            yield f"--{option} changed"
+
+
+def _other_order(records: Records, old: JobRecipe, new: JobRecipe) -> Iterator[str]:
+    """A shot's first input is its scene. Those of a movie or a package are in the order of their tracks."""
+    for then, now in zip(old.inputs, new.inputs if old.shot else new.inputs[:1], strict=False):
+        if now.name and now.exists and not _is_same(records, then, now):
+            yield f"{now.name} has another position" if old.shot else f"the scene is now {now.name}"
+
+
+def late_inputs(old: JobRecipe, new: JobRecipe) -> list[Input]:
+    """The files that `old` found only while rendering. A copy of its project may read those, or its own copies of them."""
+    late = [one for one in old.inputs if not one.name]
+    if old.shot or not (late and new.inputs):
+        return late
+    then, now = (Path(recipe.inputs[0].path).parent for recipe in (old, new))
+    while then.name and then.name == now.name:
+        then, now = then.parent, now.parent
+    for one in list(late) if then != now else ():
+        if (path := Path(one.link or one.path)).is_relative_to(then):
+            copy = str(now / path.relative_to(then))
+            late.append(one._replace(path=os.path.realpath(copy), link=copy))
+    return list(dict.fromkeys(late))
 
 
 def _is_same(records: Records, then: Input, now: Input) -> bool:

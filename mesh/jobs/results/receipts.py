@@ -12,6 +12,7 @@ import os
 import time
 from collections.abc import Collection, Container, Iterable, Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
@@ -43,10 +44,16 @@ class FileReceipt(NamedTuple):
     unix_ms: int = 0
 
 
+def absolute_look(look: Look) -> Look:
+    if look.ocio is None or not os.path.isfile(look.ocio.config):
+        return look
+    return replace(look, ocio=replace(look.ocio, config=os.path.abspath(look.ocio.config)))
+
+
 def look_key(look: Look) -> str:
     """It stays the same if a later release adds a field."""
     default = to_json(Look())
-    chosen = {name: value for name, value in to_json(look).items() if value != default[name]}
+    chosen = {name: value for name, value in to_json(absolute_look(look)).items() if value != default[name]}
     return hashlib.sha256(json.dumps(chosen, sort_keys=True).encode()).hexdigest()[:12] if chosen else ""
 
 

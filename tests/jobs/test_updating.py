@@ -1,0 +1,94 @@
+"""What `--update` plans from the records alone, without a node. Generated weeks cover the rest (`tests/week`)."""
+
+from __future__ import annotations
+
+import json
+import secrets
+import shutil
+from contextlib import nullcontext
+from pathlib import Path
+
+import pytest
+
+from mesh.config.paths import Paths
+from mesh.engines.output.writer_client import WriterClient
+from mesh.errors import Mistakes
+from mesh.jobs.planning.caller import Caller
+from mesh.jobs.planning.plan import shots_of
+from mesh.jobs.planning.planner import Planner
+from mesh.jobs.results.digests import read_digest
+from mesh.jobs.results.freshness import differences
+from mesh.jobs.results.receipts import FileReceipt, look_key
+from mesh.jobs.results.recipes import Input, JobRecipe, Records
+from mesh.jobs.spec.json_specs import spec_from_json
+from tests.support.command_line import TRIANGLE
+
+pytest_plugins = ("tests.support.cli_fixtures",)
+
+
+@pytest.fixture(autouse=True)
+def project(home):
+    Path("film").mkdir()
+    shutil.copy("triangle.bin", "film")
+    scenes = [{"name": name, "nodes": [0]} for name in ("Day", "Night")]
+    Path("film/shot.gltf").write_text(json.dumps(TRIANGLE | {"scenes": scenes}))
+
+
+def update(folder="film", late=(), **keys):
+    """Plan an update, and leave the files and records that a node would. `late` files are uploaded while it renders."""
+    keys = {"file": f"{folder}/shot.gltf", "output": f"{folder}/out", "format": "png", "update": True} | keys
+    mistakes, job_id = Mistakes(), secrets.token_hex(32)
+    with Planner(Caller(Paths.locate(), lambda _spec: nullcontext())) as planner:
+        jobs = planner.plan(spec_from_json(keys), mistakes)
+        mistakes.tell()
+        (job,), records = jobs, planner.records
+        for frame in job.frames:
+            records.file(records.draft(job.update.recipe), job_id, "")
+            records.update_inputs(job_id, records.with_digests(records.inputs(("", file) for file in late)))
+            (file,) = job.pattern.files(frame)
+            file.parent.mkdir(exist_ok=True)
+            file.write_text(job_id)
+            receipt = FileReceipt(job_id, frame, read_digest(str(file)), look=look_key(job.destination.look))
+            records.receipts.add(file.parent, [(file, receipt)])
+    return shots_of(jobs)[0]
+
+
+def test_a_relative_colour_configuration_makes_nothing_stale(monkeypatch):
+    monkeypatch.setattr(WriterClient, "check", lambda *_: None)
+    Path("show.ocio").write_text("ocio_profile_version: 2")
+    assert [update(ocio="show.ocio").reason for _ in range(2)] == ["not rendered yet", "up to date"]
+
+
+def test_another_look_gets_a_new_version_although_the_scene_needs_no_scan():
+    update(new_version=True)
+    Path("film/out/v001/shot.0001.png").write_text("retouched")
+    assert not update(new_version=True, exposure=2).stays_stale
+    assert Path("film/out/v002/shot.0001.png").exists()
+
+
+@pytest.mark.parametrize(("deliver", "name"), [(False, "shot"), (True, "shot-Night")])
+@pytest.mark.parametrize("new_version", [False, True])
+def test_a_scene_keeps_its_name_whether_or_not_the_command_waits(deliver, name, new_version):
+    update(scene="Night", deliver=deliver, new_version=new_version)
+    shot = update(scene="Night", deliver=not deliver, new_version=new_version)
+    assert (shot.name, shot.reason) == (name, "up to date")
+    assert update(scene="Day", deliver=True, new_version=new_version).name == "shot-Day"
+
+
+@pytest.mark.parametrize("is_known", [False, True])
+def test_a_copied_project_is_stale_if_its_copy_of_a_late_file_changes(is_known):
+    Path("film/late.png").write_text("old")
+    update(late=["film/late.png"])
+    shutil.copytree("film", "copy")
+    if is_known:
+        assert update("copy").reason == "up to date"
+    Path("copy/late.png").write_text("new")
+    assert update("copy").reason == "late.png changed"
+
+
+def test_a_movie_is_stale_if_its_tracks_change_places():
+    tracks = tuple(Input(f"--subtitles {name}", f"/{name}", "", name) for name in ("de.srt", "fr.srt"))
+    old, new = JobRecipe("film.mp4", {}, tracks, shot="0" * 64), JobRecipe("film.mp4", {}, tracks[::-1])
+    assert (
+        next(differences(Records(Paths.locate()), old, new), "") == "--subtitles fr.srt has another position"
+    )
