@@ -14,11 +14,13 @@ from mesh.model.policy import JobPolicy
 from mesh.model.traits import Picture, Traits
 from mesh.node.status.wait_reasons import WaitReasons
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import ActOnJob
+from mesh.sched.events import ActOnJob, DiskRoom
 from mesh.sched.notifications import UnitStarted
 from mesh.wire.jobs import EditName
 from tools.sim.farm import begin, farm, manifest
 from tools.sim.farm_queues import ends
+
+FILES = Picture(64, 64, files=("*.zip",))
 
 
 class Night:
@@ -28,6 +30,7 @@ class Night:
         self.farm = farm(1, nodes, check_every=50, **more)
         self.farm.world.bucket_seconds = lambda *_: seconds * self.farm.rng.uniform(0.95, 1.05)
         self.farm.world.steps, self.farm.world.opening_seconds = 0, lambda _host: load
+        self.farm.world.lineage = lambda _host, unit: bytes(2 * STATE_BYTES * unit.manifest.traits.chained)
         self.jobs = {}
         begin(self.farm)
 
@@ -37,6 +40,12 @@ class Night:
             of = replace(manifest(name, frames, 1, submitted_ms=len(self.jobs)), **changes)
             self.jobs[name] = self.farm.submit(0, of, policy)
             self.edit(name, EditName.QUEUE, number=int(in_order), words=(request,) if request else ())
+
+    def submit_with_bake(self, name, frames=6, **more):
+        """The bake has the capital letter."""
+        self.submit(name.upper(), frames, picture=FILES, traits=Traits(in_order=True, chained=True), **more)
+        inputs = Inputs(self.jobs[name.upper()], range(1, frames + 1), FILES, window=1, dedicated=True)
+        self.submit(name, frames, picture=FILES, inputs=inputs, **more)
 
     def edit(self, name, register, **values):
         self.farm.simulation.deliver(self.farm.hosts[0], ActOnJob(self.jobs[name], register, **values))
@@ -177,20 +186,55 @@ def test_machines_that_the_first_job_cannot_use_start_the_next(policy):
 
 @pytest.mark.parametrize("nodes", [1, 3])
 def test_shots_that_read_bakes_keep_their_places(nodes):
-    night, files = Night(nodes), Picture(64, 64, files=("*.zip",))
-    night.farm.world.lineage = lambda _host, effect: bytes(2 * STATE_BYTES * effect.manifest.traits.chained)
-    for name in "abc":
-        inputs = None
-        if name != "b":
-            night.submit(
-                name.upper(), 6, request="r", picture=files, traits=Traits(in_order=True, chained=True)
-            )
-            inputs = Inputs(night.jobs[name.upper()], range(1, 7), files, window=1, dedicated=True)
-        night.submit(name, 30 if name == "b" else 6, request="r", picture=files, inputs=inputs)
+    night = Night(nodes)
+    night.submit_with_bake("a", request="r")
+    night.submit("b", 30, request="r", picture=FILES)
+    night.submit_with_bake("c", request="r")
     assert [night.view(name).queue.place for name in "AabCc"] == [1, 1, 2, 3, 3]
     times = ends(night.farm, [night.jobs[name] for name in "abc"])
     assert times == sorted(times)
     assert nodes > 1 or night.order() == "AabCc"
+
+
+def test_a_shot_that_reads_a_bake_gets_the_nodes_of_the_jobs_behind_it():
+    night = Night(3)
+    night.farm.world.bucket_seconds = lambda _host, job, _frame: (
+        0.1 if job == night.jobs.get("A", job) else 4.0
+    )
+    night.submit_with_bake("a", 30, request="r")
+    night.edit("a", EditName.PAUSED, number=1)
+    night.wait(10)
+    night.submit("bcd", 20, request="r")
+    night.edit("a", EditName.PAUSED, number=0)
+    night.wait(30)
+    assert night.frames()[-12:] == "a" * 12
+
+
+def test_a_shot_whose_bake_is_broken_holds_up_no_other_while_its_submitter_is_off():
+    night = Night(2)
+    world, intact = night.farm.world, night.farm.world.lineage
+    world.lineage = lambda host, unit: (
+        night.farm.rng.randbytes(2 * STATE_BYTES) if unit.manifest.name == "A" else intact(host, unit)
+    )
+    for name in "ab":
+        night.submit_with_bake(name, 3, request="r")
+    night.wait(1)
+    night.farm.kill(0)
+    night.wait(90)
+    assert [night.farm.scheduler(1).views.job(night.jobs[name]).frames_done for name in "Aab"] == [3, 0, 3]
+
+
+def test_a_shot_that_reads_a_bake_stops_at_the_reserve_of_the_disk():
+    night = Night()
+    night.submit_with_bake("a", 12)
+    night.wait(60)
+    night.farm.simulation.deliver(night.farm.hosts[0], DiskRoom(0))
+    started = night.frames()
+    night.wait(60)
+    assert night.frames() == started
+    assert "no disk space" in night.why("a")
+    night.farm.simulation.deliver(night.farm.hosts[0], DiskRoom(10**12))
+    assert night.order() == "Aa"
 
 
 def test_a_queue_starves_as_a_whole_and_its_later_jobs_do_not():

@@ -14,6 +14,7 @@ from mesh.sched.fairness.forecast import worth_testing
 from mesh.sched.fairness.queues import Queues
 from mesh.sched.fairness.quotas import Quotas
 from mesh.sched.fairness.turns import Turns
+from mesh.sched.ledger.chains import is_broken
 from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.dependencies import dependencies
@@ -37,6 +38,13 @@ def waits_for(core: Core, job: Job) -> tuple[JobId, ...]:
 def is_done(core: Core, job_id: JobId) -> bool:
     job = core.jobs.get(job_id)
     return job is not None and (job.end.forgotten or job.state(core.follows(job)) is JobState.DONE)
+
+
+def is_readable(core: Core, job_id: JobId) -> bool:
+    """Whether other jobs can read all results of this one. A bake must also come from runs that agree."""
+    job = core.jobs.get(job_id)
+    is_mixed = job is not None and job.manifest.traits.chained and is_broken(job.facts, job.layout)
+    return is_done(core, job_id) and not is_mixed
 
 
 def queueable(core: Core, jobs: Iterable[Job]) -> list[Job]:

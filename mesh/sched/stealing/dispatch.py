@@ -21,7 +21,7 @@ from mesh.model.ids import NodeId
 from mesh.model.inputs import Inputs
 from mesh.model.traits import MAX_PIECES
 from mesh.model.units import Unit
-from mesh.sched.fairness.ranking import Ranking, is_done, waits_for
+from mesh.sched.fairness.ranking import Ranking, is_readable, waits_for
 from mesh.sched.ledger.chains import unbroken_frames
 from mesh.sched.ledger.inputs import frame_results
 from mesh.sched.ledger.intervals import IntervalSet
@@ -32,6 +32,7 @@ from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.trade import Assigned
 from mesh.sched.stealing.last_steps import BYTES_A_SECOND, busy_for
+from mesh.sched.storage.part_copies import lost_parts
 from mesh.sched.sync.recorder import Recorder
 from mesh.wire.ledger import Entry, FailureFact
 from mesh.wire.stealing import FinishFrame, Piece
@@ -208,10 +209,11 @@ class InputDispatch:
             not core.follows(job)
             or job.manifest.traits.in_order
             or not any(map(core.here, job.facts.scene_holders))
+            or lost_parts(core, job)
         ):
             return False
         if (inputs := job.manifest.inputs) is not None:
-            return is_done(core, inputs.job) and job.open_work().size > len(job.trade.assigned)
+            return is_readable(core, inputs.job) and job.open_work().size > len(job.trade.assigned)
         return bool(job.lendable()) or any(claim.spare for claim in job.replica.claims.values())
 
     def _has_work(self, job: Job, node: NodeId) -> bool:
@@ -221,12 +223,16 @@ class InputDispatch:
 
     def _share(self, state: _Round) -> int:
         """Return how many nodes the job may occupy. Its units go before all others there, so its priority applies here."""
-        core = self._core
+        core, queues = self._core, self._ranking.queues
+        later = (one for one in queues.of(state.job) if queues.place(one) > queues.place(state.job))
+        lenders = {one.id for one in later if not one.manifest.traits.chained}
         ranked = (
-            one for one in self._ranking.ranked() if one.open_work() and not one.manifest.traits.chained
+            one
+            for one in self._ranking.ranked()
+            if one.open_work() and not one.manifest.traits.chained and one.id not in lenders
         )
         others = sum(core.priority(one) for one in ranked if core.i_can_render(one) or core.other_able(one))
-        own = core.priority(state.job)
+        own = core.priority(state.job) * (1 + len(lenders))
         return math.ceil(len(state.able) * own / (own + others))
 
     def _free(self, state: _Round, share: int, left: int) -> list[NodeId]:

@@ -73,7 +73,7 @@ class ResultRoom:
     def headroom(self) -> int:
         """A result is on the disk as the renderer's files and as a payload, while the next one may be written."""
         core = self._core
-        running = (job for job in core.jobs.values() if job.work and not job.ended)
+        running = (job for job in core.awake.values() if job.work and not job.ended)
         return min(
             MAX_RESERVE, max((3 * core.at_once(job) * _frame_bytes(job) for job in running), default=0)
         )
@@ -83,9 +83,10 @@ class ResultRoom:
         return min(MAX_RESERVE, (self._space or 0) // 4)
 
     def _is_full(self, job: Job) -> bool:
-        """Post-processing and units with inputs are not held up, because they release the results that they read."""
-        work, stored = job.work, job.stored
-        if not (self._pinned or work.runs) or work.last_steps or job.facts.awaiting_last_step:
+        """Post-processing and encoding are not held up, because they release the results that they read. A bake stays."""
+        work, stored, inputs = job.work, job.stored, job.manifest.inputs
+        releases = work.last_steps and not (inputs and inputs.dedicated)
+        if not (self._pinned or work.runs) or releases or job.facts.awaiting_last_step:
             return False
         need = self._need(job) if stored.pinned_bytes or work.runs else stored.largest
         renders = self._core.capacity.slots and stored.scene is SceneState.HERE
