@@ -7,6 +7,7 @@ import os
 import shutil
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from types import SimpleNamespace
 from typing import NamedTuple
 
 import pytest
@@ -145,3 +146,15 @@ def test_above_its_limit_the_cache_drops_delivered_results_but_not_a_fresh_uploa
     bench.store.capacity = 0
     trio.run(bench.room.measure)
     assert (bool(bench.store.missing(delivered)), bool(bench.store.missing(upload))) == (True, False)
+
+
+def test_the_room_is_measured_again_after_the_machine_has_slept_during_a_measurement(
+    bench: Bench, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    rooms: list[int] = []
+    times = iter((0, 30_000, 30_400, 30_400))
+    monkeypatch.setattr("mesh.node.storage.free_space.time", SimpleNamespace(monotonic=lambda: next(times)))
+    bench.room.measured = rooms.append
+    for bench.free in (GB, 50 * GB):
+        trio.run(bench.room.measure)
+    assert rooms[-1] > 49 * GB

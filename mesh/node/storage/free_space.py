@@ -91,7 +91,8 @@ class FreeSpaceMonitor:
                 freed += store.give_back(used - freed - store.capacity, self._old_use)
             free += freed
             room = free + (store.evictable() if free < _PLENTY else 0)
-            self._walked, self._next_walk = state, began + _WALK_SHARE * (time.monotonic() - began)
+            pause = min(_WALK_SHARE * (time.monotonic() - began), _RECENT_SECONDS)  # the disk may have hung
+            self._walked, self._next_walk = state, began + pause
             return max(0, room)
         return None
 
