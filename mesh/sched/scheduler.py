@@ -118,7 +118,7 @@ class Scheduler:
         self._wire(Core(me, boot, config, rng, peers))
         self._before = 0.0
         """The time of the last event before the one at hand."""
-        self.views = Views(lambda: self._core)
+        self.views = Views(self._core)
 
     def _wire(self, core: Core) -> None:
         self._core = core
@@ -169,6 +169,7 @@ class Scheduler:
     def _begin(self, old: Core, records: Iterable[ev.RestoredRecord]) -> None:
         """With what is on disk, and what `old` was certain of."""
         self._wire(old.successor())
+        self.views.attach(self._core)
         core, components = self._core, self._components
         components.recovery.collect(tuple(records))
         self._start()

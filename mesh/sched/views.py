@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from itertools import islice
 
@@ -18,78 +18,36 @@ from mesh.sched.events import PeerInfo
 from mesh.sched.fairness.blockers import Blockers
 from mesh.sched.fairness.forecast import frames_left
 from mesh.sched.fairness.lending import LiveShare, live_share
-from mesh.sched.fairness.ranking import is_done, waits_for
 from mesh.sched.frame_ledger import FrameLedger
 from mesh.sched.frame_views import frame_views
 from mesh.sched.graph import JobGraph
-from mesh.sched.ledger.chains import is_broken
+from mesh.sched.job_views import activities_in, job_view, missing_files
 from mesh.sched.ledger.phases import NodePhases
 from mesh.sched.ledger.verdict import SubmitterFindings, findings_in
 from mesh.sched.notifications import JobResult
 from mesh.sched.progressive.figures import with_figures
 from mesh.sched.reuse import twins_of_replaced
-from mesh.sched.scout_views import scout_status
-from mesh.sched.state.constraints import (
-    excluded_nodes,
-    may_have,
-    memory_of,
-    nodes_of,
-    obstacle,
-    tags_of,
-    unsubmitted,
-)
+from mesh.sched.state.constraints import may_have, obstacle, unsubmitted
 from mesh.sched.state.core import Core
 from mesh.sched.state.dependencies import dependencies, dependents
-from mesh.sched.state.estimates import seconds_to_end
-from mesh.sched.state.job import Job
 from mesh.sched.state.stored import SceneState
-from mesh.sched.storage.copy_views import final_results, is_restoring, single_copies, unconfirmed_frames
-from mesh.sched.storage.part_copies import lost_parts, uncopied_parts
-from mesh.sched.sync.durations import ended_ms
-from mesh.sched.view_types import (
-    ActivityView,
-    AttemptView,
-    FailureView,
-    FrameView,
-    JobView,
-    MissingView,
-    Obstacle,
-    QueueView,
-    ShareView,
-    WaitView,
-)
+from mesh.sched.storage.copy_views import final_results, single_copies, unconfirmed_frames
+from mesh.sched.view_types import ActivityView, AttemptView, FrameView, JobView, MissingView, Obstacle
 from mesh.wire.effects import Attempt
 from mesh.wire.gossip import EngineBuild
 from mesh.wire.jobs import Edit, EditName
 from mesh.wire.records import Tombstone
 
-_FAILURES = 20
-_STORING_SECONDS = 60.0
-"""After files were added to a job, no node holds its new tree at first. For so long that is not a loss."""
-
 
 class Views:
-    def __init__(self, core: Callable[[], Core]) -> None:
-        """`core` is another one after a scheduler has begun anew."""
-        self._find_core = core
-        self._known_blockers = Blockers(core())
-        self._graph = JobGraph(core())
+    def __init__(self, core: Core) -> None:
+        self.attach(core)
 
-    @property
-    def _core(self) -> Core:
-        return self._find_core()
-
-    @property
-    def graph(self) -> JobGraph:
-        if self._graph.core is not self._core:
-            self._graph = JobGraph(self._core)
-        return self._graph
-
-    @property
-    def _blockers(self) -> Blockers:
-        if not self._known_blockers.is_of(self._core):
-            self._known_blockers = Blockers(self._core)
-        return self._known_blockers
+    def attach(self, core: Core) -> None:
+        """The scheduler gets a new core when it restarts after an internal error."""
+        self._core = core
+        self._blockers = Blockers(core)
+        self.graph = JobGraph(core)
 
     def jobs(self, engine: str = "") -> tuple[JobId, ...]:
         """All jobs, or those of one engine, newest first."""
@@ -141,7 +99,7 @@ class Views:
         job = self._core.jobs.get(job_id)
         if job is None:
             return None
-        view = self._view(job, shares)
+        view = job_view(self._core, job, self._blockers, shares=shares)
         return view if job.sums is None else with_figures(view, job, job.sums)
 
     def manifest(self, job_id: JobId) -> Manifest | None:
@@ -150,7 +108,7 @@ class Views:
         return None if job is None else job.manifest
 
     def submitter(self, job_id: JobId) -> NodeId:
-        """This and the next two need a known job."""
+        """This, `is_unlisted` and `findings` need a known job."""
         return self._core.jobs[job_id].submitter
 
     def is_unlisted(self, job_id: JobId) -> bool:
@@ -230,12 +188,7 @@ class Views:
     def missing(self, job_id: JobId) -> tuple[MissingView, ...]:
         """The reports of missing files that frames of a job wait for, oldest first."""
         job = self._core.jobs.get(job_id)
-        if job is None or job.cancelled:
-            return ()
-        return tuple(
-            MissingView(node, fact.unit.frame, fact.missing, fact.scene == job.scene_root)
-            for node, fact in job.facts.waiting_for_files()
-        )
+        return () if job is None else missing_files(job)
 
     def tombstones(self) -> dict[JobId, Tombstone]:
         """What this node remembers of deleted jobs."""
@@ -246,7 +199,9 @@ class Views:
         job = self._core.jobs.get(job_id)
         if job is None:
             return (), after
-        return frame_views(job, (activity.unit.frame for activity in self._activities(job)), after, most)
+        return frame_views(
+            job, (activity.unit.frame for activity in activities_in(self._core, job)), after, most
+        )
 
     def ended_frames(self, job_id: JobId) -> tuple[FrameSet, FrameSet]:
         """Those that are done, and those that have failed."""
@@ -354,11 +309,13 @@ class Views:
 
     def activities(self) -> tuple[ActivityView, ...]:
         """Everything being rendered, here and elsewhere, as far as known."""
-        return tuple(activity for job in self._core.awake.values() for activity in self._activities(job))
+        return tuple(
+            activity for job in self._core.awake.values() for activity in activities_in(self._core, job)
+        )
 
     def activities_of(self, job_id: JobId) -> list[ActivityView]:
         job = self._core.jobs.get(job_id)
-        return [] if job is None else self._activities(job)
+        return [] if job is None else activities_in(self._core, job)
 
     def frame_ledger(self, job_id: JobId) -> FrameLedger | None:
         job = self._core.jobs.get(job_id)
@@ -394,174 +351,6 @@ class Views:
         """(entries, checksum): equal where two nodes have the same ledger."""
         job = self._core.jobs.get(job_id)
         return (0, 0) if job is None else (job.logs.count, job.logs.checksum)
-
-    def _view(self, job: Job, shares: bool) -> JobView:
-        core, facts = self._core, job.facts
-        follows = core.follows(job)
-        done = facts.done.size if follows else max(facts.done.size, job.replica.summary_done)
-        whole_frames = facts.frames_done if follows else done // job.layout.buckets
-        if job.settled:
-            done, whole_frames = job.layout.total, len(job.manifest.frames)
-        ended, queued = ended_ms(job), job.edits.get(EditName.QUEUE)
-        holders = [
-            node for node in facts.scene_holders if node != job.submitter and node not in job.logs.workers
-        ]
-        durable_on = tuple(job.stored.durable_on) if job.submitter == core.me else tuple(holders)
-        is_copied = 0 < min(core.config.scene_copies, len(core.peers)) <= len(holders)
-        return JobView(
-            job=job.id,
-            manifest=job.current_manifest,
-            policy=job.policy,
-            submitter=job.submitter,
-            state=job.state(follows),
-            frames_done=whole_frames,
-            frames_failed=facts.frames_failed,
-            buckets_total=job.layout.total,
-            buckets_done=done,
-            buckets_failed=facts.failed.size
-            if follows
-            else max(facts.failed.size, job.replica.summary_failed),
-            elapsed=max(0, (core.unix_ms() if ended is None else ended) - job.manifest.submitted_ms) / 1000,
-            eta=seconds_to_end(job, job.layout.total - done - facts.failed.size, core.me, core.now),
-            durable_on=durable_on,
-            durable=job.stored.durable or (is_copied and not uncopied_parts(core, job)),
-            shares=tuple(
-                ShareView(
-                    node,
-                    share.frames,
-                    share.buckets,
-                    share.seconds + share.finishing,
-                    share.redone,
-                    share.failures,
-                )
-                for node, share in (facts.effort.shares.items() if shares else ())
-            ),
-            activities=tuple(self._activities(job)),
-            failures=tuple(
-                FailureView(node, fact.unit, fact.reason, fact.log)
-                for node, fact in facts.failures.all[-_FAILURES:]
-                if not fact.missing
-            ),
-            complete_view=follows,
-            scene_here=job.stored.scene is SceneState.HERE,
-            priority=core.priority(job),
-            blocked=tuple(sorted(job.barred.blocked)),
-            keepers=job.keepers,
-            category=core.category(job),
-            tags=tags_of(job),
-            on=nodes_of(job),
-            excluded=excluded_nodes(job),
-            waits=self._waits(job),
-            limit=job.limit_text(),
-            speculated=facts.speculated,
-            checked=facts.verdicts.checked,
-            distrusted=tuple(
-                sorted(node for node in job.barred.distrusted if not core.is_removed(job, node))
-            ),
-            usage=0.0 if job.ended else job.replica.usage.mean(core.now),
-            after=dependencies(core, job),
-            memory=memory_of(job),
-            too_far=self._too_far(job),
-            ended_ms=ended or 0,
-            delivery=job.delivered().summary(),
-            results_missing=job.settled and not facts.complete,
-            unlisted=job.edits.number(EditName.UNLISTED) == 1,
-            source=job.edits.source(),
-            ticket=job.edits.ticket(),
-            reuse=facts.reuse.summary(facts.rerenders)
-            if facts.reuse.outcomes and (follows or facts.complete)
-            else None,
-            rerendered=bool(facts.rerenders),
-            missing=self.missing(job.id),
-            has_added_files=job.has_added_files,
-            warnings=tuple(facts.warnings.items()),
-            controls=job.controls,
-            scouting=scout_status(core, job),
-            queue=self._blockers.queue(job),
-            queued_with="".join(queued.words) if queued else "",
-            in_order=bool(queued and queued.number),
-        )
-
-    def _waits(self, job: Job) -> WaitView:
-        core = self._core
-        absence = job.stored.absence
-        if job.end.forgotten:
-            return WaitView(forgotten=True)
-        if job.ended and absence is None:
-            return WaitView()
-        absent = job.facts.complete and absence is not None
-        if core.leaves_to_others(job) and not absent:
-            return WaitView(elsewhere=True)
-        renders = core.capacity.slots or not core.peers
-        nodes = [core.myself(), *core.peers.infos()] if renders else core.peers.infos()
-        kept_out: dict[Obstacle, int] = {}
-        most = 0
-        for info in nodes:
-            found = obstacle(job, info)
-            if found is None:
-                kept_out = {}
-                break
-            kept_out[found] = kept_out.get(found, 0) + 1
-            if found is Obstacle.MEMORY:
-                most = max(most, info.memory_bytes)
-        if job.facts.complete and absence is not None:
-            return WaitView(
-                obstacles=tuple(kept_out.items()),
-                memory=most,
-                away=absence.nodes,
-                away_frames=absence.frames,
-                away_for=core.now - absence.since,
-                away_seconds=None if absence.due is None else max(0.0, absence.due - core.now),
-            )
-        holders = job.facts.scene_holders
-        lost = (
-            job.stored.scene is not SceneState.HERE
-            and core.follows(job)
-            and not any(map(core.alive, holders))
-        )
-        if core.follows(job) and (parts := lost_parts(core, job)):
-            lost |= bool(
-                job.layout.positions(job.stored.parts.scene.frames_of(parts)).common(job.facts.missing)
-            )
-        edit = job.edits.get(EditName.SCENE)
-        if edit is not None and core.alive(edit.author) and core.since(edit.counter) < _STORING_SECONDS:
-            lost = False
-        after, limited = waits_for(core, job), not job.open_work()
-        inputs = job.manifest.inputs
-        free = not (job.paused or after or kept_out or lost or limited or inputs)
-        return WaitView(
-            after=after,
-            obstacles=tuple(kept_out.items()),
-            scene=lost,
-            scene_lost=lost and core.alive(job.submitter),
-            memory=most,
-            limited=limited,
-            early=job.gate.is_early,
-            held=tuple(one.node for one in nodes if obstacle(job, one) is Obstacle.HELD)
-            if Obstacle.HELD in kept_out
-            else (),
-            full=tuple(one.node for one in nodes if one.engines and obstacle(job, one) is Obstacle.FULL)
-            if Obstacle.FULL in kept_out
-            else (),
-            source=inputs.job if inputs and not self._is_readable(inputs.job) else None,
-            source_lost=inputs is not None and is_restoring(core.jobs.get(inputs.job)),
-            behind=self._blockers.before(job) if free else QueueView(),
-        )
-
-    def _is_readable(self, job_id: JobId) -> bool:
-        job = self._core.jobs.get(job_id)
-        is_mixed = job is not None and job.manifest.traits.chained and is_broken(job.facts, job.layout)
-        return is_done(self._core, job_id) and not is_mixed
-
-    def _too_far(self, job: Job) -> tuple[tuple[str, float], ...]:
-        core = self._core
-        sites = {core.site_of(node): seconds for node, seconds in job.facts.too_far.items()}
-        served = set(map(core.site_of, job.facts.scene_holders)) if sites else ()
-        return tuple(
-            sorted(
-                (site, seconds) for site, seconds in sites.items() if site is not None and site not in served
-            )
-        )
 
     def leaves_to_others(self) -> bool:
         """Whether any job waits for other nodes to answer."""
@@ -615,17 +404,3 @@ class Views:
     def fetches(self) -> bool:
         """Whether the scene of any job is on its way here."""
         return any(job.stored.scene is SceneState.FETCHING for job in self._core.jobs.values())
-
-    def _activities(self, job: Job) -> list[ActivityView]:
-        core, size = self._core, job.manifest.divisions
-        here = [
-            ActivityView(job.id, core.me, job.layout.unit(run.start, run.stop), size, run.fraction)
-            for run in job.work.runs.values()
-            if run.start < run.stop
-        ]
-        there = [
-            ActivityView(job.id, node, activity.unit, size, activity.fraction)
-            for node, claim in job.replica.claims.items()
-            for activity in claim.activities
-        ]
-        return here + there

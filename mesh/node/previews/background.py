@@ -61,12 +61,10 @@ class ThumbnailQueue:
                 await self._added.wait()
             earliest = max(due, next(iter(self._queue.values())))
             is_spare = not self._node.rendering.is_working()
-            if (
-                not is_spare
-                and trio.current_time() < earliest
-                and not (is_spare := await self._is_thread_idle())
-            ):
-                continue
+            if not is_spare and trio.current_time() < earliest:
+                is_spare = await self._is_thread_idle()
+                if not is_spare:
+                    continue
             (job, frame), _ = self._queue.popitem(last=False)
             began = trio.current_time()
             with self._node.survived(self), suppress(MeshError):  # a client that asks later gets the error

@@ -10,11 +10,10 @@ from dataclasses import field, replace
 import trio
 
 from mesh.errors import MeshError
-from mesh.gossip.events import Member, MemberDown
+from mesh.gossip.events import MemberDown
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.features import Feature
 from mesh.model.ids import Digest, NodeId
-from mesh.model.status import NodeState
 from mesh.node.monitoring.service_tasks import ServiceTasks
 from mesh.node.previews.errors import PreviewFailed
 from mesh.node.runtime import Node
@@ -44,7 +43,7 @@ class PreviewPeers:
     def network(self, node: NodeId) -> str | None:
         """Return a name that nodes share if the link between them is fast, or None for a node that is offline."""
         member = self._node.core.membership.view(node)
-        if member is None or not _is_online(member):
+        if member is None or not member.is_online:
             return None
         is_apart = (
             not member.meta.site and node != self._node.me and self._node.core.reach.seems_outside(node)
@@ -53,7 +52,7 @@ class PreviewPeers:
 
     def answers(self, node: NodeId) -> bool:
         member = self._node.core.membership.view(node)
-        return member is not None and _is_online(member) and bool(member.meta.features & Feature.PREVIEWS)
+        return member is not None and member.is_online and bool(member.meta.features & Feature.PREVIEWS)
 
     async def ask(self, node: NodeId, request: PreviewRequest, seconds: float) -> bytes:
         """Send the request under a new number, and return the answer. Raises MeshError."""
@@ -119,7 +118,3 @@ class PreviewPeers:
             return PreviewAnswer(request.number, blob=(await self._node.disk.put_bytes(data))[0])
         except MeshError as error:
             return PreviewAnswer(request.number, error=clipped(str(error).rstrip("."), 1024))
-
-
-def _is_online(member: Member) -> bool:
-    return member.state in (NodeState.ALIVE, NodeState.SUSPECT) and not member.out_of_reach

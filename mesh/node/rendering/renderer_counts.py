@@ -129,12 +129,10 @@ class RendererCounts:
         for job, state in self._jobs.items():
             if job not in running or len(running) > 1:
                 state.began = None
-            if (
-                job in running
-                and (count := 1 if is_lent else self._wanted(state, partial(frames_ahead, job)))
-                != state.count
-            ):
-                changes.append(self._set(job, count))
+            if job in running:
+                count = 1 if is_lent else self._wanted(state, partial(frames_ahead, job))
+                if count != state.count:
+                    changes.append(self._set(job, count))
         return changes
 
     def _set(self, job: JobId, count: int) -> SetRenderers:

@@ -41,9 +41,6 @@ class Blockers:
         self._queues: dict[JobId, QueueStatus] = {}
         self._looked_at = self._queued_at = -1
 
-    def is_of(self, core: Core) -> bool:
-        return self._core is core
-
     def queue(self, job: Job) -> QueueStatus | None:
         if job.id not in self._core.awake:
             return None

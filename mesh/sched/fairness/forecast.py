@@ -21,7 +21,7 @@ SOON_SECONDS = 600.0
 
 def frame_seconds(queue: Sequence[Job], earlier: Sequence[Job] = ()) -> list[float]:
     """One machine's time for a frame of each job, or the mean of the others if it has no result. Empty if none has."""
-    shots = [_measured(job) for job in (*earlier, *queue) if _measured(job) and not _is_bake(job)]
+    shots = [seconds for job in (*earlier, *queue) if not _is_bake(job) and (seconds := _measured(job))]
     if not shots:
         return []
     usual = fmean(shots)
@@ -50,10 +50,6 @@ def queue_statuses(queues: Queues, jobs: Collection[Job]) -> Iterator[tuple[JobI
 
     Until one of its jobs has a result, a queue is judged by the ended `jobs` of its requests.
     """
-    ended: dict[object, list[Job]] = {}
-    for job in jobs if queues.queues else ():
-        if job.ended and (request := _request_of(job)):
-            ended.setdefault(request, []).append(job)
     for queue in queues.queues:
         shots = [job for job in queue if not _is_bake(job)]
         if len(shots) < 2:
@@ -61,27 +57,19 @@ def queue_statuses(queues: Queues, jobs: Collection[Job]) -> Iterator[tuple[JobI
         lanes = sum(map(_lanes_at_work, queue))
         earlier: list[Job] = []
         if lanes and not any(map(_measured, shots)):
-            earlier = [job for key in dict.fromkeys(map(_request_of, queue)) for job in ended.get(key, ())]
+            requests = set(map(_request_of, queue)) - {None}
+            earlier = [job for job in jobs if _request_of(job) in requests and job.ended]
         load = max(job.work.load_seconds for job in (*earlier, *queue))
         work = (
             seconds * frames_left(job) + (0.0 if job.nodes_at_work() else load * min(lanes, frames_left(job)))
             for job, seconds in zip(queue, frame_seconds(queue, earlier), strict=False)
         )
         ends = [seconds / lanes for seconds in accumulate(work)] if lanes else []
-        place = 1
+        place, total = 1, ends[-1] if ends else None
         for job, end in zip_longest(queue, ends):
             is_waiting = place > 1 and queues.place(job) > 1 and not job.nodes_at_work()
-            yield (
-                job.id,
-                QueueStatus(
-                    min(place, len(shots)),
-                    len(shots),
-                    is_waiting,
-                    shots[0].id.hex(),
-                    end,
-                    ends[-1] if ends else None,
-                ),
-            )
+            shown = min(place, len(shots))
+            yield job.id, QueueStatus(shown, len(shots), is_waiting, shots[0].id.hex(), end, total)
             place += not _is_bake(job)
 
 

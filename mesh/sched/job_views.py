@@ -1,0 +1,200 @@
+"""Builds the view of one job: its progress, its workers, and what it waits for."""
+
+from __future__ import annotations
+
+from mesh.sched.events import PeerInfo
+from mesh.sched.fairness.blockers import Blockers
+from mesh.sched.fairness.ranking import is_readable, waits_for
+from mesh.sched.scout_views import scout_status
+from mesh.sched.state.constraints import excluded_nodes, memory_of, nodes_of, obstacle, tags_of
+from mesh.sched.state.core import Core
+from mesh.sched.state.dependencies import dependencies
+from mesh.sched.state.estimates import seconds_to_end
+from mesh.sched.state.job import Job
+from mesh.sched.state.stored import SceneState
+from mesh.sched.storage.copy_views import is_restoring
+from mesh.sched.storage.part_copies import lost_parts, uncopied_parts
+from mesh.sched.sync.durations import ended_ms
+from mesh.sched.view_types import (
+    ActivityView,
+    FailureView,
+    JobView,
+    MissingView,
+    Obstacle,
+    QueueView,
+    ShareView,
+    WaitView,
+)
+from mesh.wire.jobs import EditName
+
+_FAILURES = 20
+_STORING_SECONDS = 60.0
+"""After files were added to a job, no node holds its new tree at first. For so long that is not a loss."""
+
+
+def job_view(core: Core, job: Job, blockers: Blockers, *, shares: bool) -> JobView:
+    facts, follows = job.facts, core.follows(job)
+    done = facts.done.size if follows else max(facts.done.size, job.replica.summary_done)
+    whole_frames = facts.frames_done if follows else done // job.layout.buckets
+    if job.settled:
+        done, whole_frames = job.layout.total, len(job.manifest.frames)
+    ended, queued = ended_ms(job), job.edits.get(EditName.QUEUE)
+    holders = [node for node in facts.scene_holders if node != job.submitter and node not in job.logs.workers]
+    durable_on = tuple(job.stored.durable_on) if job.submitter == core.me else tuple(holders)
+    is_copied = 0 < min(core.config.scene_copies, len(core.peers)) <= len(holders)
+    return JobView(
+        job=job.id,
+        manifest=job.current_manifest,
+        policy=job.policy,
+        submitter=job.submitter,
+        state=job.state(follows),
+        frames_done=whole_frames,
+        frames_failed=facts.frames_failed,
+        buckets_total=job.layout.total,
+        buckets_done=done,
+        buckets_failed=facts.failed.size if follows else max(facts.failed.size, job.replica.summary_failed),
+        elapsed=max(0, (core.unix_ms() if ended is None else ended) - job.manifest.submitted_ms) / 1000,
+        eta=seconds_to_end(job, job.layout.total - done - facts.failed.size, core.me, core.now),
+        durable_on=durable_on,
+        durable=job.stored.durable or (is_copied and not uncopied_parts(core, job)),
+        shares=tuple(
+            ShareView(
+                node,
+                share.frames,
+                share.buckets,
+                share.seconds + share.finishing,
+                share.redone,
+                share.failures,
+            )
+            for node, share in (facts.effort.shares.items() if shares else ())
+        ),
+        activities=tuple(activities_in(core, job)),
+        failures=tuple(
+            FailureView(node, fact.unit, fact.reason, fact.log)
+            for node, fact in facts.failures.all[-_FAILURES:]
+            if not fact.missing
+        ),
+        complete_view=follows,
+        scene_here=job.stored.scene is SceneState.HERE,
+        priority=core.priority(job),
+        blocked=tuple(sorted(job.barred.blocked)),
+        keepers=job.keepers,
+        category=core.category(job),
+        tags=tags_of(job),
+        on=nodes_of(job),
+        excluded=excluded_nodes(job),
+        waits=_waits(core, job, blockers),
+        limit=job.limit_text(),
+        speculated=facts.speculated,
+        checked=facts.verdicts.checked,
+        distrusted=tuple(sorted(node for node in job.barred.distrusted if not core.is_removed(job, node))),
+        usage=0.0 if job.ended else job.replica.usage.mean(core.now),
+        after=dependencies(core, job),
+        memory=memory_of(job),
+        too_far=_too_far(core, job),
+        ended_ms=ended or 0,
+        delivery=job.delivered().summary(),
+        results_missing=job.settled and not facts.complete,
+        unlisted=job.edits.number(EditName.UNLISTED) == 1,
+        source=job.edits.source(),
+        ticket=job.edits.ticket(),
+        reuse=facts.reuse.summary(facts.rerenders)
+        if facts.reuse.outcomes and (follows or facts.complete)
+        else None,
+        rerendered=bool(facts.rerenders),
+        missing=missing_files(job),
+        has_added_files=job.has_added_files,
+        warnings=tuple(facts.warnings.items()),
+        controls=job.controls,
+        scouting=scout_status(core, job),
+        queue=blockers.queue(job),
+        queued_with="".join(queued.words) if queued else "",
+        in_order=bool(queued and queued.number),
+    )
+
+
+def _waits(core: Core, job: Job, blockers: Blockers) -> WaitView:
+    absence = job.stored.absence
+    if job.end.forgotten:
+        return WaitView(forgotten=True)
+    if job.ended and absence is None:
+        return WaitView()
+    absent = job.facts.complete and absence is not None
+    if core.leaves_to_others(job) and not absent:
+        return WaitView(elsewhere=True)
+    renders = core.capacity.slots or not core.peers
+    nodes = [core.myself(), *core.peers.infos()] if renders else core.peers.infos()
+    kept_out: dict[Obstacle, list[PeerInfo]] = {}
+    most = 0
+    for info in nodes:
+        found = obstacle(job, info)
+        if found is None:
+            kept_out = {}
+            break
+        kept_out.setdefault(found, []).append(info)
+        if found is Obstacle.MEMORY:
+            most = max(most, info.memory_bytes)
+    obstacles = tuple((cause, len(peers)) for cause, peers in kept_out.items())
+    if job.facts.complete and absence is not None:
+        return WaitView(
+            obstacles=obstacles,
+            memory=most,
+            away=absence.nodes,
+            away_frames=absence.frames,
+            away_for=core.now - absence.since,
+            away_seconds=None if absence.due is None else max(0.0, absence.due - core.now),
+        )
+    holders = job.facts.scene_holders
+    lost = job.stored.scene is not SceneState.HERE and core.follows(job) and not any(map(core.alive, holders))
+    if core.follows(job) and (parts := lost_parts(core, job)):
+        lost |= bool(job.layout.positions(job.stored.parts.scene.frames_of(parts)).common(job.facts.missing))
+    edit = job.edits.get(EditName.SCENE)
+    if edit is not None and core.alive(edit.author) and core.since(edit.counter) < _STORING_SECONDS:
+        lost = False
+    after, limited = waits_for(core, job), not job.open_work()
+    inputs = job.manifest.inputs
+    free = not (job.paused or after or kept_out or lost or limited or inputs)
+    return WaitView(
+        after=after,
+        obstacles=obstacles,
+        scene=lost,
+        scene_lost=lost and core.alive(job.submitter),
+        memory=most,
+        limited=limited,
+        early=job.gate.is_early,
+        held=tuple(one.node for one in kept_out.get(Obstacle.HELD, ())),
+        full=tuple(one.node for one in kept_out.get(Obstacle.FULL, ()) if one.engines),
+        source=inputs.job if inputs and not is_readable(core, inputs.job) else None,
+        source_lost=inputs is not None and is_restoring(core.jobs.get(inputs.job)),
+        behind=blockers.before(job) if free else QueueView(),
+    )
+
+
+def _too_far(core: Core, job: Job) -> tuple[tuple[str, float], ...]:
+    sites = {core.site_of(node): seconds for node, seconds in job.facts.too_far.items()}
+    served = set(map(core.site_of, job.facts.scene_holders)) if sites else ()
+    return tuple(
+        sorted((site, seconds) for site, seconds in sites.items() if site is not None and site not in served)
+    )
+
+
+def activities_in(core: Core, job: Job) -> list[ActivityView]:
+    size = job.manifest.divisions
+    here = [
+        ActivityView(job.id, core.me, job.layout.unit(run.start, run.stop), size, run.fraction)
+        for run in job.work.runs.values()
+        if run.start < run.stop
+    ]
+    there = [
+        ActivityView(job.id, node, activity.unit, size, activity.fraction)
+        for node, claim in job.replica.claims.items()
+        for activity in claim.activities
+    ]
+    return here + there
+
+
+def missing_files(job: Job) -> tuple[MissingView, ...]:
+    return tuple(
+        MissingView(node, fact.unit.frame, fact.missing, fact.scene == job.scene_root)
+        for node, fact in (() if job.cancelled else job.facts.waiting_for_files())
+    )
