@@ -28,6 +28,7 @@ from mesh.engines.blender.session import (
 )
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.contract import Build, Files, GivenUp, Plan, Scene, Wish
+from mesh.engines.playback_files import PLAYBACK_FILE
 from mesh.jobs.submission import Prepared, names_of
 from mesh.model.traits import Picture
 from mesh.model.units import Unit
@@ -576,3 +577,23 @@ def test_what_blender_prints_about_one_file_is_not_held_against_the_next(looked)
 
     assert (len(first.problems), len(first.notes)) == (1, 1)
     assert (second.problems, second.notes) == ((), ())
+
+
+def test_a_crash_does_not_quote_the_log_of_an_earlier_request(tmp_path):
+    (file := tmp_path / "shot.blend").write_text(json.dumps(FACTS | {"prints": "Saved 1.png", "2": "abort"}))
+    with Program(str(write_stand_in(tmp_path)), "render", tmp_path) as blender:
+        blender.ask("load", file=str(file), folder=str(tmp_path), allowed=[], threads=1)
+        blender.ask("look", file=str(file))
+        assert blender.last_words.endswith("Saved 1.png")
+
+        with pytest.raises(BlenderDied, match="End of its log: smoke cache"):
+            blender.ask("render", frame=2)
+
+
+def test_a_crash_in_the_view_table_does_not_stop_the_plan(looked, tmp_path):
+    program = tmp_path / "blender"
+    program.write_text(program.read_text().replace('b"table"', "os._exit(1)"))
+
+    plan = looked(files=["HOME/gone.png"], allow_missing=True)
+
+    assert (plan.problems, list(plan.generated)) == ((), [PLAYBACK_FILE])

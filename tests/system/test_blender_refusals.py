@@ -12,9 +12,13 @@ from pathlib import Path
 
 import pytest
 
+from mesh.engines.blender.builds import BuildLocation
 from mesh.engines.blender.inspection import inspecting
+from mesh.engines.blender.plan import outline
+from mesh.engines.blender.program import BlenderFailed
 from mesh.engines.blender.scanning import Scanner
 from mesh.engines.blender.settings import Device, Options
+from mesh.engines.contract import Build, Wish
 from mesh.jobs.submission import wanted
 from mesh.model.extensible import features_of
 from mesh.model.features import Feature
@@ -224,3 +228,10 @@ def test_a_file_has_the_same_plan_after_other_files_of_its_request(scene, versio
         together = plans([*files, *files[::-1]])
 
     assert (together, len(starts)) == ([*alone, *alone[::-1]], 1)
+
+
+def test_the_outline_of_a_file_that_has_gone_is_refused_by_name(tmp_path):
+    build = Build(USUAL, str(BuildLocation(str(blender_or_skip(USUAL)), ())))
+
+    with pytest.raises(BlenderFailed, match=r"gone\.blend"):
+        outline(Wish(tmp_path / "gone.blend", Options(), builds=(build,)))

@@ -199,14 +199,8 @@ def _set_up(
         place.program, numbers(build.name), os.environ if wish.environment is None else wish.environment
     )
     project, addons = project_of(scene, ABOVE), plan_addons(wish, build, place.program, place.addons.values())
-    return (
-        wish,
-        build,
-        colors,
-        project,
-        addons,
-        scanner_for(wish, project, build, place.program, colors, addons),
-    )
+    scanner = scanner_for(wish, project, build, place.program, colors, addons)
+    return wish, build, colors, project, addons, scanner
 
 
 def _build_for(scene: Path, wish: Wish[Options]) -> Build:
@@ -271,11 +265,12 @@ def _look(blender: Program, scanner: Scanner, wish: Wish[Options], project: Path
         to_bake=wish.to_bake,
     )
     facts["unknown_colors"] = color_names(blender.take_warnings())
+    if not may_read_anything(facts, wish.options):
+        leave_out_unread(blender, facts, wish, project)
+    # This comes last, because the plan continues if Blender dies of it.
     facts["generated"] = playback_files(
         blender, facts, is_trusted=not scanner.addons and scanner.reads is None
     )
-    if not may_read_anything(facts, wish.options):
-        leave_out_unread(blender, facts, wish, project)
     return facts
 
 
