@@ -86,9 +86,9 @@ def renderers() -> tuple[Engine[Any], ...]:
 
 
 def engine_for(scene: Path) -> Engine[Any]:
-    """The engine for the scene's file extension. Raises NoEngineFor."""
+    """The engine for the scene's file extension. Shipped templates come last. Raises NoEngineFor."""
     ending = scene.suffix.lower()
-    for one in engines():
+    for one in sorted(engines(), key=lambda found: found.name == "command"):
         if ending in one.endings:
             return one
     endings = ", ".join(sorted({ending for one in engines() for ending in one.endings}))

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
 
 from mesh.engines import registry
+from mesh.engines.command import Command
 from mesh.engines.contract import CONTRACT_VERSION
 from mesh.engines.registry import TEST_ENGINES, EngineTooNew, _points
 from mesh.engines.sleep import Sleep
@@ -33,3 +35,14 @@ def test_an_engine_that_needs_a_newer_contract_is_refused_by_name(monkeypatch, c
         registry.engine("future")
     assert [type(one) for one in registry.engines.__wrapped__()] == [Sleep]
     assert refusal in capsys.readouterr().err
+
+
+def test_an_installed_engine_keeps_an_extension_that_a_shipped_template_also_has(monkeypatch):
+    class Studio(Sleep):
+        endings = (".pov",)
+
+    installed = {"command": Command(), "studio": Studio()}
+    monkeypatch.setattr(registry, "engines", installed.values)
+
+    assert registry.engine_for(Path("room.pov")) is installed["studio"]
+    assert registry.engine_for(Path("cut.mlt")) is installed["command"]
