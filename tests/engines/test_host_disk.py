@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 import errno
+import io
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
+from mesh.engines.contract import File, Files
 from mesh.engines.hosting.events import EngineDone, EngineFailed
 from mesh.engines.hosting.host import EngineHost
 from mesh.engines.hosting.hosts import EngineHosts
+from mesh.engines.protocol import Open, RenderUnit, Unframer
 from mesh.engines.sleep import Options, Sleep
 from mesh.engines.sleep.sampling import expected_sums
 from mesh.engines.work import FinishSums
+from mesh.engines.worker import child
 from mesh.model.samples import SampleSet
 from mesh.model.traits import Picture
 from mesh.model.units import Unit
@@ -22,7 +27,7 @@ from mesh.system import files
 from mesh.wire.effects import Attempt
 from tests.engines.test_hosts import job, with_cards
 from tests.support.engine_lab import Listener, sleeping_job, with_host
-from tools.harness.jobs import engine_parts
+from tools.harness.jobs import engine_parts, traced_job
 
 
 def test_pieces_that_cannot_be_removed_hold_up_nothing(
@@ -67,3 +72,20 @@ def test_a_still_is_not_finished_without_sums_that_could_not_be_passed_on(tmp_pa
         assert isinstance(answer, EngineFailed) and answer.retryable and "gone" in answer.log
 
     with_host(tmp_path, body)
+
+
+def test_a_large_frame_that_cannot_be_packed_leaves_no_files(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(child, "open", Mock(side_effect=OSError(errno.ENOSPC, "No space")), raising=False)
+    (picture := tmp_path / "frame.exr").write_bytes(bytes(child.LARGE_BYTES))
+    request, answers = RenderUnit(1, Unit(1, 0, 1), "result"), io.BytesIO()
+    session = Mock(render=lambda unit, _: Files(unit, (File("*.exr", picture),)))
+    renderer = child.RendererChild(Open(traced_job("hall.glb"), "", "", (), 1), io.BytesIO(), answers)
+
+    renderer.render(session, child.Attempt(request, renderer))
+    renderer._await_packing()
+    renderer.flush()
+
+    *_, failed = Unframer().feed(answers.getvalue())
+    assert failed.reason.endswith("No space")
+    assert list(tmp_path.iterdir()) == []

@@ -257,6 +257,9 @@ class RendererChild:
         try:
             made, payload = _packed(unit, result, request)
         except (MeshError, MemoryError) as error:
+            with suppress(OSError):  # no later unit removes what was set aside
+                for aside in Path().glob(f"{request.target}.*"):
+                    files.remove(aside)
             self.say(self._failure(request, error))
         else:
             end = made.log.encode(errors="replace")[-MAX_FRAME_LOG:]
