@@ -392,15 +392,10 @@ def _show(picture, scene):
         window.show_image(picture)
 
 
-def _records():
-    """Those of a file which was never saved go with this Blender."""
-    return os.path.join(
-        bpy.utils.user_resource("CONFIG") if bpy.data.filepath else bpy.app.tempdir, "render_mesh"
-    )
-
-
 def _history(scene, take=None):
-    return History(_records(), bpy.data.filepath, scene.name, take)
+    """That of a file which was never saved goes with this Blender."""
+    folder = bpy.utils.user_resource("CONFIG") if bpy.data.filepath else bpy.app.tempdir
+    return History(os.path.join(folder, "render_mesh"), bpy.data.filepath, scene.name, take)
 
 
 def _take(scene, is_saved):

@@ -139,14 +139,15 @@ class EngineHost:
         pieces: Sequence[Path] = (),
         submitter: NodeId | None = None,
         work: SampleWork | None = None,
-        divisor: int = 1,
     ) -> None:
         """Queue a unit, which counts buckets unless there is other `work`. The host takes ownership of the files `pieces`.
 
         The answer is EngineDone or EngineFailed, unless `stop` comes first.
         """
-        task = Task(attempt, unit, manifest, scene_dir, unit.stop, pieces, submitter, work, divisor)
-        self._tasks[attempt] = task
+        self.take(Task(attempt, unit, manifest, scene_dir, unit.stop, pieces, submitter, work))
+
+    def take(self, task: Task) -> None:
+        self._tasks[task.attempt] = task
         self._waiting.append(task)
         self._hand_out()
 

@@ -16,7 +16,9 @@ import trio
 from mesh.engines.contract import Build
 from mesh.engines.hosting.events import EngineDone, EngineEvent, EngineFailed
 from mesh.engines.hosting.host import STOP_SECONDS, EngineHost
+from mesh.engines.hosting.open_jobs import build_of
 from mesh.engines.hosting.renderer import discard
+from mesh.engines.hosting.task import Task
 from mesh.engines.registry import engine
 from mesh.engines.reuse import Earlier, FindEarlier
 from mesh.engines.work import SampleWork
@@ -41,20 +43,11 @@ ALONE = Sharing()
 
 
 @dataclass(eq=False, slots=True)
-class _Task:
-    """A unit asked for and not yet answered."""
-
-    manifest: Manifest
-    unit: Unit
-    scene_dir: Path
-    pieces: Sequence[Path]
-    submitter: NodeId | None
-    work: SampleWork | None
-    sharing: Sharing
-    lanes: int
+class _LaneTask(Task):
+    renderers: int = 1
+    """As in `Sharing`."""
+    lanes: int = 1
     """So many units of its kind are rendered at the same time."""
-    limit: int
-    """The unit's stop, lowered by `shorten` before a host has it."""
     host: EngineHost | None = None
 
 
@@ -72,7 +65,7 @@ class EngineHosts:
         self._spool, self.threads, self._environment, self._builds = spool, threads, environment, builds
         self._tell = tell
         self.memory = 0
-        self._tasks: dict[Attempt, _Task] = {}
+        self._tasks: dict[Attempt, _LaneTask] = {}
         """First those that a host has, all of one number of lanes."""
         self._waiting: deque[Attempt] = deque()
         """Those that none has; some of them may have been given up."""
@@ -120,22 +113,21 @@ class EngineHosts:
         for lane in range(self._lanes(guess)):
             self._host_of(lane).start_early(guess, scene_dir, submitter)
 
-    def _build(self, manifest: Manifest) -> Build:
-        return self._builds.get((manifest.engine, manifest.build), Build(manifest.build))
-
     def _lanes(self, manifest: Manifest) -> int:
-        return max(1, len(places_for(manifest, self._build(manifest).lanes)))
+        return max(1, len(places_for(manifest, build_of(self._builds, manifest).lanes)))
+
+    def _uses_gpu(self, manifest: Manifest) -> bool:
+        return engine(manifest.engine).uses_gpu(build_of(self._builds, manifest), manifest.needs)
 
     def max_renderers(self, manifest: Manifest, on_card: int) -> int:
         """Each needs a thread."""
-        renderer, most = engine(manifest.engine), max(1, self.threads // self._lanes(manifest))
-        return min(most, on_card) if renderer.uses_gpu(self._build(manifest), manifest.needs) else most
+        most = max(1, self.threads // self._lanes(manifest))
+        return min(most, on_card) if self._uses_gpu(manifest) else most
 
     def may_add_renderers(self, manifest: Manifest) -> bool:
         """Whether a job may get them without the owner's word. With reuse, a frame is most often copied from the one before."""
-        renderer = engine(manifest.engine)
-        uses_gpu = renderer.uses_gpu(self._build(manifest), manifest.needs)
-        return renderer.runs_side_by_side and not (uses_gpu or manifest.traits.reuses)
+        is_alone = self._uses_gpu(manifest) or manifest.traits.reuses
+        return engine(manifest.engine).runs_side_by_side and not is_alone
 
     @property
     def is_loading(self) -> bool:
@@ -157,10 +149,11 @@ class EngineHosts:
         work: SampleWork | None = None,
         sharing: Sharing = ALONE,
     ) -> None:
-        lanes = self._lanes(manifest) * sharing.renderers
-        self._tasks[attempt] = _Task(
-            manifest, unit, scene_dir, pieces, submitter, work, sharing, lanes, unit.stop
+        task = _LaneTask(
+            attempt, unit, manifest, scene_dir, unit.stop, pieces, submitter, work, sharing.divisor
         )
+        task.renderers, task.lanes = sharing.renderers, self._lanes(manifest) * sharing.renderers
+        self._tasks[attempt] = task
         self._waiting.append(attempt)
         self._hand_out()
 
@@ -195,32 +188,21 @@ class EngineHosts:
                 if lane is None:
                     return
                 self._end_added(task)
-                task.host = host = self._host_of(lane)
+                task.host = self._host_of(lane)
                 for each in self._hosts:
-                    each.share_with(task.sharing.renderers)
-                host.render(
-                    attempt,
-                    task.manifest,
-                    task.unit,
-                    task.scene_dir,
-                    task.pieces,
-                    task.submitter,
-                    task.work,
-                    task.sharing.divisor,
-                )
-                if task.limit < task.unit.stop:
-                    host.shorten(attempt, task.limit)
+                    each.share_with(task.renderers)
+                task.host.take(task)
             self._waiting.popleft()
 
-    def _end_added(self, task: _Task) -> None:
+    def _end_added(self, task: _LaneTask) -> None:
         """Renderers that were added for another job would keep memory from this one."""
         for lane in self._added.difference(range(task.lanes)):
             self._host_of(lane).end_unused()
             if self._hosts[lane].current is None:
                 self._added.remove(lane)
-        self._added.update(range(task.lanes // task.sharing.renderers, task.lanes))
+        self._added.update(range(task.lanes // task.renderers, task.lanes))
 
-    def _lane_for(self, task: _Task) -> int | None:
+    def _lane_for(self, task: _LaneTask) -> int | None:
         """None while it has to wait. What is rendered alone queues in its host, which has its renderer begin the next at once."""
         first = next(iter(self._tasks.values()))
         is_recount = first.lanes != task.lanes > 1 and first.manifest == task.manifest

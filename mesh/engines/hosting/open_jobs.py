@@ -67,6 +67,10 @@ class OpenJob:
         )
 
 
+def build_of(builds: Mapping[tuple[str, str], Build], manifest: Manifest) -> Build:
+    return builds.get((manifest.engine, manifest.build), Build(manifest.build))
+
+
 class OpenJobs:
     def __init__(
         self,
@@ -116,7 +120,7 @@ class OpenJobs:
             series.mkdir(parents=True, exist_ok=True)  # a sandbox rule needs an existing folder
         except OSError:
             return False
-        build = self._build(guess)
+        build = build_of(self._builds, guess)
         opening = self._opening(guess, build, scene_dir, submitter)
         renderer = self._renderer_for(guess.engine, build.grants)
         renderer.say(replace(opening, is_early=True))
@@ -148,7 +152,7 @@ class OpenJobs:
         if self.jobs and not self._early and self.jobs[-1].has(manifest, scene_dir):
             return self.jobs[-1]  # as after most units: to look at memory, all processes are gone through
         job = next((one for one in self.jobs if one.has(manifest, scene_dir)), None)
-        build = self._build(manifest)
+        build = build_of(self._builds, manifest)
         opening = self._opening(manifest, build, scene_dir, submitter, divisor)
         place = opening.place, opening.gpu, build.grants
         before = (
@@ -173,9 +177,6 @@ class OpenJobs:
         self.jobs.append(job)
         self._share_memory()
         return job
-
-    def _build(self, manifest: Manifest) -> Build:
-        return self._builds.get((manifest.engine, manifest.build), Build(manifest.build))
 
     def _opening(
         self, manifest: Manifest, build: Build, scene_dir: Path, submitter: NodeId | None, divisor: int = 1
