@@ -14,6 +14,7 @@ from mesh.config.paths import Paths
 from mesh.engines.output.writer_client import WriterClient
 from mesh.errors import Mistakes
 from mesh.jobs.planning.caller import Caller
+from mesh.jobs.planning.file_states import Comparison, FileState, State
 from mesh.jobs.planning.plan import shots_of
 from mesh.jobs.planning.planner import Planner
 from mesh.jobs.results.digests import read_digest
@@ -92,3 +93,12 @@ def test_a_movie_is_stale_if_its_tracks_change_places():
     assert (
         next(differences(Records(Paths.locate()), old, new), "") == "--subtitles fr.srt has another position"
     )
+
+
+def test_a_scan_keeps_the_late_files_that_the_node_has_recorded_meanwhile(home):
+    records, job, recipe = Records(home), "0" * 64, JobRecipe("shot")
+    records.save(job, recipe)
+    Records(home).update_inputs(job, [late := Input("", "/late.png", "", "1")])
+    current = FileState(1, "/shot.png", State.CURRENT, "", FileReceipt(job, 1, "2"))
+    Comparison(records, {}, recipe).refresh([current])
+    assert Records(home).recipe(job).inputs == (late,)

@@ -144,7 +144,8 @@ class Comparison:
         """A scan has found these files current. Record it, so that the next update needs none, and knows a new name."""
         frames = {one.frame for one in states}
         for job in {one.receipt.job for one in states if one.receipt and one.state is State.CURRENT}:
-            if old := self._records.recipe(job):
+            # The node may have added inputs during the scan.
+            if old := self._records.recipe(job, reread=True):
                 is_renamed = old.name != self.today.name
                 files = self._records.written_by(old.folder, old.name).values() if is_renamed else ()
                 if any(one.job == job and one.frame not in frames for one in files):

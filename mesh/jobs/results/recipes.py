@@ -110,9 +110,9 @@ class Records:
 
     # --- recipes --------------------------------------------------------------------------------------
 
-    def recipe(self, job: str) -> JobRecipe | None:
+    def recipe(self, job: str, *, reread: bool = False) -> JobRecipe | None:
         """None also if the record is damaged. The job's files then count as the user's."""
-        if job not in self._read:
+        if reread or job not in self._read:
             self._read[job] = self._file(job).read_if_intact() if _KEY.fullmatch(job) else None
         return self._read[job]
 
