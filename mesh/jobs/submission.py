@@ -118,10 +118,6 @@ class Prepared:
     lacking: tuple[MeshError, ...] = field(default=(), compare=False, kw_only=True)
     """If there are any, it cannot be submitted. `wanted` returns the files of each."""
 
-    @property
-    def patterns(self) -> tuple[str, ...] | None:
-        return self.plan.patterns
-
     def purpose(self, build: str) -> UploadPurpose:
         return UploadPurpose(self.engine.name, build, self.plan.needs, self.terms)
 

@@ -253,3 +253,8 @@ def test_the_options_for_sound_and_source_reach_the_package(tmp_path):
 
 def test_json_takes_automatic_exposure_in_any_case():
     assert look_of(spec_from_json({"exposure": "Auto"})) == look_of(JobSpec(exposure="auto"))
+
+
+@pytest.mark.parametrize("bake", [False, True])
+def test_bake_is_the_opposite_of_playing_simulations(bake):
+    assert spec_from_json({"file": "a.blend", "bake": bake}).options == {"play_simulations": not bake}

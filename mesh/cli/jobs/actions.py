@@ -145,7 +145,8 @@ def _print_job(
     }
     if movie := job.movie:
         facts["frames"] = f"{movie.frames} ({movie.frames_encoded} of {movie.frames_total} encoded)"
-        facts["delivered"] = _movie_delivered(job, disk)
+        if not disk.missing:
+            facts["delivered"] = _movie_delivered(job)
         del facts["rendered"], facts["failed"]
         if movie.shot:
             facts["movie of"] = _short(movie.shot)
@@ -237,11 +238,8 @@ def _delivered(job: JobStatus, delivery: DeliveryDetail, disk: FilesOnDisk) -> s
     count = f"{job.frames_delivered} of {job.frames_total}"
     text = f"{delivery.written} ({count})" if delivery.written else count
     if disk.missing:
-        lost = (
-            "written, but it"
-            if job.kind is Kind.PACKAGE
-            else f"{text}, but {frames_in_words(parse_frames(disk.missing))}"
-        )
+        frames = frames_in_words(parse_frames(disk.missing))
+        lost = "written, but it" if job.movie or job.kind is Kind.PACKAGE else f"{text}, but {frames}"
         return f"{lost} can no longer be found; restore with: mesh collect {job.short} --deliver"
     if job.overwritten and not job.successor:
         return f"{text}, but another job has taken over the files of {frames_in_words(parse_frames(job.overwritten))}"
@@ -250,11 +248,9 @@ def _delivered(job: JobStatus, delivery: DeliveryDetail, disk: FilesOnDisk) -> s
     return f"{text} ✓" if job.verdict is Verdict.CURRENT else text
 
 
-def _movie_delivered(job: JobStatus, disk: FilesOnDisk) -> str:
+def _movie_delivered(job: JobStatus) -> str:
     if job.delivery is DeliveryState.NONE:
         return f"no; fetch it with: mesh collect {job.short}" if job.frames_done else "no"
-    if disk.missing:
-        return f"written, but it can no longer be found; restore with: mesh collect {job.short} --deliver"
     return delivered_cell(job)
 
 

@@ -141,11 +141,7 @@ class _Batch:
             if spec.each_view_layer
             else []
         )
-        labels, is_named, choices = (
-            _labels(by_name),
-            len(scenes) > 1,
-            [],
-        )
+        labels, is_named, choices = _labels(by_name), len(scenes) > 1, []
         for scene in chosen:
             own_cameras = [""]
             if spec.cameras and scene.cameras:

@@ -14,7 +14,7 @@ from mesh.engines.file_map import STORED_FOLDER, fold
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.kinds.movie.wish import BadMovie
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob
-from mesh.jobs.results.destination import ReplacesInput
+from mesh.jobs.results.destination import ReplacesInput, delivered_pattern
 from mesh.jobs.results.outputs import Format, OutputPattern
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.receipts import real_file
@@ -251,9 +251,7 @@ def _outputs(job: JobStatus, delivery: DeliveryDetail) -> Iterator[tuple[OutputP
 
 
 def _patterns(delivery: DeliveryDetail) -> tuple[OutputPattern, ...]:
-    others = delivery.destination.beside if delivery.destination else ()
-    main = OutputPattern(Path(delivery.folder), delivery.stem, delivery.extensions, others)
-    return main.with_others() if delivery.folder else ()
+    return delivered_pattern(delivery).with_others() if delivery.folder else ()
 
 
 def inputs_being_replaced(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
+from functools import partial
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 
@@ -49,40 +50,37 @@ def plan_entries(
     waits_for = {entry: _dependencies(entry, named) for entry in entries}
     jobs: dict[JobEntry, list[PlannedJob]] = {}
     versioned: set[JobEntry] = set()
+    note = partial(_note, planner)
+
+    def plan_entry(entry: JobEntry, spec: JobSpec, found: Mistakes) -> None:
+        spec = replace(spec, after=(*spec.after, *(name for name in _after(entry) if name not in named)))
+        if "frames" in entry.keys and spec.frames != (frames := ",".join(entry.texts("frames"))):
+            spec = planner.as_part_of(spec, frames)
+        after = tuple(job for other in waits_for[entry] for job in jobs.get(other, ()))
+        own = jobs[entry] = [replace(job, after=after) for job in plan(entry, spec, waits_for[entry], found)]
+        if spec.new_version and any(job.frames for job in own):
+            versioned.add(entry)
+        for other in filter(versioned.__contains__, waits_for[entry]):
+            note(
+                f"{_names(other)[0]} writes to a new version folder, but {_names(entry)[0]} reads the paths that are "
+                "saved in its scene. To use the new frames, change those paths and submit it again"
+            )
+        if any(job.scene.is_late for job in after) and not all(
+            job.scene.is_late or job.update for job in own
+        ):
+            reason = (
+                "This job comes after one that waits for its files, so it needs wait-for-files = true too."
+            )
+            raise BadJobFile(entry.keys["after"].place, reason)
+
     with ExitStack() as inspections:
         for entry in _in_order(waits_for, mistakes):
             # An option on the command line would change all other jobs too.
             with _at(entry.place, mistakes, with_remedies=len(entries) == 1) as found:
                 renderer = engine_of_entry(entry, renderer_of)
                 inspections.enter_context(renderer.inspecting())
-                spec = entry_spec(
-                    entry, renderer, overrides(renderer), lambda text: _note(planner, text), found
-                )
-                if spec is None:
-                    continue
-                spec = replace(
-                    spec, after=(*spec.after, *(name for name in _after(entry) if name not in named))
-                )
-                if "frames" in entry.keys and spec.frames != (frames := ",".join(entry.texts("frames"))):
-                    spec = planner.as_part_of(spec, frames)
-                after = tuple(job for other in waits_for[entry] for job in jobs.get(other, ()))
-                jobs[entry] = [
-                    replace(job, after=after) for job in plan(entry, spec, waits_for[entry], found)
-                ]
-                versioned.update(
-                    [entry] if spec.new_version and any(job.frames for job in jobs[entry]) else []
-                )
-                for other in filter(versioned.__contains__, waits_for[entry]):
-                    _note(
-                        planner,
-                        f"{_names(other)[0]} writes to a new version folder, but {_names(entry)[0]} reads the paths that are "
-                        "saved in its scene. To use the new frames, change those paths and submit it again",
-                    )
-                if any(job.scene.is_late for job in after) and not all(
-                    job.scene.is_late or job.update for job in jobs[entry]
-                ):
-                    reason = "This job comes after one that waits for its files, so it needs wait-for-files = true too."
-                    raise BadJobFile(entry.keys["after"].place, reason)
+                if spec := entry_spec(entry, renderer, overrides(renderer), note, found):
+                    plan_entry(entry, spec, found)
     ordered = [job for planned in jobs.values() for job in planned]
     with _at(entries[0].place.partition(", ")[0] if entries else "", mistakes) as found:
         ordered = planner.together(ordered, found)

@@ -39,7 +39,7 @@ def checked_package(job: PlannedJob) -> PlannedJob:
 
     If the scene does not exist yet, the node checks the rest when it does.
     """
-    if job.package is None or job.scene.known:
+    if job.package is None:
         return job
     from mesh.jobs.kinds.package.checking import check_package
     from mesh.jobs.kinds.package.sounds import SoundSource

@@ -118,10 +118,8 @@ class Planner:
             renderer = renderer_of(spec)
             if "animation" in spec.options or not spec.frames:
                 return spec
-            options, settings = (
-                engine_options(renderer, spec, ""),
-                self._config.engines.get(renderer.name, {}),
-            )
+            options = engine_options(renderer, spec, "")
+            settings = self._config.engines.get(renderer.name, {})
             if all(renderer.has_clock(Wish(file, options, settings=settings)) for file in spec.scenes):
                 whole, part = parse_frames(frames), parse_frames(spec.frames)
                 if min(whole) <= min(part) and max(part) <= max(whole) and len(whole) > 1:
@@ -159,13 +157,13 @@ class Planner:
                 return []
             readable = common.readable and checkout.root
             common = replace(common, spec=replace(spec, folder=str(folder)), readable=readable)
-        if spec.is_batch:
-            return self._inspect_batch(common, files, checkout, mistakes)
-        if found := PLACEHOLDER.search(spec.output or ""):
+        if not spec.is_batch and (found := PLACEHOLDER.search(spec.output or "")):
             text = f"{found[0]} stays in the output's name, because only --cameras, --scenes and --each-view-layer replace it"
             self.caller.note(PlanNote(NoteKind.OUTPUT, text))
-        targets = scene_targets(files, chosen_scenes(renderer, spec), spec.name)
         with renderer.inspecting():
+            if spec.is_batch:
+                return self._inspect_batch(common, files, checkout, mistakes)
+            targets = scene_targets(files, chosen_scenes(renderer, spec), spec.name)
             return [self._inspect(replace(common, target=target), checkout, mistakes) for target in targets]
 
     def _inspect_batch(
@@ -182,7 +180,7 @@ class Planner:
             with self.caller.working(f"Listing the scenes of {file.name}."):
                 return self.caller.outline(wish)
 
-        with mistakes, common.engine.inspecting():
+        with mistakes:
             members = batch_members(common.spec, common.engine, files, outline, self.caller.note)
             with self.caller.working(f"Checking {plural(len(members), 'job')}."):
                 return [
@@ -299,15 +297,10 @@ class Planner:
     def _last_version(self, scene: InspectedScene, updater: Updater) -> str:
         """The newest version folder that has the shot, if any."""
         output = self._output(scene)
-        versions = existing_versions(output)
-        return next(
-            (
-                one
-                for one in versions
-                if updater.has_shot(scene.name, self._pattern(scene, in_version(output, one)))
-            ),
-            "",
-        )
+        for version in existing_versions(output):
+            if updater.has_shot(scene.name, self._pattern(scene, in_version(output, version))):
+                return version
+        return ""
 
     def _after_farm_jobs(self, job: PlannedJob, updater: Updater) -> PlannedJob:
         """A shot that is current needs no job that it comes after, which may have expired."""

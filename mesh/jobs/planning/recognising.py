@@ -22,8 +22,9 @@ from mesh.errors import MeshError
 from mesh.jobs.planning.file_states import FileState
 from mesh.jobs.planning.shot_recipes import result_options
 from mesh.jobs.results.collection import Collector
+from mesh.jobs.results.destination import delivered_pattern
 from mesh.jobs.results.line_log import LineLog
-from mesh.jobs.results.outputs import OutputPattern, name_key
+from mesh.jobs.results.outputs import name_key
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.receipts import newest_in, real_file, with_digest
 from mesh.jobs.results.recipes import Input, JobRecipe, Records
@@ -76,7 +77,7 @@ def recognise_results(client: ApiClient, owners: Owners, job: JobStatus, frames:
     detail = client.delivery(job.job)
     if detail.destination is None or not job.frames_done:
         return
-    pattern = OutputPattern(Path(detail.folder), detail.stem, detail.extensions)
+    pattern = delivered_pattern(detail)
     with staging_folder(prefix="mesh-plan-") as work, WriterClient() as writer:
         look = detail.destination.look
         collector = Collector(client, writer, job.job, set(frames), pattern, work, look, owners=owners)

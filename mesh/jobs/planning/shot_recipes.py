@@ -53,9 +53,7 @@ def shot_recipe(job: PlannedJob, records: Records) -> JobRecipe:
     named += [(file.name, file) for file in others]
     # A file that the scene has looked for in vain can change it by appearing.
     named += [
-        (one, Path(one))
-        for one in prepared.patterns or ()
-        if not (glob.has_magic(one) or os.path.exists(one))
+        (one, Path(one)) for one in plan.patterns or () if not (glob.has_magic(one) or os.path.exists(one))
     ]
     folder = os.path.realpath(job.pattern.folder)
     movies = [] if spec.movie else [movie.output.name for movie in job.movies]
@@ -72,8 +70,8 @@ def shot_recipe(job: PlannedJob, records: Records) -> JobRecipe:
         "output": plan.output,
         "movies": movies,
         "is_copy": scene.is_upload or spec.checks_out or scene.wish is None,
-        "patterns": prepared.patterns or (),
-        "surplus": _surplus(job, records, prepared.patterns or (), inputs, prepared.scanned_ns),
+        "patterns": plan.patterns or (),
+        "surplus": _surplus(job, records, plan.patterns or (), inputs, prepared.scanned_ns),
         "originals": sorted({*map(os.path.realpath, plan.originals), *map(real_file, plan.originals)}),
         "probed_folder": _probed_folder(plan),
     }
@@ -137,7 +135,7 @@ def _is_own(job: PlannedJob, records: Records, folder: str, path: str) -> bool:
 def scan_key(scene: InspectedScene) -> str:
     """A digest of all that a scan depends on besides files. It is empty if the scan cannot be skipped."""
     job, spec = scene.wish, scene.spec
-    if job is None or spec.snapshot or (scene.prepared and scene.prepared.patterns is None):
+    if job is None or spec.snapshot or (scene.prepared and scene.prepared.plan.patterns is None):
         return ""
     wish = job.wish
     variables = job.engine.variables(os.environ if wish.environment is None else wish.environment)

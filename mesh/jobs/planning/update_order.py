@@ -17,6 +17,7 @@ from mesh.api.client import ApiClient
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.planning.clashes import ReadsOldFrames
 from mesh.jobs.planning.plan import PlannedJob
+from mesh.jobs.results.destination import delivered_pattern
 from mesh.jobs.results.freshness import frame_files
 from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.receipts import real_file
@@ -148,15 +149,9 @@ def _being_written(
             and status.destination
             and status.job not in own
             and status.verdict is not Verdict.REPLACED
+            and (detail := client.delivery(status.job)).destination
         ):
-            detail = client.delivery(status.job)
-            if detail.destination is not None:
-                yield (
-                    status,
-                    OutputPattern(
-                        Path(detail.folder), detail.stem, detail.extensions, detail.destination.beside
-                    ),
-                )
+            yield status, delivered_pattern(detail)
 
 
 def _reads(job: PlannedJob, outputs: _Outputs, mistakes: Mistakes) -> dict[_Writer, str]:

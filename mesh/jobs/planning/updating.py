@@ -70,21 +70,14 @@ class Updater:
         reason = _why_not_from_files(job, parts, work.states) if parts and not has_all else ""
         if reason := reason or _why_not_in_part(job, work):
             work.reasons.append(reason)
-            work.needed, work.continued = (
-                set(job.scene.frames),
-                [one for one in work.continued if not one.frames],
-            )
+            work.needed = set(job.scene.frames)
+            work.continued = [one for one in work.continued if not one.frames]
         self._continue_shown(work, identical, source if parts else None)
         if job.scene.prepared is not None and not (job.scene.prepared.lacking or self._is_dry_run):
             with suppress(OSError):
                 shot.refresh(states)
-        holders = list(
-            {
-                one.receipt.job: None
-                for one in states
-                if one.receipt and one.state in (State.CURRENT, State.RETOUCHED)
-            }
-        )
+        current = (one for one in states if one.state in (State.CURRENT, State.RETOUCHED))
+        holders = dict.fromkeys(one.receipt.job for one in current if one.receipt)
         stuck = "" if work.is_stale else next(filter(None, map(shot.outdated_source, holders)), "")
         left = [*_left(job, work.kept(), leftovers, work.needed)]
         left += [f"it stays outdated, because it depends on {stuck}. Update that job too"] if stuck else []
@@ -240,6 +233,7 @@ class Updater:
             found = part.state(1, path)
         if found.state is State.CURRENT and work.is_stale:
             found = found._replace(state=State.STALE)
+        reason = f"{output.name}: {found.reason}" if found.reason else f"{output.name} is missing"
         for status in here:
             is_due = status.delivery in UNDER_WAY
             is_lost = status.state is JobState.CANCELLED or status.successor or part.why_stale(status.job)
@@ -256,17 +250,13 @@ class Updater:
             ):
                 work.continued.append(Continued(status, "", is_due))
                 if not (is_due or work.is_stale):
-                    work.reasons.append(
-                        f"{output.name}: {found.reason}" if found.reason else f"{output.name} is missing"
-                    )
+                    work.reasons.append(reason)
                 return False
         if found.state not in _NEEDED:
             work.parts.append(found)
             return False
         if not work.is_stale and (found.receipt or not work.needed):
-            work.reasons.append(
-                f"{output.name}: {found.reason}" if found.reason else f"{output.name} is missing"
-            )
+            work.reasons.append(reason)
         return True
 
     def _continue_shown(self, work: _Work, identical: Iterable[JobStatus], source: JobStatus | None) -> None:

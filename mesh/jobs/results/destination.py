@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from mesh.api.bodies.delivery import DeliveryDetail
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.results.outputs import DEFAULT_FOLDER, Format, OutputPattern, name_key
@@ -40,6 +41,11 @@ def check_spares_originals(recipe: JobRecipe | None, pattern: OutputPattern, fra
         frame = pattern.frame_of(name) if name_key(parent) == folder else None
         if frame is not None and (frame in frames or "#" not in pattern.stem):
             raise ReplacesInput(name=recipe.name, file=file, option="-o")
+
+
+def delivered_pattern(detail: DeliveryDetail) -> OutputPattern:
+    others = detail.destination.beside if detail.destination else ()
+    return OutputPattern(Path(detail.folder), detail.stem, detail.extensions, others)
 
 
 def check_within(output: Path, folder: str | Path) -> None:

@@ -8,8 +8,8 @@ from pathlib import Path
 
 from mesh.api.bodies.delivery import DeliveryDetail, FilesOnDisk
 from mesh.engines.payloads.complete import is_complete
+from mesh.jobs.results.destination import delivered_pattern
 from mesh.jobs.results.freshness import changed_inputs, frame_files
-from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.recipes import Records
 from mesh.model.frames import format_frames, parse_frames
 
@@ -19,8 +19,7 @@ _MAX_CHANGES = 5
 def files_on_disk(records: Records, job: str, detail: DeliveryDetail) -> FilesOnDisk:
     """It blocks, and reads the files whose marks have changed."""
     missing, edited = set(), set()
-    others = detail.destination.beside if detail.destination else ()
-    pattern = OutputPattern(Path(detail.folder), detail.stem, detail.extensions, others)
+    pattern = delivered_pattern(detail)
     for frame, path in frame_files(pattern, parse_frames(detail.written)) if detail.written else ():
         receipt = records.receipts.own(path)
         if receipt is not None and (receipt.job != job or records.digest(path, receipt) == receipt.digest):

@@ -13,7 +13,7 @@ from mesh.engines.contract import Engine
 from mesh.errors import BadOption, MeshError, Mistakes
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
 from mesh.jobs.spec.keys import Key, engine_keys
-from mesh.jobs.spec.options import FIELDS, guess_engine, implied_engine, keys_for, read_value, with_values
+from mesh.jobs.spec.options import FIELDS, guess_engine, implied_engine, read_value, with_values, written_keys
 from mesh.jobs.spec.values import NameList, on_this_machine
 
 
@@ -30,13 +30,10 @@ def spec_from_json(body: Mapping[str, Json]) -> JobSpec:
     renderer = _engine(
         replace(spec, engine=spec.engine or implied_engine((*rest, *spec.options), spec.files))
     )
-    keys = {key.flag: key for key in keys_for(renderer)}
+    keys = written_keys(renderer)
     given = list(_written_options(renderer, spec.options))
     if rest.get("percent") and rest.get("resolution"):
         mistakes.add(BadSpec(reason="percent and resolution cannot be used together."))
-    if "bake" in rest and (play := keys.get("play-simulations")):
-        with mistakes:
-            given.append((play, not _read(replace(play, flag="bake"), rest.pop("bake"))))
     for name, value in rest.items():
         field, key = FIELDS.get(name), keys.get(name.replace("_", "-"))
         with mistakes:

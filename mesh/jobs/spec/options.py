@@ -59,6 +59,12 @@ def keys_for(renderer: Engine[Any]) -> Sequence[Key]:
     return [*general[:place], *own, *general[place:]]
 
 
+def written_keys(renderer: Engine[Any]) -> dict[str, Key]:
+    """The keys of job files and of JSON, by their names. They include `bake`, the opposite of `play-simulations`."""
+    keys = {key.flag: key for key in keys_for(renderer)}
+    return keys | ({"bake": replace(play, flag="bake")} if (play := keys.get("play-simulations")) else {})
+
+
 def read_value(key: Key, value: object, place: Callable[[str], str] = str) -> Any:
     """Read a value of a job file or of JSON: a text, a number, a list or a table. An empty list gives None.
 
@@ -67,7 +73,7 @@ def read_value(key: Key, value: object, place: Callable[[str], str] = str) -> An
     name = key.flag
     if key.is_switch:
         try:
-            return flag(value)
+            return not flag(value) if (name, key.name) == ("bake", "play_simulations") else flag(value)
         except ValueError as error:
             raise ValueError(f"{name} must be {error}.") from None
     texts = _texts(name, value)

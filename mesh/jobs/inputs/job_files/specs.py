@@ -17,7 +17,7 @@ from mesh.jobs.inputs.job_files.reading import BadJobFile, JobEntry, JobKey
 from mesh.jobs.results.outputs import DEFAULT_FOLDER, names_folder
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.keys import Key, PathBase
-from mesh.jobs.spec.options import FIELDS, implied_engine, keys_for, read_value, with_values
+from mesh.jobs.spec.options import FIELDS, implied_engine, read_value, with_values, written_keys
 from mesh.jobs.spec.values import on_this_machine
 from mesh.model.frames import parse_ranges
 
@@ -26,8 +26,6 @@ Overrides = Callable[[Engine[Any]], GivenValues]
 """Returns the options that replace the keys of every job that this engine renders."""
 
 _NO_FILE = 'Name the scene file, as in file = "shots/010.blend".'
-_BAKE, _PLAY = "bake", "play-simulations"
-"""`bake` is the opposite of that option."""
 _EXCLUSIVE = ({"overwrite", "skip-existing", "update"}, {"dcp", "imf"})
 """An option on the command line replaces the other keys of its group too."""
 
@@ -62,19 +60,13 @@ def entry_spec(
     files: tuple[str, ...] = ()
     with mistakes:
         files = _scenes(entry)
-    options = {one.flag: one for one in keys_for(renderer)}
+    options = written_keys(renderer)
     replaced = {one.flag for one, _ in overrides}
     excluded = {name for group in _EXCLUSIVE if replaced & group for name in group}
     given: list[tuple[Key, Any]] = []
     for name, key in entry.keys.items():
         with mistakes:
-            if name == _BAKE and _PLAY in options:
-                given += (
-                    []
-                    if _values(replace(options[_PLAY], flag=_BAKE), key, entry.folder)
-                    else [(options[_PLAY], True)]
-                )
-            elif name in options and name not in ("after", *replaced, *excluded):
+            if name in options and name not in ("after", *replaced, *excluded):
                 given += _values(options[name], key, entry.folder)
             elif name not in (*options, "file"):
                 _refuse_unknown(name, key, options, is_sure=bool(files) or "engine" in entry.keys)
