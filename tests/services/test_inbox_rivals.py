@@ -41,7 +41,8 @@ def test_an_output_that_is_still_being_written(tmp_path, source, waits, frames, 
     scene = SimpleNamespace(target=SimpleNamespace(file=tmp_path / "shot.blend"))
     planned = SimpleNamespace(pattern=output, parts=(), frames=(1, 2), scene=scene)
 
-    waiting = {EARLIER: str(tmp_path / source)} if waits else {}
+    record = SimpleNamespace(request=SimpleNamespace(scene=f"{tmp_path}/{source}"))
+    waiting = {bytes.fromhex(EARLIER): record} if waits else {}
 
     try:
         _check_no_rival(SimpleNamespace(paths=paths, jobs=lambda: [earlier]), [planned], waiting)

@@ -88,7 +88,6 @@ class AddonInbox:
                 with suppress(OSError):
                     files.remove(file)
             self._arrived.set()
-            self._host.touch()
 
     async def _remove_unused(self) -> None:
         for job, folder in self._folders().items():
@@ -114,17 +113,13 @@ class AddonInbox:
                 await self._arrived.wait()
                 continue
             first = min(waiting, key=lambda record: record.as_of_ns)
+            behind = f"waiting for {first.request.name} to be submitted"
             for record in waiting:
-                self._report(
-                    record,
-                    "inspecting the scene"
-                    if record is first
-                    else f"waiting for {first.request.name} to be submitted",
-                )
+                self._store.explain(record.job, "inspecting the scene" if record is first else behind)
             try:
                 await self._submit(first)
             except (MeshError, OSError) as error:
-                self._report(first, f"it cannot start yet: {str(error).rstrip('.')}")
+                self._store.explain(first.job, f"it cannot start yet: {str(error).rstrip('.')}")
                 await trio.sleep(self._pauses.look)
             await self._remove_unused()
 
@@ -135,44 +130,28 @@ class AddonInbox:
 
         host, name = self._host, record.request.name
         try:
-            shot, notes, deferred = await trio.to_thread.run_sync(
+            shot, notes, awaited = await trio.to_thread.run_sync(
                 submit_request,
                 record,
                 host.config,
                 host.paths,
                 partial(self._store.waits, record.job),
-                {job.hex(): other.request.scene for job, other in self._store.records.items()},
+                self._store.records,
                 abandon_on_cancel=True,
             )
         except MeshError:
             raise
         except Exception as error:  # one scene must not hold up the requests behind it
             logger.exception("%s cannot be submitted", name)
-            shot, notes, deferred = (
-                ShotPlan(name, UpdateAction.FAILED, f"{type(error).__name__}: {error}"),
-                (),
-                (),
-            )
+            shot = ShotPlan(name, UpdateAction.FAILED, f"{type(error).__name__}: {error}")
+            notes = awaited = ()
         async with self._store.changing:
             if is_wanted := self._store.waits(record.job):
                 started = JobId(bytes.fromhex(shot.jobs[0])) if shot.jobs else None
-                await self._store.keep_now(
-                    replace(
-                        record,
-                        started=started,
-                        ended_ms=unix_ms(),
-                        outcome=shot,
-                        notes=notes,
-                    )
-                )
-        self._store.reasons.pop(record.job, None)
+                ended = replace(record, started=started, ended_ms=unix_ms(), outcome=shot, notes=notes)
+                await self._store.keep_now(replace(ended, awaited=awaited))
         if not is_wanted:
+            deferred = [job for job in awaited if job not in shot.jobs]
             await trio.to_thread.run_sync(withdraw, record, host.paths, deferred, abandon_on_cancel=True)
         elif shot.action is UpdateAction.FAILED:
             host.say("scene-warning", f"{name} was refused: {shot.reason}", record.job)
-        host.touch()
-
-    def _report(self, record: PendingRecord, reason: str) -> None:
-        if self._store.waits(record.job):
-            self._store.reasons[record.job] = reason
-            self._host.touch()

@@ -6,7 +6,7 @@ import json
 import os
 import time
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import nullcontext, suppress
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -24,7 +24,7 @@ from mesh.engines.options import pack
 from mesh.errors import MeshError
 from mesh.jobs.planning.plan import PlannedJob, note_lines
 from mesh.jobs.planning.submitting import render_ticket
-from mesh.jobs.planning.whole import StatusUnknown, plan_and_submit
+from mesh.jobs.planning.whole import StatusUnknown
 from mesh.jobs.results.recipes import Records
 from mesh.jobs.spec.arguments import spec_from_arguments
 from mesh.jobs.spec.job_spec import JobSpec
@@ -37,12 +37,10 @@ from mesh.model.frames import parse_frames
 from mesh.model.ids import JobId
 from mesh.model.status import JobState, JobStatus
 from mesh.model.words import listed
-from mesh.node.errors import JobHasEnded
 from mesh.node.journal.writer import unix_ms
-from mesh.services.jobs.pending_plan import node_caller
 from mesh.services.jobs.pending_shelf import PendingRecord
+from mesh.services.jobs.pending_update import submit_stored
 from mesh.system.changes import change_times_ns
-from mesh.system.staging import temporary_scope
 
 _NAMED_FILES = 3
 
@@ -110,32 +108,25 @@ def submit_request(
     config: NodeConfig,
     paths: Paths,
     is_wanted: Callable[[], bool],
-    waiting: Mapping[str, str],
+    waiting: Mapping[JobId, PendingRecord],
 ) -> tuple[ShotPlan, tuple[str, ...], tuple[str, ...]]:
-    """Return what was done, with a rendering job first, the notes, and the IDs of the updates that wait.
+    """Return what was done, with a rendering job first, the notes, and `PendingRecord.awaited`.
 
-    `waiting` has the scene file of each waiting request by its ID. Raises NoNode, NodeGone and StatusUnknown.
+    `waiting` has the node's stored requests, including those that arrive meanwhile. Raises NoNode, NodeGone and StatusUnknown.
     """
     request = record.request
     spec, config = from_json(JobSpec, request.spec), _with_blender(config, record.blender)
 
-    def check_wanted() -> None:
-        if not is_wanted():  # it must not take the files of an earlier job
-            raise JobHasEnded(name=request.name, state=JobState.CANCELLED, action="submit")
-
     def check(jobs: Sequence[PlannedJob]) -> None:
-        check_wanted()
         _check_unchanged(record.as_of_ns, jobs)
         # The add-on knows the files of one open scene, and has asked about those.
         if spec.scene_output and (spec.is_batch or not spec.snapshot):
             _check_no_rival(client, jobs, waiting)
 
     withdraw(record, paths)
-    with ApiClient.connect(paths) as client, temporary_scope():
-        caller = node_caller(config, paths, lambda _spec: nullcontext(client))
-        caller = replace(caller, config=config, environment=request.environment, resumes=record.job.hex())
+    with ApiClient.connect(paths) as client:
         try:
-            summary = plan_and_submit(client, spec, caller, request.submitter, check, check_wanted)
+            summary = submit_stored(client, record, spec, config, is_wanted, check)
         except (NoNode, NodeGone, StatusUnknown):
             raise
         except MeshError as error:
@@ -158,7 +149,8 @@ def submit_request(
     elif summary.shots:
         shot = summary.shots[0]
     shot = replace(shot, jobs=tuple(job.job for job in jobs), deferred="")
-    return shot, tuple(note_lines(notes, names_jobs=has_several)), deferred
+    awaited = tuple(job.job for job in summary.jobs if job.state is not JobState.CANCELLED)
+    return shot, tuple(note_lines(notes, names_jobs=has_several)), awaited
 
 
 def withdraw(record: PendingRecord, paths: Paths, deferred: Sequence[str] = ()) -> None:
@@ -170,7 +162,9 @@ def withdraw(record: PendingRecord, paths: Paths, deferred: Sequence[str] = ()) 
             client.delete_jobs(*jobs)
 
 
-def _check_no_rival(client: ApiClient, jobs: Sequence[PlannedJob], waiting: Mapping[str, str]) -> None:
+def _check_no_rival(
+    client: ApiClient, jobs: Sequence[PlannedJob], waiting: Mapping[JobId, PendingRecord]
+) -> None:
     """Raises OutputInUse."""
     records, writers = Records.of(client.paths), dict[str, list[JobStatus]]()
     for other in client.jobs():
@@ -184,10 +178,10 @@ def _check_no_rival(client: ApiClient, jobs: Sequence[PlannedJob], waiting: Mapp
                     raise OutputInUse(name=other.name, output=output)
 
 
-def _source_of(job: JobStatus, records: Records, waiting: Mapping[str, str]) -> str:
+def _source_of(job: JobStatus, records: Records, waiting: Mapping[JobId, PendingRecord]) -> str:
     """The real path of its scene file, or an empty string if that is unknown."""
-    if job.job in waiting:
-        return os.path.realpath(waiting[job.job])
+    if record := waiting.get(JobId(bytes.fromhex(job.job))):
+        return os.path.realpath(record.request.scene)
     recipe = records.recipe(job.part_of or job.job)
     return recipe.inputs[0].path if recipe and recipe.inputs else ""
 

@@ -48,7 +48,7 @@ class PendingJobs:
     """`folder` has a file for each; those that have ended are forgotten after `keep_days`."""
 
     def __init__(self, folder: Path, keep_days: float, host: Host, pauses: Pauses | None = None) -> None:
-        self._store = PendingStore(folder, keep_days, host.warn)
+        self._store = PendingStore(folder, keep_days, host.warn, host.touch)
         self._host = host
         self._starter = PendingStarter(self._store, host, pauses or Pauses())
         self.inbox = AddonInbox(self._store, host, pauses or Pauses())
@@ -185,7 +185,9 @@ class PendingJobs:
             for job in self.updates(request.name) if record.is_update else ():
                 waiting = self._store.records[job]
                 if _shot(waiting.request) == _shot(request):  # others may be waiting for its ID
-                    await self._store.keep(replace(waiting, request=request))
+                    await self._store.keep(
+                        replace(waiting, request=request, submitted_ms=record.submitted_ms)
+                    )
                     return job
             await self._store.keep(record)
         await self._tasks.start(self._starter.wait, record.job)
@@ -214,9 +216,7 @@ class PendingJobs:
             await self._store.keep(replace(record, started=record.submitted, ended_ms=unix_ms()))
             if record.submitted is not None:  # only its movie or package was still to be submitted
                 return record.submitted
-        self._store.reasons.pop(job, None)
         self._host.say("job-cancelled", f"{name} was cancelled before it started", job)
-        self._host.touch()
         return None
 
     async def delete(self, job: JobId) -> None:
@@ -226,7 +226,6 @@ class PendingJobs:
         async with self._store.changing:
             for record in self._records_of(job):
                 await self._store.delete(record)
-                self._host.touch()
 
     def _records_of(self, job: JobId) -> list[PendingRecord]:
         return [one for one in self._store.records.values() if job in (one.job, one.started, one.submitted)]

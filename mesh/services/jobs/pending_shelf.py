@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -85,7 +85,10 @@ class PendingShelf(Shelf[PendingRecord]):
 class PendingStore:
     """`folder` has a file for each record. Those that have ended are forgotten after `keep_days`."""
 
-    def __init__(self, folder: Path, keep_days: float, warn: Callable[[str], None]) -> None:
+    def __init__(
+        self, folder: Path, keep_days: float, warn: Callable[[str], None], touch: Callable[[], None]
+    ) -> None:
+        self._touch = touch
         self._shelf = PendingShelf(folder, warn)
         self._deleted_shelf = PendingShelf(folder / "deleted", logger.warning)
         self._keep_ms = round(keep_days * 86_400_000)
@@ -106,6 +109,17 @@ class PendingStore:
         """Whether the job has neither started nor been cancelled or deleted."""
         return job in self.records and not self.records[job].ended_ms
 
+    def explain(self, job: JobId, reason: str) -> None:
+        if self.waits(job) and self.reasons.get(job) != reason:
+            self.reasons[job] = reason
+            self._touch()
+
+    def awaited(self, after: Iterable[str]) -> Iterator[str]:
+        """Replace the requests that were carried out with the jobs that they have submitted."""
+        for text in after:
+            record = self.records.get(JobId(bytes.fromhex(text)))
+            yield from self.awaited(record.awaited) if record and record.is_carried_out else [text]
+
     async def delete(self, record: PendingRecord) -> None:
         if record.started is None:
             deleted = replace(record, ended_ms=unix_ms())
@@ -115,6 +129,7 @@ class PendingStore:
         self._shelf.forget(record.job)
         self.records.pop(record.job, None)
         self.reasons.pop(record.job, None)
+        self._touch()
 
     def forget_old(self) -> None:
         for shelf, records in ((self._shelf, self.records), (self._deleted_shelf, self.deleted)):
@@ -131,3 +146,6 @@ class PendingStore:
     async def keep(self, record: PendingRecord) -> None:
         await trio.to_thread.run_sync(self._shelf.keep, record)
         self.records[record.job] = record
+        if record.ended_ms:
+            self.reasons.pop(record.job, None)
+        self._touch()

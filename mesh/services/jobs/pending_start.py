@@ -102,7 +102,7 @@ class PendingStarter:
 
     async def wait(self, job: JobId, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Look at the files of `job` until it has begun, or is cancelled."""
-        request = self._store.records[job].request
+        request, is_update = self._store.records[job].request, self._store.records[job].is_update
         try:
             await load_module("mesh.services.jobs.pending_plan")
             from mesh.jobs.planning.clashes import ReadsOldFrames
@@ -110,11 +110,11 @@ class PendingStarter:
 
             wish = wish_of(request, self._host.config)
         except MeshError as error:  # kept by another version of this program, or with an engine that has gone
-            self._tell(job, f"it cannot start: {str(error).rstrip('.')}")
+            self._store.explain(job, f"it cannot start: {str(error).rstrip('.')}")
             task_status.started()
             return
         arrival = Arrival(wish.wish.scene, lambda: scene_names(wish), self._pauses.settle)
-        if self._store.records[job].is_update:  # the request that has deferred it must not wait for it
+        if is_update:  # the request that has deferred it must not wait for it
             task_status.started()
             task_status = trio.TASK_STATUS_IGNORED
         while True:
@@ -152,7 +152,7 @@ class PendingStarter:
             task_status = trio.TASK_STATUS_IGNORED
             if not self._store.waits(job):
                 return
-            self._tell(job, reason)
+            self._store.explain(job, reason)
             await trio.sleep(pause)
 
     async def _look(self, job: JobId, arrival: Arrival) -> str:
@@ -178,7 +178,8 @@ class PendingStarter:
         if lacking or not self._store.waits(job):
             return lacking
         if is_update:
-            return await self._update(job)
+            await self._update(job)
+            return "it has been compared with its files"
         written = [(one, self._host.delivery(JobId(bytes.fromhex(one.job)))) for one in earlier]
         with staging_folder(prefix="mesh-plan-") as folder:
             planned = await self._read(
@@ -208,23 +209,27 @@ class PendingStarter:
             )
         return ""
 
-    async def _update(self, job: JobId) -> str:
+    async def _update(self, job: JobId) -> None:
         """Carry out an update. If it has to wait again, or the user has repeated it meanwhile, `add` has replaced its request."""
         await load_module("mesh.services.jobs.pending_update")
         from mesh.services.jobs.pending_update import cancel_jobs, run_update
 
-        request, host = self._store.records[job].request, self._host
+        record, host = self._store.records[job], self._host
+        request = record.request
         after = self._begun((request.spec or {}).get("after", ()))
+
+        def is_wanted() -> bool:
+            return self._store.records.get(job) is record and not record.ended_ms
+
         async with self._updaters:
-            if not self._store.waits(job) or self._store.records[job].request is not request:
-                return self._store.reasons.get(job, "")
-            shot, notes = await self._read(run_update, request, job.hex(), after, host.config, host.paths)
+            if not is_wanted():
+                return
+            shot, notes = await self._read(run_update, record, after, host.config, host.paths, is_wanted)
         if await self._conclude(job, request, shot):
             for text in (*(note.text for note in notes), *shot.left):
                 host.say("scene-warning", f"{request.name}: {text}", self._store.become(job))
         elif not self._store.waits(job):  # it was cancelled meanwhile
             await self._read(cancel_jobs, host.paths, shot.jobs)
-        return self._store.reasons.get(job, "")
 
     async def _conclude(self, job: JobId, request: PendingRequest, shot: ShotPlan) -> bool:
         """Record what an update has done, and return whether that has ended it."""
@@ -250,9 +255,7 @@ class PendingStarter:
             await self._store.keep_now(
                 replace(record, started=started, ended_ms=unix_ms(), outcome=replace(shot, deferred=""))
             )
-        self._store.reasons.pop(job, None)
         host.say("job-begun", f"{request.name} was compared with its files: {shot.reason}", started or job)
-        host.touch()
         return True
 
     async def _read(self, function: Callable[..., T], *arguments: object) -> T:
@@ -263,12 +266,8 @@ class PendingStarter:
 
     def _earlier(self, request: PendingRequest) -> list[JobStatus]:
         """The jobs that a request comes after, or those that have replaced them."""
-        jobs: list[str] = []
-        for text in request.terms.after:
-            record = self._store.records.get(JobId(bytes.fromhex(text)))
-            jobs += record.awaited if record and record.is_carried_out else [text]
         found = []
-        for text in jobs:
+        for text in self._store.awaited(request.terms.after):
             try:
                 if status := self._host.status(text):
                     found.append(self._newest(status))
@@ -294,7 +293,7 @@ class PendingStarter:
         ended = {
             job.hex()
             for job, one in self._store.records.items()
-            if one.is_update and one.ended_ms and not one.started
+            if (one.is_update or one.is_from_inbox) and one.ended_ms and not one.started
         }
         return tuple(text for text in after if text not in ended)
 
@@ -304,9 +303,8 @@ class PendingStarter:
         """The provisional ID leads to the new job only once that has its movie and package, also if the node is restarted in between."""
         from mesh.services.jobs.pending_plan import attach_parts
 
-        async with (
-            self._store.changing
-        ):  # a request to cancel or delete it waits, and then reaches the new job
+        # A request to cancel or delete it waits, and then reaches the new job.
+        async with self._store.changing:
             if not self._store.waits(job):
                 return
             record = self._store.records[job]
@@ -316,15 +314,8 @@ class PendingStarter:
                 attach = partial(attach_parts, self._host.paths, started, planned)
                 notes = (*notes, *await trio.to_thread.run_sync(attach, limiter=trio.CapacityLimiter(1)))
             await self._store.keep_now(replace(record, started=started, ended_ms=unix_ms()))
-        self._store.reasons.pop(job, None)
         self._host.say(
             "job-begun", f"{request.name} has all its files and starts as {short(started)}", started
         )
         for note in notes:
             self._host.say("scene-warning", f"{request.name}: {note}", started)
-        self._host.touch()
-
-    def _tell(self, job: JobId, reason: str) -> None:
-        if self._store.reasons.get(job) != reason:
-            self._store.reasons[job] = reason
-            self._host.touch()

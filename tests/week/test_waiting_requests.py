@@ -1,0 +1,127 @@
+"""Requests that the node plans later never undo what the user has asked for since."""
+
+from __future__ import annotations
+
+import json
+import secrets
+import sys
+import time
+from contextlib import closing
+
+import pytest
+
+from mesh.api.bodies.core import JobAction
+from mesh.api.bodies.plans import UpdateAction
+from mesh.jobs.planning.submitting import PlanSubmission
+from tests.week.farm import virtual_farm
+from tests.week.film import Film
+from tests.week.film_rules import shot_reports
+from tests.week.film_steps import edit, run, submit
+from tests.week.model import DESK
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
+
+
+@pytest.fixture(scope="module")
+def farm(tmp_path_factory):
+    with virtual_farm(tmp_path_factory.mktemp("waiting")) as running:
+        yield running
+
+
+@pytest.fixture
+def film(farm):
+    with closing(Film(farm, "local")) as one:
+        farm.set_conditions(0, ())
+        yield one
+
+
+def until(film, is_so):
+    assert any(is_so() for _ in zip(range(10), film.farm.moments(), strict=False)), film.client(DESK).jobs()
+
+
+def defer(film, shots):
+    """Return the ID under which the last shot waits."""
+    film.farm.set_rendering(False)
+    _, output = submit(film, shots, "--update", "--deliver", "--json")
+    return shot_reports(output)[shots[-1]]["deferred"]
+
+
+def outcome(film, update):
+    film.farm.set_rendering(True)
+    until(film, lambda: not film.client(DESK).update(update).deferred)
+    return film.client(DESK).update(update)
+
+
+def before_next_upload(monkeypatch, action):
+    """The returned list gets an entry when that submission has ended."""
+    original, ended = PlanSubmission.submit, []
+
+    def after_action(self, plan):
+        monkeypatch.setattr(PlanSubmission, "submit", original)
+        action()
+        try:
+            return original(self, plan)
+        finally:
+            ended.append(True)
+
+    monkeypatch.setattr(PlanSubmission, "submit", after_action)
+    return ended
+
+
+def test_an_update_that_is_cancelled_during_its_upload_submits_nothing(film, monkeypatch):
+    update, client = defer(film, ["hall", "comp"]), film.client(DESK)
+
+    def cancel():
+        with film.farm.nodes[DESK].connect() as other:
+            other.act(update, JobAction.CANCEL)
+
+    ended = before_next_upload(monkeypatch, cancel)
+    film.farm.set_rendering(True)
+    until(film, lambda: ended)
+
+    assert [job.job for job in client.jobs() if job.name == "comp"] == [update]
+
+
+@pytest.mark.parametrize(
+    ("flags", "action"), [([], UpdateAction.FAILED), (["--frames=1"], UpdateAction.SUBMIT)]
+)
+def test_an_update_leaves_its_shot_to_a_later_request_unless_that_is_a_test(film, flags, action):
+    submit(film, ["yard"], "--update")
+    film.set_length("yard", 3)
+    update = defer(film, ["yard"])
+    film.save("final.txt", "9 lib/chair.txt")
+    keys = film.job_file([film.shots["yard"]]).replace("yard.txt", "final.txt")
+    file = film.save(".final.toml", keys)
+    assert run(film, DESK, "submit", file, "--overwrite", "--deliver", *flags)[0] == 0
+
+    assert outcome(film, update).action is action
+    until(film, lambda: len(film.files()["yard.mp4"]) == 3)
+    assert film.files()["out/yard/yard.0001.png"].version == 16 + (9 if action is UpdateAction.FAILED else 1)
+
+
+def test_a_job_after_a_press_in_blender_reads_the_new_frames(film, monkeypatch):
+    client, press, is_held = film.client(DESK), secrets.token_hex(32), [True]
+    submit(film, ["hall"])
+    edit(film, "hall")
+    film.farm.set_rendering(False)
+
+    def hold():
+        is_held.append(True)
+        while is_held:
+            time.sleep(0.5)
+
+    before_next_upload(monkeypatch, hold)
+    keys = film.keys(film.shots["hall"])
+    words = [keys.pop("file"), *(f"--{key}={value}" for key, value in keys.items()), "--update"]
+    request = {"name": "hall", "arguments": words, "unix_ns": time.time_ns(), "folder": str(film.folder)}
+    (client.paths.inbox / press).mkdir(parents=True)
+    (client.paths.inbox / press / "request.json").write_text(json.dumps({**request, "environment": {}}))
+    until(film, lambda: is_held[1:])
+    assert submit(film, ["comp"], "--deliver", "--wait-for-files", "--after", press)[0] == 0
+    is_held.clear()
+    time.sleep(60)  # on the virtual clock
+
+    film.farm.set_rendering(True)
+    until(film, lambda: "out/comp/comp.0001.png" in film.files())
+    files = film.files()
+    assert film.is_clean(film.shots["comp"], 1, files["out/comp/comp.0001.png"], files)
