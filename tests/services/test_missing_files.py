@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock
 
 import pytest
+import trio
 
 from mesh.api.bodies.missing import MissingState, Source
 from mesh.engines.contract import Wish
 from mesh.engines.sleep import Sleep
 from mesh.jobs.files.extra import NoExtraFile
-from mesh.jobs.files.lookup import look_up
+from mesh.jobs.files.lookup import LocalMatch, look_up
 from mesh.jobs.submission import JobWish, prepare
+from mesh.services.missing import supplier as supplying
 from mesh.services.missing.series import series_of
 from mesh.services.missing.sources import Sources
 
@@ -104,6 +106,51 @@ def test_records_that_cannot_be_deleted_do_not_stop_the_clean_up(tmp_path, monke
     sources.keep_only([])
 
     assert remove.call_count == 2
+
+
+def a_supplier(monkeypatch, project: str, uploaded=()) -> tuple[supplying.Supplier, Mock, list[str]]:
+    """Return it with its job, and the paths that it adds to the job's recipe."""
+    tree = Mock(paths=lambda: set(uploaded), file_map=Mock(lacks=lambda _: False))
+    monkeypatch.setattr(supplying, "read_tree", AsyncMock(return_value=tree))
+    monkeypatch.setattr(supplying, "extend_tree", AsyncMock())
+    node, recorded = Mock(disk=AsyncMock(), blob_waiters=AsyncMock(), config=Mock(libraries=())), []
+    view = Mock(job=b"j" * 32, missing=(), shares=(), durable_on=(), manifest=Mock(engine="blender"))
+    supplier = supplying.Supplier(
+        node, lambda _: view, AsyncMock(wraps=lambda _, paths: recorded.extend(paths))
+    )
+    supplier.remember, supplier._source = AsyncMock(), lambda _: Source(project)
+    supplier._left_to_user[view.job] = {}
+    return supplier, view, recorded
+
+
+def test_a_file_that_appears_during_a_rehearsal_is_not_recorded_as_read(film, monkeypatch):
+    supplier, view, recorded = a_supplier(monkeypatch, str(film))
+    there, late = str(film / "data/a.csv"), film / "late.csv"
+    monkeypatch.setattr(supplying, "rehearse", AsyncMock(wraps=lambda *_: late.touch() or {there}))
+
+    trio.run(supplier._answer, view, Source(str(film)), {there: 1, str(late): 1}, set())
+
+    assert recorded == [there]
+
+
+def test_a_file_of_a_series_stays_recorded_as_it_was_uploaded(monkeypatch):
+    supplier, view, recorded = a_supplier(monkeypatch, "/film", uploaded=["/film/1"])
+
+    trio.run(
+        supplier._continue_with, view.job, [LocalMatch({"/film/1": "/film/1", "/film/2": "/film/2"})], ()
+    )
+
+    assert recorded == ["/film/2"]
+
+
+def test_absent_files_are_recorded_on_the_share_of_the_project_and_on_no_other(monkeypatch):
+    supplier, view, recorded = a_supplier(monkeypatch, r"\\nas\film\shots")
+    monkeypatch.setattr(supplying.system_paths, "native", str)
+    absent = [r"\\NAS\film\a.csv", r"C:\a.csv", r"\\other\film\a.csv"]
+
+    trio.run(supplier._continue_with, view.job, (), absent)
+
+    assert recorded == absent[:2]
 
 
 def prepared_with(film: Path, *extra: str) -> list[str]:

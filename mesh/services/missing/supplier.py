@@ -9,6 +9,7 @@ from __future__ import annotations
 import logging
 from collections import deque
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
+from pathlib import PureWindowsPath
 
 import trio
 
@@ -43,8 +44,6 @@ logger = logging.getLogger(__name__)
 _GATHER_SECONDS = 1.0
 """The least time between two checks, so that reports that arrive together are answered together."""
 _SUBMISSIONS_AT_ONCE = 64
-_SHARE = "\\\\"
-"""Starts a network path of Windows. Looking there would log the user in at any server that another member names."""
 _AGAIN_SECONDS = 30.0
 """The time until a check that failed is repeated."""
 
@@ -215,6 +214,10 @@ class Supplier:
         if doubtful := {path: frames[path] for path in allowed if path not in own}:
             async with self._rehearsing:
                 confirmed |= await rehearse(self._node, view.manifest, doubtful)
+            # A rehearsal can take minutes, and the recipe would count a file that has appeared since as read.
+            absent = [
+                path for path, match in (await self._look_up(absent, source)).items() if not match.files
+            ]
         more = await self._look_up(confirmed - found.keys() - states.keys(), source)
         uploads = [found[path] for path in allowed if path in confirmed]
         uploads += [one for one in more.values() if one.files and not one.obstacle]
@@ -279,10 +282,15 @@ class Supplier:
             view = self._view(job)
             await node.blob_waiters.fetch(view.manifest.scene_root, (view.submitter, *view.durable_on))
             tree = await read_tree(node.disk, view.manifest.scene_root)
-            looked_up = [path for path in map(system_paths.native, absent) if not path.startswith(_SHARE)]
-            await self._add_inputs(job, (*files.values(), *looked_up))
+            source, present = self._source(view), tree.paths()
+            # Looking at another share would log the user in at any server that a member names.
+            known = (source.project, *node.config.libraries) if source else ()
+            shares = {"", *map(_share, known)}
+            inputs = [local for path, local in files.items() if path not in present]
+            inputs += (path for path in map(system_paths.native, absent) if _share(path) in shares)
+            await self._add_inputs(job, inputs)
             root = await extend_tree(node.disk, tree, files, absent)
-            if source := self._source(view):
+            if source:
                 await self.remember(root, source)
             node.feed(sched.ReplaceScene(job, root, adds_files=bool(files)))
         if files:
@@ -325,3 +333,8 @@ def _waited_for(view: JobView, named: Collection[str], mistakes: Mistakes) -> li
             mistakes.add(NotWaitedFor(name=view.manifest.name, path=name, job=short(view.job)))
         chosen.update(dict.fromkeys(matching))
     return list(chosen)
+
+
+def _share(path: str) -> str:
+    """The server and share of a network path of Windows, or an empty string."""
+    return (PureWindowsPath(path).drive.lower() or path) if path.startswith("\\\\") else ""
