@@ -8,14 +8,20 @@ import shutil
 from pathlib import Path
 
 import pytest
+import trio
 
 from mesh.api.bodies.delivery import WrittenFrames
+from mesh.api.bodies.exports import ShotPackageRequest
+from mesh.config.paths import Paths
+from mesh.jobs.results.digests import mark_at
 from mesh.jobs.results.outputs import BadOutput, OutputExists
 from mesh.jobs.results.ownership import DestinationBusy
+from mesh.jobs.results.recipes import Input, JobRecipe, Records
 from mesh.model.delivery import Destination
 from mesh.model.ids import short
 from mesh.sched.events import ActOnJob, DeleteJob, RerenderFrames
-from mesh.services.delivery.place import BadDestination
+from mesh.services.delivery.place import BadDestination, locate
+from mesh.services.delivery.record import DeliveryRecord, PackageOrder
 from mesh.services.delivery.service import NotSubmittedHere
 from mesh.wire.effects import Send
 from mesh.wire.jobs import EditName
@@ -325,3 +331,39 @@ def test_a_job_of_another_machine_gets_no_destination_here(desk: Desk) -> None:
         desk.call(desk.deliveries.deliver, job, desk.destination())
     desk.call(desk.deliveries.note_written, job, WrittenFrames(desk.destination(), ""))
     assert desk.deliveries.detail(job, 0).destination is None
+
+
+def test_deleting_a_job_stops_the_writing_of_its_package(tmp_path: Path) -> None:
+    async def write_package(_record, _report) -> bool:
+        desk.bench.tell(DeleteJob(job))
+        desk.bench.wait(60)
+        async with trio.open_nursery() as nursery:
+            desk.deliveries.dispatch(nursery)
+        await trio.lowlevel.checkpoint()
+        written.append(job)
+        return True
+
+    desk, written = Desk(tmp_path, write_package=write_package), []
+    job, destination = desk.submit(1, None), desk.destination(overwrite=True)
+    order = PackageOrder(ShotPackageRequest("imf", str(desk.out)))
+    record = DeliveryRecord(job, destination, locate(destination, "shot", 1, ()), package=order)
+    desk.call(desk.deliveries.deliver_package, record)
+    desk.render(b"a")
+    desk.wait()
+
+    assert (desk.views.manifest(job), written) == (None, [])
+
+
+def test_inputs_that_were_not_read_before_a_restart_are_read_after_it(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr("mesh.jobs.results.digests.is_settled", lambda _: True)
+    desk, cache = Desk(tmp_path), tmp_path / "cache.abc"
+    job, paths = desk.submit(1, desk.destination()), Paths(desk.home.parent, desk.home.parent)
+    cache.write_bytes(b"large")
+    Records(paths).save(
+        job.hex(), JobRecipe("shot", inputs=(Input("cache", str(cache), mark_at(str(cache))),))
+    )
+
+    desk.restart()
+    desk.wait()
+
+    assert Records(paths).recipe(job.hex()).inputs[0].digest

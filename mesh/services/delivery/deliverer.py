@@ -19,13 +19,11 @@ from typing import TypeVar
 
 import trio
 
-from mesh.api.client import ApiClient
 from mesh.blocks.errors import DiskFault
-from mesh.config.volumes import Volume
 from mesh.engines.output.writer_client import NameTaken
 from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
-from mesh.jobs.results.collection import Collector, FrameWritten, Writer
+from mesh.jobs.results.collection import Collector, FrameWritten
 from mesh.jobs.results.digests import mark_at
 from mesh.jobs.results.freshness import are_alike
 from mesh.jobs.results.outputs import disk_error
@@ -35,13 +33,13 @@ from mesh.jobs.results.recipes import Records
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import few_ranges, frames_in_words
-from mesh.model.ids import JobId, NodeId, short
+from mesh.model.ids import JobId, short
 from mesh.model.status import ENDED, JobState
 from mesh.node.errors import HomeUnwritable
 from mesh.sched.events import ActOnJob, Watch
 from mesh.sched.ledger.delivery import delivery_words
-from mesh.sched.views import Views
-from mesh.services.delivery.record import Confirm, DeliveryRecord, PackageOrder, PackageWriter, frames_in
+from mesh.services.delivery.host import DeliveryHost
+from mesh.services.delivery.record import DeliveryRecord, PackageOrder, frames_in
 from mesh.services.delivery.sharing import SharedWriting
 from mesh.services.delivery.slots import FrameSlots
 from mesh.services.delivery.threads import DiskThreads
@@ -71,12 +69,7 @@ _SILENT_SECONDS = 60.0
 class Depot:
     """What the deliverers of one node share."""
 
-    me: NodeId
-    views: Views
-    feed: Callable[[object], None]
-    """Passes an event to the scheduler."""
-    connect: Callable[[], ApiClient]
-    writer: Writer
+    host: DeliveryHost
     shelf: Shelf[DeliveryRecord]
     arrived: Callable[[JobId, FrameWritten], None]
     owners: Owners
@@ -85,9 +78,6 @@ class Depot:
     """Called when a job has written files, or has given its file names back, and with whether it has no more to write."""
     mark_overwritten: Callable[[JobId], None]
     """Called when another request has replaced a job's files."""
-    write_package: PackageWriter
-    volumes: Sequence[Volume] = ()
-    confirm: Confirm | None = None
     threads: DiskThreads = field(default_factory=DiskThreads)
     saving: trio.Lock = field(default_factory=trio.Lock)
 
@@ -97,7 +87,8 @@ class Deliverer:
         self, depot: Depot, record: DeliveryRecord, frames: Sequence[int], *, saved: bool = False
     ) -> None:
         """`frames` are all frames of the job. `saved` means that the record was read from the disk."""
-        self._depot = depot
+        host = depot.host
+        self._depot, self._host = depot, host
         self.frames = frames
         self.record = record
         self.due = record.due(frames)
@@ -112,10 +103,11 @@ class Deliverer:
         """Grows whenever the set of written frames changes."""
         self._saved = record if saved else None
         self._collector: Collector | None = None
-        self._shared = SharedWriting(depot.volumes, depot.views, depot.feed, depot.threads)
-        self._follow_up = depot.confirm and FollowUp(depot.views, depot.feed, depot.confirm, self._in_thread)
+        self._shared = SharedWriting(host.volumes, host.views, host.feed, depot.threads)
+        self._follow_up = host.confirm and FollowUp(host.views, host.feed, host.confirm, self._in_thread)
         self._changes = 0
-        self._packaging = trio.CancelScope()
+        self.packaging = trio.CancelScope()
+        """Cancel it to stop the writing of a package."""
         self._owner_changes = self._owners_read = 0
         self._pause = 0.0
         self._retry_at = 0.0
@@ -125,8 +117,8 @@ class Deliverer:
     @property
     def is_foreign(self) -> bool:
         """Whether another machine submitted the job, as a successor of one from here. Only that machine reports on it."""
-        view = self._depot.views.job(self.record.job, shares=False)
-        return view is not None and view.submitter != self._depot.me
+        view = self._host.views.job(self.record.job, shares=False)
+        return view is not None and view.submitter != self._host.me
 
     @property
     def reason(self) -> str:
@@ -143,7 +135,7 @@ class Deliverer:
         self._set(record)
         self._collector = self._saved = None
         self._changes += 1
-        self._packaging.cancel()
+        self.packaging.cancel()
         self.problem, self.waiting = "", ""
         self._pause = self._retry_at = self.wake_at = 0.0
 
@@ -164,7 +156,7 @@ class Deliverer:
                 self._wake(trio.current_time() + _LAST_RETRY)
         if self.is_foreign:
             self._watch()
-        elif self._depot.volumes:
+        elif self._host.volumes:
             await self._shared.announce(self.record, is_under_way=self.state() in UNDER_WAY)
         if self._retry_at > trio.current_time():
             self._wake(self._retry_at)
@@ -181,7 +173,7 @@ class Deliverer:
                 self._wake(trio.current_time() + _USUAL_RETRY)
 
     async def leave_old_place(self) -> None:
-        if self._depot.volumes and not self.is_foreign:
+        if self._host.volumes and not self.is_foreign:
             await self._shared.leave_old_place(self.record)
 
     async def save(self) -> None:
@@ -233,7 +225,7 @@ class Deliverer:
         if is_replaced:
             ownership = Ownership(set(), {_UNKNOWN: set(self.frames)}, {_UNKNOWN: set(self.frames)})
         # Any user of a share can write a claim, so that alone does not lift a takeover by a job that has frames.
-        for view in (self._depot.views.job(one, shares=False) for one in self.record.ceded_to):
+        for view in (self._host.views.job(one, shares=False) for one in self.record.ceded_to):
             if view is not None and view.frames_done:
                 ownership.own.difference_update(view.manifest.frames if "#" in place.stem else self.frames)
         await self._keep_intact(ownership)
@@ -254,7 +246,7 @@ class Deliverer:
             claimed = lost.intersection(ownership.others.get(owner, ())).difference(
                 frames_in(record.replaced)
             )
-            if claimed and self._depot.views.job(JobId(bytes.fromhex(owner)), shares=False) is None:
+            if claimed and self._host.views.job(JobId(bytes.fromhex(owner)), shares=False) is None:
                 lost.difference_update(
                     await self._in_thread(_intact, self._depot.owners.receipts(), record, claimed)
                 )
@@ -262,12 +254,12 @@ class Deliverer:
     def _note_replaced(self, ownership: Ownership) -> None:
         for owner, theirs in ownership.lost.items():
             taker = JobId(bytes.fromhex(owner))
-            view = self._depot.views.job(taker, shares=False)
+            view = self._host.views.job(taker, shares=False)
             lost = theirs.difference(frames_in(self.record.replaced))
             if lost and (view is None or view.frames_done or view.delivery.frames):
                 self._set(self.record.with_replaced(lost))
                 # The graph of jobs knows by itself that a successor outdates them.
-                earlier = self._depot.views.graph.predecessors(self.record.job)
+                earlier = self._host.views.graph.predecessors(self.record.job)
                 if taker not in self.record.family or taker in earlier:
                     self._depot.mark_overwritten(self.record.job)
 
@@ -323,17 +315,17 @@ class Deliverer:
 
     def _is_abandoned(self) -> bool:
         """Whether the job was cancelled before it rendered anything."""
-        view = self._depot.views.job(self.record.job, shares=False)
+        view = self._host.views.job(self.record.job, shares=False)
         return view is not None and view.state is JobState.CANCELLED and not view.frames_done
 
     def _watch(self) -> None:
         if self._expects_more():
-            self._depot.feed(Watch(self.record.job))
+            self._host.feed(Watch(self.record.job))
             self._wake(trio.current_time() + _WATCH_SECONDS)
 
     def follow_results(self) -> None:
         """Takes account of frames that are rendered again, on request or because their results were incorrect."""
-        views, record = self._depot.views, self.record
+        views, record = self._host.views, self.record
         requests = [one for one in views.rerenders(record.job) if one.epoch not in record.rerenders]
         false = [pixels for pixels in views.false_results(record.job) if pixels not in record.corrected]
         if not requests and not false:
@@ -349,8 +341,8 @@ class Deliverer:
     def report(self) -> None:
         """Updates the job's DELIVERED register if it is out of date."""
         self.follow_results()
-        view = self._depot.views.job(self.record.job)
-        if view is None or view.submitter != self._depot.me:
+        view = self._host.views.job(self.record.job)
+        if view is None or view.submitter != self._host.me:
             return
         state, written = self.state(), frames_in(self.record.written)
         if (state, len(written)) == (view.delivery.state, view.delivery.frames):
@@ -361,14 +353,14 @@ class Deliverer:
             return
         self._reported_at = now
         words = delivery_words(state, written)
-        self._depot.feed(ActOnJob(view.job, EditName.DELIVERED, number=len(written), words=words))
+        self._host.feed(ActOnJob(view.job, EditName.DELIVERED, number=len(written), words=words))
 
     def state(self) -> DeliveryState:
         record = self.record
         if self._ready() or self._expects_more() or self._is_unverified():
             return DeliveryState.HELD if self.problem else DeliveryState.PENDING
         written = frames_in(record.written)
-        if record.package and record.ceded and not self._depot.views.successors(record.job):
+        if record.package and record.ceded and not self._host.views.successors(record.job):
             return DeliveryState.REPLACED
         if len(written) == len(self.frames):
             return DeliveryState.DELIVERED
@@ -380,15 +372,15 @@ class Deliverer:
         """Whether any frame is rendered and due. A package needs all of them."""
         if not self.due:
             return False
-        done = self._depot.views.ended_frames(self.record.job)[0]
+        done = self._host.views.ended_frames(self.record.job)[0]
         return len(done) == len(self.frames) if self.record.package else not self.due.isdisjoint(done)
 
     def _expects_more(self) -> bool:
         """The results of another machine's job may arrive here after the news of its end."""
-        view = self._depot.views.job(self.record.job, shares=False) if self.due else None
+        view = self._host.views.job(self.record.job, shares=False) if self.due else None
         if view is None:
             return False
-        is_behind = view.submitter != self._depot.me and view.frames_done > len(self.frames) - len(self.due)
+        is_behind = view.submitter != self._host.me and view.frames_done > len(self.frames) - len(self.due)
         return view.state not in ENDED or is_behind
 
     def _is_unverified(self) -> bool:
@@ -520,8 +512,8 @@ class Deliverer:
         depot, record = self._depot, self.record
         place, look = record.place, record.destination.look
         return Collector(
-            depot.connect(),
-            depot.writer,
+            self._host.connect(),
+            self._host.writers,
             record.job.hex(),
             self.due,
             place.pattern,
@@ -550,8 +542,8 @@ class Deliverer:
 
         changes, written = self._changes, None
         try:
-            with trio.CancelScope() as self._packaging:
-                written = await self._depot.write_package(self.record, report)
+            with trio.CancelScope() as self.packaging:
+                written = await self._host.write_package(self.record, report)
         finally:
             self.waiting = ""
         if written:
@@ -579,7 +571,7 @@ class Deliverer:
         if replace(record, begun=before.begun) != before:
             self.due = record.due(self.frames)
         if record.ceded:
-            self._packaging.cancel()
+            self.packaging.cancel()
 
     def _wake(self, at: float) -> None:
         self.wake_at = min(self.wake_at, at)

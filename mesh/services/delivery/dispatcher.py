@@ -17,7 +17,6 @@ from mesh.model.status import JobStatus
 from mesh.model.verdict import Verdict
 from mesh.services.delivery.deliverer import Deliverer, Depot
 from mesh.services.delivery.hook import run_hook
-from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.place import NotMounted
 from mesh.services.delivery.succession import Successions
 from mesh.services.delivery.takeover import Takeovers
@@ -37,7 +36,6 @@ _CLEAN_UP_SECONDS = 60.0
 class Dispatcher:
     def __init__(
         self,
-        host: DeliveryHost,
         depot: Depot,
         deliverers: dict[JobId, Deliverer],
         successions: Successions,
@@ -45,7 +43,7 @@ class Dispatcher:
         verdicts: VerdictTracker,
         describe: Callable[[JobStatus], JobStatus],
     ) -> None:
-        self._host = host
+        self._host = depot.host
         self._depot = depot
         self._deliverers = deliverers
         self._successions = successions
@@ -87,6 +85,8 @@ class Dispatcher:
         for job, deliverer in list(self._deliverers.items()):
             place, mark = deliverer.record.place, self._host.views.change_mark(job)
             folder = str(place.whole) if deliverer.record.package else place.real_folder
+            if mark is None:
+                deliverer.packaging.cancel()
             if folder in self._busy or deliverer.is_serving:
                 continue
             if mark is None and (job in self._marks or deliverer.wake_at <= now):

@@ -67,20 +67,13 @@ class Deliveries:
         self.verdicts = VerdictTracker(host, records, self._deliverers)
         self._takeovers = Takeovers(host, self._deliverers, self.verdicts)
         self._depot = Depot(
-            host.me,
-            host.views,
-            host.feed,
-            host.connect,
-            host.writers,
+            host,
             shelf,
             self._arrived,
             self._owners,
             records,
             self._takeovers.review_rivals,
             self._takeovers.mark_overwritten,
-            host.write_package,
-            host.volumes,
-            host.confirm,
         )
         self._recent: deque[tuple[int, JobId, DeliveredFrame]] = deque(maxlen=_RECENT)
         self._numbers = count(time.time_ns() // 1000)  # cursors stay valid across restarts
@@ -91,17 +84,9 @@ class Deliveries:
             self._deliverers[record.job] = Deliverer(
                 self._depot, record.after_restart(), frames, saved=record.job in stored
             )
-        self._successions = Successions(
-            host, self._depot, self._deliverers, self._install, self.verdicts.inherit
-        )
+        self._successions = Successions(self._depot, self._deliverers, self._install, self.verdicts.inherit)
         self._dispatcher = Dispatcher(
-            host,
-            self._depot,
-            self._deliverers,
-            self._successions,
-            self._takeovers,
-            self.verdicts,
-            self.describe,
+            self._depot, self._deliverers, self._successions, self._takeovers, self.verdicts, self.describe
         )
 
     # --- reading --------------------------------------------------------------------------------------

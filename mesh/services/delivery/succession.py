@@ -15,7 +15,6 @@ from mesh.model.delivery import UNDER_WAY
 from mesh.model.frames import format_frames
 from mesh.model.ids import JobId
 from mesh.services.delivery.deliverer import Deliverer, Depot
-from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.place import existing_of
 from mesh.services.delivery.record import DeliveryRecord, frames_in
 from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
@@ -24,14 +23,13 @@ from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
 class Successions:
     def __init__(
         self,
-        host: DeliveryHost,
         depot: Depot,
         deliverers: Mapping[JobId, Deliverer],
         install: Callable[[Deliverer], Awaitable[None]],
         inherit_recipe: Callable[[JobId, JobId], Awaitable[None]],
     ) -> None:
         self._inherit_recipe = inherit_recipe
-        self._host = host
+        self._host = depot.host
         self._depot = depot
         self._deliverers = deliverers
         self._install = install

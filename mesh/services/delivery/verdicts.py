@@ -43,7 +43,7 @@ class VerdictTracker:
         self._names: dict[str, str] = {}
         """The names of the jobs that the traces blame."""
         self._due = set(self._traces)
-        self._undigested: list[JobId] = []
+        self._undigested = list(self._traces)
         self._is_digesting = False
         self._absences: dict[JobId, int] = {}
         """How many of a job's absent files have been passed to its recipe."""
