@@ -56,6 +56,11 @@ def get(port, path):
         return response.status, response.read().decode()
 
 
+def metrics(port):
+    families = text_string_to_metric_families(get(port, "/metrics")[1])
+    return {(one.name, *one.labels.values()): one.value for family in families for one in family.samples}
+
+
 def findings(said):
     return {
         one["check"]: one for one in json.loads(said.text[said.text.index("{") :])["results"] if one["fix"]
@@ -101,6 +106,7 @@ min_free = 1
             computer.is_let_in(invited)
         with ada.client() as client:
             wait_for(client, lambda status: sum(one.state is NodeState.ALIVE for one in status.nodes) == 3)
+        assert metrics(port)["mesh_nodes", "alive"] == 3
 
         # when a job is delivered and another one fails, then the longest-running sender reports both
         ada.does(f"{SUBMIT} copy --frames 1-6 --deliver -o frames --name {shlex.quote(NAME)}")
@@ -132,11 +138,10 @@ min_free = 1
             assert {one["check"] for one in report if one["machine"] == name} >= checks
 
         # and Prometheus can read the metrics, but nothing else, on the desk's port
-        families = text_string_to_metric_families(get(port, "/metrics")[1])
-        samples = {
-            (one.name, *one.labels.values()): one.value for family in families for one in family.samples
-        }
-        assert (samples["mesh_nodes", "alive"], samples["mesh_jobs", "failed"]) == (3, 1)
+        samples = metrics(port)
+        # The doctor's test frames load the machine. A node that answers late is suspected for a moment, and is still up.
+        up = [value for key, value in samples.items() if key[0] == "mesh_node_up"]
+        assert (up, samples["mesh_jobs", "failed"]) == ([1, 1, 1], 1), samples
         assert get(port, "/v1/status")[0] == 404
 
         # when the sender dies, then the other one takes over, and reports that
