@@ -1,0 +1,131 @@
+"""Runs in Blender, in the project's folder. Standard input has a JSON list of calls: `[FUNCTION, ARGUMENT...]`."""
+
+import json
+import os
+import sys
+from typing import Any
+
+import bpy
+
+
+def _save(file: str) -> None:
+    os.makedirs(os.path.dirname(file), exist_ok=True)
+    bpy.context.preferences.filepaths.save_version = 0
+    bpy.ops.wm.save_as_mainfile(filepath=os.path.abspath(file))
+    bpy.ops.file.make_paths_relative()
+    bpy.ops.wm.save_mainfile()
+
+
+def _new_scene(height: int, frames: int) -> Any:
+    bpy.ops.wm.read_factory_settings(use_empty=True)
+    scene = bpy.context.scene
+    scene.render.engine, scene.frame_end = "CYCLES", frames
+    scene.render.resolution_x, scene.render.resolution_y = height * 16 // 9, height
+    scene.view_settings.view_transform = "Standard"
+    return scene
+
+
+def _write_movie(scene: Any, container: str, codec: str) -> None:
+    scene.render.image_settings.file_format, scene.render.image_settings.color_mode = "FFMPEG", "RGB"
+    scene.render.ffmpeg.format, scene.render.ffmpeg.codec = container, codec
+
+
+def _append_strip(scene: Any, name: str, extension: str, start: int, frames: int) -> None:
+    files = [f"{name}.{frame + 1:04}.{extension}" for frame in range(frames)]
+    path = os.path.abspath(f"out/{name}/{files[0]}")
+    strip = scene.sequence_editor_create().strips.new_image(name, path, 1, start)
+    for file in files[1:]:
+        strip.elements.append(file)
+
+
+def library(name: str, primitive: str, size: float) -> None:
+    """One object that glows with its texture, so that a single sample has little noise."""
+    bpy.ops.wm.read_factory_settings(use_empty=True)
+    getattr(bpy.ops.mesh, f"primitive_{primitive}_add")(size=size)
+    asset, material = bpy.context.object, bpy.data.materials.new(name)
+    asset.name, material.use_nodes, material.cycles.emission_sampling = name, True, "NONE"
+    asset.data.materials.append(material)
+    asset.data.shade_smooth()
+    tree = material.node_tree
+    texture = tree.nodes.new("ShaderNodeTexImage")
+    texture.image = bpy.data.images.load(os.path.abspath(f"textures/{name}.png"))
+    tree.links.new(texture.outputs[0], tree.nodes["Material Output"].inputs[0])
+    _save(f"lib/{name}.blend")
+
+
+def shot(name: str, height: int, frames: int, libraries: list[str], gravity: float) -> None:
+    """An uncompressed EXR of eleven float channels. With `gravity`, the shot has an unbaked cloth."""
+    scene = _new_scene(height, frames)
+    scene.cycles.samples, scene.cycles.max_bounces, scene.cycles.use_auto_tile = 1, 0, False
+    scene.cycles.use_denoising = scene.cycles.use_adaptive_sampling = False
+    layer, image = scene.view_layers[0], scene.render.image_settings
+    layer.use_pass_z = layer.use_pass_normal = layer.use_pass_position = True
+    image.file_format, image.color_depth, image.exr_codec = "OPEN_EXR_MULTILAYER", "32", "NONE"
+    for asset in libraries:
+        with bpy.data.libraries.load(os.path.abspath(f"lib/{asset}.blend"), link=True) as (_, linked):
+            linked.objects = [asset]
+        scene.collection.objects.link(linked.objects[0])
+    bpy.ops.object.camera_add(location=(0, -7, 3 + int(name[2:]) / 100), rotation=(1.1, 0.05, 0))
+    scene.camera = bpy.context.object
+    for frame, x in ((1, -1), (8, 1)):
+        scene.camera.location.x = x
+        scene.camera.keyframe_insert("location", frame=frame)
+    if gravity:
+        scene.gravity.z = -gravity
+        bpy.ops.mesh.primitive_grid_add(location=(-2, 0, 1.5))
+        pinned = bpy.context.object.vertex_groups.new(name="pinned")
+        pinned.add(range(11), 1.0, "REPLACE")
+        cloth = bpy.context.object.modifiers.new("cloth", "CLOTH")
+        cloth.settings.vertex_group_mass, cloth.point_cache.frame_end = pinned.name, frames
+    _save(f"shots/{name}.blend")
+
+
+def comp(name: str, height: int, frames: int, plate: str, gamma: float) -> None:
+    """Grades a shot's EXRs and scales them down."""
+    scene = _new_scene(height, frames)
+    image = bpy.data.images.load(os.path.abspath(f"out/{plate}/{plate}.0001.exr"))
+    image.source, scene.use_nodes = "SEQUENCE", True
+    tree = scene.node_tree
+    tree.nodes.remove(tree.nodes["Render Layers"])
+    read, scale, grade = (tree.nodes.new(f"CompositorNode{kind}") for kind in ("Image", "Scale", "Gamma"))
+    read.image, read.frame_duration = image, frames
+    scale.space, grade.inputs["Gamma"].default_value = "RENDER_SIZE", gamma
+    for source, target in ((read, scale), (scale, grade), (grade, tree.nodes["Composite"])):
+        tree.links.new(next(output for output in source.outputs if output.enabled), target.inputs[0])
+    _save(f"shots/{name}.blend")
+
+
+def edit(name: str, height: int, frames: int, comps: list[str]) -> None:
+    """Cuts the comps together, as a lossless movie with sound."""
+    scene = _new_scene(height, frames * len(comps))
+    for number, source in enumerate(comps):
+        _append_strip(scene, source, "png", 1 + number * frames, frames)
+    scene.sequence_editor.strips.new_sound("mix", os.path.abspath("mix.wav"), 2, 1)
+    _write_movie(scene, "MKV", "FFV1")
+    scene.render.ffmpeg.audio_codec, scene.render.filepath = "PCM", f"//../out/{name}/{name}.mkv"
+    _save(f"shots/{name}.blend")
+
+
+def render(name: str) -> None:
+    bpy.ops.wm.open_mainfile(filepath=os.path.abspath(f"shots/{name}.blend"))
+    settings = bpy.context.scene.render
+    if not settings.is_movie_format:
+        settings.filepath = os.path.abspath(f"out/{name}/{name}.####")
+    bpy.ops.ptcache.bake_all(bake=True)
+    bpy.ops.render.render(animation=True)
+
+
+def review(name: str, height: int, frames: int, extension: str) -> None:
+    """Encode rendered frames, as `--movie` does."""
+    scene = _new_scene(height, frames)
+    _append_strip(scene, name, extension, 1, frames)
+    _write_movie(scene, "MPEG4", "H264")
+    scene.render.ffmpeg.constant_rate_factor, scene.render.ffmpeg.ffmpeg_preset = "PERC_LOSSLESS", "REALTIME"
+    scene.render.filepath = os.path.abspath(f"out/{name}/{name}.mp4")
+    bpy.ops.render.render(animation=True)
+
+
+if __name__ == "__main__":
+    for function, *arguments in json.load(sys.stdin):
+        globals()[function](*arguments)
+    os._exit(0)  # the module bpy can crash while Python shuts down
