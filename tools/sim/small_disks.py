@@ -12,8 +12,10 @@ from dataclasses import dataclass, field, replace
 from mesh.model.delivery import DeliveryState
 from mesh.model.ids import Digest, JobId
 from mesh.model.inputs import Inputs
+from mesh.model.lineage import STATE_BYTES
 from mesh.model.manifest import Manifest
 from mesh.model.status import JobState
+from mesh.model.traits import Traits
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import ActOnJob, DiskRoom, ResultsDelivered, WantFrames
 from mesh.sched.ledger.delivery import delivery_words
@@ -104,6 +106,8 @@ def small(seed: int, nodes: int, log: Log | None, check_every: int) -> dict[str,
     world.steps, world.sizes[of.scene_root] = 0, _SCENE
     disks[0].store(of.scene_root, _SCENE)
     begin(made)
+    if has_files and buckets == 1 and seed % 3 == 0:
+        of = _behind_bake(made, of)
     job = made.submit(0, of)
     world.result_bytes = lambda owner, unit: (
         FRAME * (buckets if unit.stop > buckets else unit.size) // buckets if owner == job else 0
@@ -135,6 +139,13 @@ def small(seed: int, nodes: int, log: Log | None, check_every: int) -> dict[str,
         )
         _turn(made, submitter)
     return {"seconds": seconds, "overflows": sum(disk.overflows for disk in disks)}
+
+
+def _behind_bake(made: Farm, shot: Manifest) -> Manifest:
+    bake = replace(shot, name="bake", traits=Traits(in_order=True, chained=True))
+    made.world.lineage = lambda _host, unit: bytes(2 * STATE_BYTES * unit.manifest.traits.chained)
+    inputs = Inputs(made.submit(0, bake), bake.frames, bake.picture, window=1, dedicated=True)
+    return replace(shot, inputs=inputs)
 
 
 def _plan_trouble(made: Farm, rng: random.Random) -> float:
