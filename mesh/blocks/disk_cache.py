@@ -18,7 +18,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from functools import partial
-from itertools import count
+from itertools import count, takewhile
 from pathlib import Path
 from types import TracebackType
 from typing import Self
@@ -30,7 +30,7 @@ from mesh.blocks.errors import BlockAbsent, BlockCorrupt, DiskFault, DiskFull, W
 from mesh.blocks.file_index import Extent, FileIndex
 from mesh.blocks.index import BlockIndex, Row
 from mesh.blocks.recipe import BLOCK_MAX, digest_of
-from mesh.blocks.retention import Retention
+from mesh.blocks.retention import Evictable, Pins, Retention
 from mesh.blocks.staged import StagedFile
 from mesh.blocks.syncs import Syncs
 from mesh.blocks.walk import present_blocks
@@ -46,6 +46,8 @@ _GATHER = 8 << 20
 """Bytes of blocks to collect before adding them to the index in one batch."""
 _DROPPED_AT_ONCE = 256
 _COPIES_TRIED = 4
+_WEAK_SHARE = 10
+"""Weak pins keep this fraction of the cache in any case, because evicting small scenes gains little."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +60,7 @@ class CacheUsage:
 
 class DiskCache:
     """Evicts the least recently used blocks to stay under `capacity` bytes. Blocks of pinned blobs are
-    never evicted, even if they alone exceed it."""
+    kept, even if they alone exceed it."""
 
     def __init__(
         self,
@@ -75,6 +77,8 @@ class DiskCache:
         self.capacity = capacity
         self.ceiling = capacity
         """The size above which blocks are evicted. It is less than `capacity` while the disk is needed for something else."""
+        self.weak_pins: Pins = frozenset()
+        """These pins hold against `capacity`, but not against a full disk."""
         self.pin_changes = 0
         self._disk = disk or Disk()
         self._lock = threading.RLock()
@@ -275,10 +279,10 @@ class DiskCache:
             if any(root is None for _, root in pins):
                 self._crowded_until = 0
 
-    def await_pin(self, root: Digest) -> None:
-        """Keep a blob until it is pinned, or for a minute."""
+    def await_pin(self, root: Digest, seconds: float = 60.0) -> None:
+        """Keep a blob until it is pinned, or for so many `seconds`."""
         with self._lock:
-            self._retention.await_pin(root)
+            self._retention.await_pin(root, seconds)
 
     def unpin_blob(self, owner: bytes, root: Digest, *, expires: bool) -> None:
         """A blob that `expires` is evicted before anything else. Raises DiskFault."""
@@ -322,7 +326,15 @@ class DiskCache:
     def evictable(self) -> int:
         """Return the total size of what could be evicted."""
         with self._lock:
-            return sum(victim.size for victim in self._retention.victims())
+            return sum(victim.size for victim in (*self._retention.victims(), *self._last_victims()))
+
+    def give_back_weak(self, wanted: int) -> int:
+        """Evict what only weak pins keep, as far as unpinned blocks could not free `wanted` bytes. Returns the bytes freed."""
+        if wanted <= 0 or not self.weak_pins:
+            return 0
+        with self._lock:
+            lacking = wanted - sum(victim.size for victim in self._retention.victims())
+            return self._evict_from(self._last_victims(), lacking) if lacking > 0 else 0
 
     def give_back(self, wanted: int, used_before: float = math.inf) -> int:
         """Evict unpinned blocks to free up to `wanted` bytes, and return the bytes freed. `used_before` comes from `tick`."""
@@ -352,7 +364,7 @@ class DiskCache:
                 except OSError as error:
                     raise fault(self.folder, error, needed) from error
             except DiskFull:
-                if is_last or not self._evict(needed + _GATHER):
+                if is_last or not self.give_back_weak(needed + _GATHER) + self._evict(needed + _GATHER):
                     raise
 
     def drop_separate(self, digests: Sequence[Digest]) -> None:
@@ -384,21 +396,29 @@ class DiskCache:
     def _evict(self, wanted: int, used_before: float = math.inf) -> int:
         """Evict what is not pinned, least recently used first, until `wanted` bytes are free. Returns the bytes freed."""
         with self._lock:
-            victims = []
-            freed = 0
-            for victim in self._retention.victims():
-                if freed >= wanted or victim.used >= used_before:
-                    break
-                victims.append(victim)
-                freed += victim.size
-            if any(victim.is_whole_file for victim in victims):
-                with suppress(DiskFull):
-                    self.flush()  # the remaining copy of a pinned block may be new
-            if victims:
-                self.forget_complete()
-                self.files.remove([victim.digest for victim in victims if victim.is_whole_file])
-                self._remove(victim[1:4] for victim in victims if not victim.is_whole_file)
-            return freed
+            old = takewhile(lambda victim: victim.used < used_before, self._retention.victims())
+            return self._evict_from(old, wanted)
+
+    def _last_victims(self) -> list[Evictable]:
+        return self._retention.last_victims(self.weak_pins, self.ceiling // _WEAK_SHARE)
+
+    def _evict_from(self, candidates: Iterable[Evictable], wanted: int) -> int:
+        """The caller holds the lock."""
+        victims = []
+        freed = 0
+        for victim in candidates:
+            if freed >= wanted:
+                break
+            victims.append(victim)
+            freed += victim.size
+        if any(victim.is_whole_file for victim in victims):
+            with suppress(DiskFull):
+                self.flush()  # the remaining copy of a pinned block may be new
+        if victims:
+            self.forget_complete()
+            self.files.remove([victim.digest for victim in victims if victim.is_whole_file])
+            self._remove(victim[1:4] for victim in victims if not victim.is_whole_file)
+        return freed
 
     def _remove(self, blocks: Iterable[tuple[Digest, int, BlockForm | None]]) -> None:
         """Remove separate blocks, each given by its digest, its size and the form of its file.

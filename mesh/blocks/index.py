@@ -12,7 +12,7 @@ of its true rows and of the names of the blocks' files.
 from __future__ import annotations
 
 import sqlite3
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import count, groupby
 from pathlib import Path
@@ -190,13 +190,14 @@ class BlockIndex:
         self._write_touches()
         self._database.change(expire)
 
-    def pinned(self) -> tuple[Digest, ...]:
-        return self._names("SELECT DISTINCT root FROM pin ORDER BY root")
+    def pinned(self, ignored: Container[tuple[bytes, Digest]] = ()) -> tuple[Digest, ...]:
+        """Return the roots that have a pin other than those `ignored`."""
+        query = "SELECT owner, root FROM pin WHERE typeof(root) = 'blob' ORDER BY root"
+        pins = self._database.run(lambda database: database.execute(query).fetchall())
+        return tuple(dict.fromkeys(pin[1] for pin in pins if pin not in ignored))
 
     def owners(self) -> tuple[bytes, ...]:
-        return self._names("SELECT DISTINCT owner FROM pin ORDER BY owner")
-
-    def _names(self, query: str) -> tuple[Digest, ...]:
+        query = "SELECT DISTINCT owner FROM pin ORDER BY owner"
         found = self._database.run(lambda database: database.execute(query).fetchall())
         return tuple(Digest(name) for (name,) in found if isinstance(name, bytes))
 

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import time
+from bisect import bisect_right
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator
 from heapq import merge
-from itertools import chain
+from itertools import accumulate, chain
 from operator import attrgetter
 from typing import NamedTuple
 
@@ -17,7 +18,8 @@ from mesh.blocks.whole_files import WholeFiles
 from mesh.model.ids import Digest
 from mesh.wire.blocks import BlockForm
 
-_PIN_SECONDS = 60.0
+Pins = frozenset[tuple[bytes, Digest]]
+"""Pairs of an owner and a root."""
 
 
 class Evictable(NamedTuple):
@@ -43,12 +45,12 @@ class Retention:
         self.held: dict[object, Collection[Digest]] = {}
         """The roots of blobs that no job has pinned yet, by holder. Other threads may add to the collections."""
         self._unpinned: dict[Digest, float] = {}
-        """New results, and until when they wait for their pins."""
+        """New results and scenes, and until when they wait for their pins."""
 
-    def await_pin(self, root: Digest) -> None:
+    def await_pin(self, root: Digest, seconds: float) -> None:
         now = time.monotonic()
         self._unpinned = {one: until for one, until in self._unpinned.items() if until > now}
-        self._unpinned[root] = now + _PIN_SECONDS
+        self._unpinned[root] = now + seconds
 
     def pinned(self, roots: Iterable[Digest]) -> None:
         for root in roots:
@@ -67,13 +69,23 @@ class Retention:
         """Return whether a whole file is being written, or is part of a scene folder."""
         return root in self._guarded or self._files.is_linked(root)
 
-    def victims(self) -> Iterator[Evictable]:
+    def last_victims(self, weak_pins: Pins, allowance: int) -> list[Evictable]:
+        """Return what only `weak_pins` keep, largest first, apart from the smallest `allowance` bytes."""
+        if not weak_pins:
+            return []
+        unpinned = {victim.digest for victim in self.victims()}
+        weak = (victim for victim in self.victims(weak_pins) if victim.digest not in unpinned)
+        ordered = sorted(weak, key=attrgetter("size"))
+        totals = list(accumulate(victim.size for victim in ordered))
+        return ordered[bisect_right(totals, allowance) :][::-1]
+
+    def victims(self, ignored: Pins = frozenset()) -> Iterator[Evictable]:
         """Yield what is not pinned, held or guarded, least recently used first."""
         self._files.write_touches()
         with self._files.index() as index:
             files = index.all_files()
         awaited = (root for root, until in self._unpinned.items() if until > time.monotonic())
-        roots = chain(self._index.pinned(), awaited, *map(tuple, self.held.values()))
+        roots = chain(self._index.pinned(ignored), awaited, *map(tuple, self.held.values()))
         kept = present_blocks(self._source, roots, {file.root for file in files if file.whole})
         kept.update(self._guarded)
         blocks = (Evictable(*row) for row in self._index.uses() if row[1] not in kept)

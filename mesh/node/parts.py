@@ -229,6 +229,7 @@ class NodeParts(ABC):
         self.disk = self._stores.disk
         self.disk.survived = self.survived
         self._stores.room.headroom = self.core.scheduler.headroom
+        self._stores.room.finished_scenes = self.core.scheduler.finished_scenes
         warn = partial(self.event_log.warn, "volume")
         self.disk.volumes = VolumeReader(
             self.disk.store, self.disk.transfers, self.config.paths, self.me, self.core.fetcher.wants, warn

@@ -10,7 +10,7 @@ import random
 from collections.abc import Iterable, Sequence
 from typing import assert_never
 
-from mesh.model.ids import Boot, JobId, NodeId
+from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.sched import events as ev
 from mesh.sched.alarms import Alarms
 from mesh.sched.answers import Answers
@@ -232,6 +232,10 @@ class Scheduler:
     def headroom(self) -> int:
         """Return the disk space that running units may need outside the block store."""
         return self._components.room.headroom()
+
+    def finished_scenes(self) -> frozenset[tuple[JobId, Digest]]:
+        """Return the pins of scenes that only a retake would need."""
+        return self._components.eviction.finished_scenes()
 
     def check(self) -> None:
         """The invariants; raises AssertionError. For tests and simulations: it is not cheap."""

@@ -76,6 +76,27 @@ def test_what_nobody_needs_of_the_cache_makes_room_first(bench: Bench) -> None:
     assert bench.store.missing(spare) != ()
 
 
+def test_finished_scenes_give_way_last_and_only_to_a_full_disk(bench):
+    # given the scenes of finished jobs, one of which an unfinished job uses too, in a cache that is over its limit
+    store = bench.store
+    sizes = {"plates": 8 * MB, "small": 20_000, "shared": MB, "unpinned": 8 * MB}
+    roots = {name: store.put_blob([noise(size, seed)])[0] for seed, (name, size) in enumerate(sizes.items())}
+    finished = frozenset((b"finished", roots[name]) for name in ("plates", "small", "shared"))
+    store.pin_all([*finished, (b"running", roots["shared"])])
+    store.capacity = 4 * MB
+
+    def kept_with(space):
+        bench.free = 512 * MB + space
+        monitor = FreeSpaceMonitor(store, (), bench.told.append)
+        monitor.finished_scenes = lambda: finished
+        trio.run(monitor.measure)
+        return {name for name, root in roots.items() if not store.missing(root)}
+
+    assert kept_with(16 * MB) == {"plates", "small", "shared"}
+    assert kept_with(10 * MB) == {"small", "shared"}
+    assert kept_with(MB) == {"small", "shared"}
+
+
 def refuse(code: int) -> Callable[[Path], OSError]:
     return lambda _folder: OSError(code, os.strerror(code))
 

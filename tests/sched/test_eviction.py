@@ -342,3 +342,31 @@ def test_an_answer_does_not_apply_to_a_newer_result_with_the_same_pixels():
 @pytest.mark.parametrize("seed", few(range(1000), 6))
 def test_a_job_flows_through_small_disks(seed):
     small(seed, 4, None, 50)
+
+
+def delivery(job, state):
+    return JobEdits(job, (Edit(EditName.DELIVERED, b"", 10_000, A, 2, delivery_words(state, (1, 2))),))
+
+
+def rendered_for_a(of):
+    bench = Bench()
+    bench.tell(Start(0))
+    bench.peer(A)
+    job = bench.offered(of, by=A)
+    bench.hear(A, LedgerDelta(job, (log_run(A, Boot(1), 1, (whole(1, ONE), whole(2, TWO))),), ()))
+    return bench, job
+
+
+@pytest.mark.parametrize("state", DeliveryState)
+def test_a_scene_gives_way_only_once_its_job_has_nothing_left_to_write(state):
+    bench, job = rendered_for_a(of := shot())
+    bench.hear(A, delivery(job, state))
+    is_idle = state in (DeliveryState.DELIVERED, DeliveryState.REPLACED)
+    assert bench.machine.finished_scenes() == ({(job, of.scene_root)} if is_idle else set())
+
+
+def test_a_retake_keeps_the_scene_and_checks_what_is_left_of_it():
+    desk = Submitter(shot())
+    effects = desk.tell(RerenderFrames(desk.job, "1"))
+    assert desk.machine.finished_scenes() == set()
+    assert desk.of.scene_root in [one.root for one in effects if isinstance(one, Fetch)]

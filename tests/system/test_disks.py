@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 import pytest
@@ -13,9 +14,11 @@ import pytest
 from mesh.api.bodies.core import JobAction
 from mesh.api.terms import JobChange, JobTerms
 from tests.integration.test_processes import check_every_pixel, submit_naps
+from tests.security.people import does
 from tests.support.real_nodes import is_done, job_in, wait_for
 from tests.support.renderers import renderers_suspended
-from tools.harness.processes import running_mesh
+from tools.harness.processes import LOOPBACK, running_mesh, start_node
+from tools.releases.farm import wait
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount a small disk")
 
@@ -52,3 +55,40 @@ def test_a_disk_that_something_else_fills_is_waited_for(small_disk: Path, tmp_pa
         assert done is not None
         assert done.failures == ()
         check_every_pixel(client, job, FRAMES)
+
+
+def test_a_finished_scene_gives_way_and_an_update_brings_it_back(small_disk, tmp_path):
+    # given a delivered job whose scene takes half of the disk, and is no longer open in a renderer
+    home, plate, frame = small_disk / "ada", tmp_path / "plate.dat", tmp_path / "out" / "1.txt"
+    home.mkdir()
+    (home / "mesh.toml").write_text(
+        """[engines.command.sum]\nrun = ["sh", "-c", 'cksum <"$0" >"$1"', "{scene}", "{output}"]\noutput = ".txt"\n"""
+    )
+    plate.write_bytes(os.urandom(24_000_000))
+    update = (
+        "submit",
+        str(plate),
+        "--template=sum",
+        "--resolution=8x8",
+        f"--output={frame.parent}/#",
+        "--update",
+    )
+    with running_mesh(small_disk, ("ada",)) as nodes:
+        does(nodes["ada"], *update)
+    first = frame.read_text()
+    with ExitStack() as stack:
+        node = start_node("ada", home, *LOOPBACK)
+        stack.callback(node.end)
+        client = stack.enter_context(node.connect())
+
+        # when the disk fills up, then the scene makes room
+        (small_disk / "film.mov").write_bytes(bytes(shutil.disk_usage(home).free - 3_000_000))
+        wait("room", lambda: shutil.disk_usage(home).free > 5_000_000)
+        (small_disk / "film.mov").unlink()
+
+        # and a retake names the command that lets it continue
+        frame.unlink()
+        does(node, "rerender", "plate", "--frames", "1")
+        wait_for(client, lambda status: "again with --update" in status.jobs[0].waiting)
+        does(node, *update)
+        assert (frame.read_text(), len(client.jobs())) == (first, 1)

@@ -44,7 +44,18 @@ def install(home: Path) -> None:
     for release, commit in ((OLD, PREVIOUS), (NEW, "HEAD")):
         source, built = wheels / f"{release}.zip", wheels / release
         subprocess.run(("git", "-C", ROOT, "archive", "--output", source, commit), check=True)
-        build = (sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", "--wheel-dir", built, source)
+        build = (
+            sys.executable,
+            "-m",
+            "pip",
+            "wheel",
+            "-q",
+            "--no-deps",
+            "--no-cache-dir",
+            "-w",
+            built,
+            source,
+        )
         subprocess.run(build, env=variables, check=True)
         give_to_user(home)
         run("python3", "-m", "venv", release)

@@ -6,6 +6,7 @@ import os
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from pathlib import Path
 
 from mesh.api.bodies.core import JobAction, PendingRequest
 from mesh.api.bodies.plans import ShotPlan
@@ -14,11 +15,14 @@ from mesh.api.convert import to_json
 from mesh.api.errors import RefusedByNode
 from mesh.api.terms import JobTerms
 from mesh.engines.movie_options import frame_name
+from mesh.errors import MeshError
+from mesh.jobs.files.sending import store_scene
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.jobs.kinds.movie.wish import MovieWish
 from mesh.jobs.planning.movies import planned_source
 from mesh.jobs.planning.plan import PlannedJob, ShotUpdate
 from mesh.jobs.results.outputs import DEFAULT_FOLDER
+from mesh.jobs.results.recipes import JobRecipe
 from mesh.jobs.spec.options import with_absolute_paths
 from mesh.jobs.submission import pending_request
 from mesh.media.settings import ViewTransform
@@ -37,6 +41,8 @@ def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate, *, defers: b
         with suppress(RefusedByNode):  # it has just ended
             if not defers or client.job(older).status.submitter_node:
                 client.act(older, JobAction.CANCEL)
+    if any(one.frames for one in update.continued):
+        _restore_scene(client, update.recipe)
     for status, frames, is_due in update.continued:
         if (status.movie or status).state is JobState.FAILED or status.frames_failed:
             with suppress(RefusedByNode):  # it was cancelled
@@ -45,6 +51,14 @@ def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate, *, defers: b
             assert job.destination is not None
             own = Destination(status.destination, update=True, within=job.destination.within)
             client.deliver(status.job, replace(job.destination, frames=frames) if frames else own)
+
+
+def _restore_scene(client: ApiClient, recipe: JobRecipe) -> None:
+    """Store the files again that a full disk has evicted. If that fails and the farm needs them, the job reports it."""
+    paths = (Path(file.path) for file in recipe.inputs if file.mark)
+    with suppress(OSError, MeshError):
+        files = [SceneFile(str(number), path, path.stat().st_size) for number, path in enumerate(paths)]
+        store_scene(client, files, lambda _size: None, lambda _transfer: None)
 
 
 def awaited_jobs(

@@ -113,8 +113,8 @@ class WaitReasons:
             return f"no online node can render it: {self._obstacles(view)}; start one that can{self._let_in(view)}"
         if waits.scene_lost:
             return (
-                f"its scene is damaged on the disk of {self.node_name(view.submitter)}, and no other online node has "
-                f"it; submit the same scene again to let both jobs continue, or cancel this one with: {self.command(view, 'cancel')}"
+                f"its scene was damaged or evicted on {self.node_name(view.submitter)}, and no other online node has "
+                f"it; submit the same scene again with --update to let it continue, or cancel it with: {self.command(view, 'cancel')}"
             )
         if waits.scene and self.removed(view.submitter):
             return (

@@ -18,8 +18,10 @@ import trio
 
 from mesh.blocks.disk import fault, objection
 from mesh.blocks.errors import DiskFault, DiskFull
+from mesh.blocks.retention import Pins
 from mesh.blocks.store import BlockStore
 from mesh.config.aside import make_folder
+from mesh.sched.storage.room import reserve_of
 
 POLL_SECONDS = 2.0
 
@@ -47,9 +49,11 @@ class FreeSpaceMonitor:
         """The disk fault that currently stops new units, if any."""
         self.headroom: Callable[[], int] = lambda: 0
         """Returns the space that renderers are about to need."""
+        self.finished_scenes: Callable[[], Pins] = frozenset
+        """Returns the pins that give way if the disk is otherwise full."""
         self.measured: Callable[[int], None] = lambda _room: None
         """Is called with the bytes that the store could still pin, when that may have changed."""
-        self._walked: tuple[int, int, int, int] | None = None
+        self._walked: tuple[int, int, Pins, int, int] | None = None
         self._next_walk = 0.0
         self._old_use = self._recent_use = store.tick() + 1
         self._recent_since = time.monotonic()
@@ -66,6 +70,7 @@ class FreeSpaceMonitor:
             await trio.sleep(POLL_SECONDS)
 
     async def measure(self) -> None:
+        self._store.weak_pins = self.finished_scenes()
         room = await trio.to_thread.run_sync(self._measure, self.headroom())
         if room is not None:
             self.measured(room)
@@ -83,10 +88,12 @@ class FreeSpaceMonitor:
                 self._old_use, self._recent_use, self._recent_since = self._recent_use, store.tick(), began
                 self._walked = None  # a scene's folder or a lease may have gone, which nothing else shows
             # Free space counts in steps of about 2 %, because other programs change it all the time.
-            state = used, store.pin_changes, headroom, round(50 * math.log(max(1, free)))
+            state = used, store.pin_changes, store.weak_pins, headroom, round(50 * math.log(max(1, free)))
             if state == self._walked or began < self._next_walk:
                 return None
-            freed = store.give_back(used - on_disk) if used > on_disk else 0
+            freed = store.give_back_weak(used + reserve_of(space) - on_disk)
+            if used - freed > on_disk:
+                freed += store.give_back(used - freed - on_disk)
             if used - freed > store.capacity:
                 freed += store.give_back(used - freed - store.capacity, self._old_use)
             free += freed

@@ -29,6 +29,7 @@ from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.early_transfer import Recipients, announce_batches, is_worth_sending
 from mesh.node.storage.upkeep import SYNC_SECONDS
 from mesh.node.storage.volumes.proofs import Proofs
+from mesh.sched.storage.room import reserve_of
 
 READERS = 2
 """Threads for large files. Most of their time is spent outside the interpreter's lock, unlike that of small files."""
@@ -66,6 +67,9 @@ class SceneImport:
             ) as self.meter:
                 await self._read(new, self.meter)
                 return await trio.to_thread.run_sync(self._put_tree)
+        except (NoRoomToStore, DiskFault):
+            self._held.clear()  # or two scenes that do not fit together would keep each other out
+            raise
         finally:
             self._disk.start(_release_later, self._disk, self._holder)
 
@@ -82,10 +86,20 @@ class SceneImport:
         unproven = self._proofs.find(files, self._stored)
         new = [at for at, stored in enumerate(self._stored) if stored is None or files[at] in unproven]
         store.forget_marks([keys[at] for at in new if known[at]])
-        needed, room = sum(files[number].size for number in new), shutil.disk_usage(store.folder).free
-        if needed > room and needed > (room := room + store.evictable()):
-            raise NoRoomToStore(needed=size(needed), folder=store.folder, room=size(room))
+        self._make_room(sum(files[number].size for number in new))
         return new
+
+    def _make_room(self, needed: int) -> None:
+        """A large scene leaves the reserve to the other jobs, which free their space only by delivering their frames."""
+        store = self._store
+        used, free = store.usage().bytes, shutil.disk_usage(store.folder).free
+        reserve = min(reserve_of(used + free), needed)
+        if needed + reserve > free:
+            evictable = store.evictable()
+            room = max(0, free + evictable - min(reserve, used - evictable))
+            if needed > room:
+                raise NoRoomToStore(needed=size(needed), folder=store.folder, room=size(room))
+            store.give_back_weak(needed - free)
 
     def _to_send_early(self, new: Sequence[int]) -> list[SourceFile]:
         """Return the new files that every rendering node will fetch, if there are enough of them."""
@@ -158,7 +172,8 @@ class SceneImport:
         root = self._store.put_tree(
             (*listed, *(TreeEntry(file.name, *stored) for file, stored in pairs if stored))
         )
-        self._store.hold(self._holder, [root])
+        self._store.await_pin(root, HELD_SECONDS)
+        self._store.release(self._holder)
         return root
 
 

@@ -103,6 +103,8 @@ class Stored:
     written: Container[int] = ()
     """On the submitter, the frames that count as written to the destination."""
     is_scene_evictable: bool = False
+    is_scene_unchecked: bool = False
+    """The job has been over, so a full disk may have taken files of its scene."""
     eviction: EvictionState = field(default_factory=EvictionState)
     without_room: Collection[NodeId] = ()
     """Those of `Facts.without_room` that are current. A node that no longer follows the ledger knows only about itself."""

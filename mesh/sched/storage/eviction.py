@@ -9,8 +9,10 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Iterator, Sequence
 from functools import cache, partial
 
+from mesh.model.delivery import DeliveryState
 from mesh.model.features import Feature
-from mesh.model.ids import Digest, NodeId
+from mesh.model.ids import Digest, JobId, NodeId
+from mesh.model.kinds import RULES, kind_of
 from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
@@ -29,6 +31,7 @@ _PAUSE_PER_PEER = 0.01
 """This limits the requests that reach a submitter, however large the farm is."""
 FETCH_SECONDS = 240.0
 """For so long after its job's end, a frame that was rendered again stays pinned for the client that missed it."""
+_NOTHING_TO_WRITE = DeliveryState.DELIVERED, DeliveryState.REPLACED
 
 
 class Eviction:
@@ -100,12 +103,28 @@ class Eviction:
                     self._scenes.make_evictable(job)
         self._room.review()
 
+    def finished_scenes(self) -> frozenset[tuple[JobId, Digest]]:
+        finished = filter(self._is_scene_idle, self._core.jobs.values())
+        return frozenset(
+            (job.id, root) for job in finished for root in (job.manifest.scene_root, job.scene_root)
+        )
+
+    def _is_scene_idle(self, job: Job) -> bool:
+        """A bake or a movie's segments are never delivered, so the jobs that read them decide."""
+        if job.end.unix_ms is None or not job.ended:
+            return False
+        readers = self._readers(job) if RULES[kind_of(job.manifest)].is_intermediate else []
+        return all(
+            user.cancelled or user.delivered().summary().state in _NOTHING_TO_WRITE
+            for user in readers or [job]
+        )
+
     @property
     def _min_pause(self) -> float:
         return _MIN_PAUSE + _PAUSE_PER_PEER * len(self._core.peers)
 
     def _has_pinned_scene(self, job: Job) -> bool:
-        """The submitter always keeps the scene."""
+        """The submitter never unpins the scene."""
         me = self._core.me
         is_held = job.submitter != me and me in job.facts.scene_holders
         return is_held and not job.stored.is_scene_evictable and job.end.unix_ms is not None

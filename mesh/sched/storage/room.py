@@ -20,6 +20,10 @@ _BYTES_PER_PIXEL = 16
 """The estimate for a job without results."""
 
 
+def reserve_of(space: int) -> int:
+    return min(MAX_RESERVE, space // 4)
+
+
 class ResultRoom:
     def __init__(self, core: Core, recorder: Recorder) -> None:
         self._core = core
@@ -80,7 +84,7 @@ class ResultRoom:
 
     @property
     def _reserve(self) -> int:
-        return min(MAX_RESERVE, (self._space or 0) // 4)
+        return reserve_of(self._space or 0)
 
     def _is_full(self, job: Job) -> bool:
         """Post-processing and encoding are not held up, because they release the results that they read. A bake stays."""

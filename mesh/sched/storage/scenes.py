@@ -59,6 +59,9 @@ class Scenes:
         if job.stored.is_scene_evictable and not job.ended:  # only a fetch shows what is left of it
             job.stored.is_scene_evictable = False
             self.gone(job)
+        if job.stored.is_scene_unchecked and job.stored.scene is SceneState.HERE and not job.ended:
+            job.stored.scene, job.stored.scene_asked = SceneState.ABSENT, True  # as after a restart
+        job.stored.is_scene_unchecked &= job.ended
         job.stored.scene_asked |= self._is_needed_by_workers(job)
         if job.stored.scene is not SceneState.ABSENT or job.ended or core.waiting_for((Alarm.SCENE, job.id)):
             return
@@ -108,6 +111,7 @@ class Scenes:
 
     def let_go(self, job: Job) -> None:
         """The job has ended. Who was asked for a copy still makes it, unless the job is cancelled: frames may be rendered again."""
+        job.stored.is_scene_unchecked |= job.end.unix_ms is not None
         if job.stored.scene is SceneState.FETCHING and (job.cancelled or not job.stored.scene_asked):
             self._stop(job)
 

@@ -11,7 +11,7 @@ from mesh.api.bodies.core import JobAction
 from mesh.api.bodies.plans import PlanNote, PlanSummary, ShotPlan, UpdateAction
 from mesh.api.client import ApiClient
 from mesh.api.convert import from_json
-from mesh.blocks.errors import DiskFull, FileChanged
+from mesh.blocks.errors import TEMPORARY_KINDS
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
 from mesh.errors import ExitCode, MeshError
@@ -70,7 +70,7 @@ def run_update(
             check = partial(_check_not_overtaken, client, record.submitted_ms)
             summary = submit_stored(client, record, now, config, is_wanted, check)
         except MeshError as error:
-            may_pass = error.exit_code is ExitCode.NO_MESH or error.kind in (FileChanged.kind, DiskFull.kind)
+            may_pass = error.exit_code is ExitCode.NO_MESH or error.kind in TEMPORARY_KINDS
             if may_pass or (spec.wait_for_files and not isinstance(error, JobHasEnded | UpdateOvertaken)):
                 raise
             return ShotPlan(record.request.name, UpdateAction.FAILED, str(error), stays_stale=True), ()

@@ -14,7 +14,7 @@ from pathlib import Path
 from mesh.api.bodies.plans import ShotPlan
 from mesh.api.client import ApiClient
 from mesh.api.convert import from_json, to_json
-from mesh.blocks.errors import DiskFull, FileChanged
+from mesh.blocks.errors import TEMPORARY_KINDS
 from mesh.blocks.marks import mark_from
 from mesh.config.paths import Paths
 from mesh.errors import ExitCode, MeshError, Mistakes
@@ -42,7 +42,7 @@ class StillWritten(MeshError):
     """{file} is still being written."""
 
 
-_TEMPORARY = (StillWritten.kind, FileChanged.kind, DiskFull.kind)
+_TEMPORARY = (StillWritten.kind, *TEMPORARY_KINDS)
 _CUT_OFF = "ClipsCutOff"
 """The kind of an engine's error about a file whose copy may still be under way."""
 
