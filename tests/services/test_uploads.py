@@ -122,6 +122,30 @@ def test_an_interrupted_upload_resumes_after_a_restart(tmp_path, files, monkeypa
     assert read == ["3.bin", "4.bin"]
 
 
+def test_a_scene_takes_the_room_of_finished_scenes_but_not_the_reserve_of_other_jobs(
+    tmp_path, files, monkeypatch
+):
+    async def test(uploads, store):
+        other, _ = store.put_blob([noise(290_000, 9)])
+        store.pin(b"job", other)
+        usage = shutil.disk_usage(tmp_path)
+        monkeypatch.setattr(shutil, "disk_usage", lambda _folder: usage._replace(free=110_000))
+        with pytest.raises(NoRoomToStore, match="needs 100 kB more"):
+            await uploads.store(files)
+
+        store.weak_pins = frozenset({(b"job", other)})
+        scene = await uploads.store(files)
+
+        # and nothing but its pin keeps it once it has a job
+        store.pin(b"next", scene)
+        assert store.missing(scene) == ()
+        store.unpin(b"next")
+        store.give_back(100_000)
+        assert store.missing(scene) != ()
+
+    on_node(tmp_path, test, capacity=400_000)
+
+
 def test_what_cannot_be_stored_is_refused_before_anything_is_read(tmp_path, files, monkeypatch, read) -> None:
     request, usage = describe(files), shutil.disk_usage(tmp_path)
 
