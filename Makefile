@@ -9,7 +9,7 @@ COSTS   := $(shell command -v python3.11 || echo python3) -m tools.costs
 RUN     := $(COSTS) run
 STEP    := $(COSTS) step
 
-.PHONY: help setup demo gallery reference screenshots windowed-blender check test test-system lint run-test-system lint-ruff lint-linux lint-win32 lint-darwin lint-web format soak soak-newest soak-arm soak-tests soak-simulated soak-real soak-week soak-scenes soak-presses extension bench clean
+.PHONY: help setup demo gallery reference screenshots windowed-blender check test test-system lint run-test-system lint-ruff lint-linux lint-win32 lint-darwin lint-web format soak soak-newest soak-arm soak-tests soak-simulated soak-real soak-week soak-scenes soak-presses soak-film extension bench clean
 help:            ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
 
@@ -73,7 +73,7 @@ format: $(READY) $(WEB) ## apply the fixes and the formatting of ruff and Biome
 	$(VENV)/bin/ruff format .
 	node_modules/.bin/biome check --write
 
-soak: soak-tests soak-newest soak-simulated soak-real soak-week soak-scenes soak-presses soak-arm  ## many seeds, every planted bug, ARM, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
+soak: soak-tests soak-newest soak-simulated soak-real soak-week soak-scenes soak-presses soak-film soak-arm  ## many seeds, every planted bug, ARM, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
 soak-tests: $(READY) $(WEB) windowed-blender
 	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests
 	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests system
@@ -112,6 +112,9 @@ soak-presses: $(READY) windowed-blender  ## generated presses of the add-on's bu
 	$(PYTHON) -m tests.presses --sequences 140 --seed $(SERIES)000
 	$(PYTHON) -m tests.presses --sequences 30 --seed $(SERIES)200 --blender 4.3
 	$(PYTHON) -m tests.presses --sequences 30 --seed $(SERIES)300 --blender 5
+soak-film: $(READY)  ## a 22 GB film in five passes on small disks, against Blender alone; needs root: make soak-film HEIGHT=360
+	sh tools/system_packages.sh python3-venv e2fsprogs
+	$(PYTHON) -m tools.film --height $(or $(HEIGHT),2160)
 soak-real: $(READY)
 	$(PYTHON) -m tools.soak --minutes $(or $(MINUTES),30)
 	$(PYTHON) -m tools.spoil --seeds 1-$(or $(SPOILT),200)
