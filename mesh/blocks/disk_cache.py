@@ -340,6 +340,11 @@ class DiskCache:
         """Evict unpinned blocks to free up to `wanted` bytes, and return the bytes freed. `used_before` comes from `tick`."""
         return self._evict(wanted, used_before)
 
+    def give_back_for_write(self, wanted: int) -> int:
+        """Like `give_back`, after a write has failed. Weak pins give way too."""
+        freed = self.give_back_weak(wanted)
+        return freed + self._evict(wanted - freed)
+
     def tick(self) -> int:
         """Return the next number in the order in which blocks are used."""
         return self._index.tick()
@@ -364,7 +369,7 @@ class DiskCache:
                 except OSError as error:
                     raise fault(self.folder, error, needed) from error
             except DiskFull:
-                if is_last or not self.give_back_weak(needed + _GATHER) + self._evict(needed + _GATHER):
+                if is_last or not self.give_back_for_write(needed + _GATHER):
                     raise
 
     def drop_separate(self, digests: Sequence[Digest]) -> None:

@@ -228,7 +228,6 @@ class NodeParts(ABC):
         )
         self.disk = self._stores.disk
         self.disk.survived = self.survived
-        self._stores.room.headroom = self.core.scheduler.headroom
         self._stores.room.finished_scenes = self.core.scheduler.finished_scenes
         warn = partial(self.event_log.warn, "volume")
         self.disk.volumes = VolumeReader(

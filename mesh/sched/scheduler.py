@@ -229,10 +229,6 @@ class Scheduler:
         """Return the results that a frame with this key may be copied from. It changes nothing."""
         return self._components.reuse.advise(job, frame, key)
 
-    def headroom(self) -> int:
-        """Return the disk space that running units may need outside the block store."""
-        return self._components.room.headroom()
-
     def finished_scenes(self) -> frozenset[tuple[JobId, Digest]]:
         """Return the pins of scenes that only a retake would need."""
         return self._components.eviction.finished_scenes()

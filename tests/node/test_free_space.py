@@ -92,9 +92,19 @@ def test_finished_scenes_give_way_last_and_only_to_a_full_disk(bench):
         trio.run(monitor.measure)
         return {name for name, root in roots.items() if not store.missing(root)}
 
-    assert kept_with(16 * MB) == {"plates", "small", "shared"}
+    assert kept_with(20 * MB) == {"plates", "small", "shared"}
     assert kept_with(10 * MB) == {"small", "shared"}
     assert kept_with(MB) == {"small", "shared"}
+
+
+def test_a_renderer_that_ran_out_of_space_is_excused_as_long_as_the_cache_can_make_room(bench):
+    spare, _ = bench.store.put_blob([noise(MB)])
+    full = f"The movie could not be encoded: {os.strerror(errno.ENOSPC)}."
+    assert not trio.run(bench.room.explains, "Segmentation fault")
+    assert bench.store.missing(spare) == ()
+    assert trio.run(bench.room.explains, full)
+    assert bench.store.missing(spare) != ()
+    assert not trio.run(bench.room.explains, full), "its output can never fit"
 
 
 def refuse(code: int) -> Callable[[Path], OSError]:
@@ -155,7 +165,7 @@ def test_the_cache_makes_way_for_the_renderers_and_the_rest_counts_as_room(bench
     pinned, _ = bench.store.put_blob([noise(MB)])
     bench.store.pin(b"job", pinned)
     bench.store.put_blob([noise(6 * MB, 1)])
-    bench.free, bench.room.measured, bench.room.headroom = 520 * MB, rooms.append, lambda: 4 * MB
+    bench.free, bench.room.measured = 520 * MB, rooms.append
     trio.run(bench.room.measure)
     assert 3 * MB <= bench.store.usage().bytes <= 4 * MB
     assert rooms == [pytest.approx(7 * MB, rel=0.01)]

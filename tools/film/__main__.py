@@ -22,7 +22,7 @@ from mesh.model.verdict import Verdict
 from tools.film.project import EDIT, JOBS, WITH_CLOTH, Project
 from tools.film.studio import MACHINES, SUBMITTER, WORKERS, Studio, give_to_user, install
 
-_UNFINISHED = (Verdict.WAITING, Verdict.RUNNING, Verdict.WRITING, Verdict.HELD)
+_UNFINISHED = (Verdict.WAITING, Verdict.RUNNING, Verdict.WRITING, Verdict.HELD, Verdict.FAILED)
 _DISK_FRAMES = 13
 """The manual asks for room for a job's scene, which is five frames for a comp, and about six frames."""
 _DISK_OVERHEAD = 50_000_000

@@ -403,8 +403,7 @@ class RenderExecutor:
     async def _report(self, news: EngineFailed, running: RunningAttempt) -> None:
         if self.failure_delay:
             await trio.sleep(self.failure_delay)
-        if not news.scene_needs and not news.unit_needs and await self._room.look() is not None:
-            # A full disk is the real cause, whatever error the engine reports.
+        if not (news.scene_needs or news.unit_needs) and await self._room.explains(news.reason + news.log):
             if self._running.pop(news.attempt, None) is not None:
                 self._answer(running.failed(news.reason, unstored=True))
             return

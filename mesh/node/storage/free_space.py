@@ -7,7 +7,9 @@ cache within its limit and out of the renderers' way, and measures the room that
 
 from __future__ import annotations
 
+import errno
 import math
+import os
 import shutil
 import time
 from collections.abc import Callable
@@ -21,7 +23,7 @@ from mesh.blocks.errors import DiskFault, DiskFull
 from mesh.blocks.retention import Pins
 from mesh.blocks.store import BlockStore
 from mesh.config.aside import make_folder
-from mesh.sched.storage.room import reserve_of
+from mesh.sched.storage.room import MAX_RESERVE
 
 POLL_SECONDS = 2.0
 
@@ -47,13 +49,11 @@ class FreeSpaceMonitor:
         self._changed = changed
         self.fault: DiskFault | None = None
         """The disk fault that currently stops new units, if any."""
-        self.headroom: Callable[[], int] = lambda: 0
-        """Returns the space that renderers are about to need."""
         self.finished_scenes: Callable[[], Pins] = frozenset
         """Returns the pins that give way if the disk is otherwise full."""
         self.measured: Callable[[int], None] = lambda _room: None
         """Is called with the bytes that the store could still pin, when that may have changed."""
-        self._walked: tuple[int, int, Pins, int, int] | None = None
+        self._walked: tuple[int, int, Pins, int] | None = None
         self._next_walk = 0.0
         self._old_use = self._recent_use = store.tick() + 1
         self._recent_since = time.monotonic()
@@ -71,27 +71,28 @@ class FreeSpaceMonitor:
 
     async def measure(self) -> None:
         self._store.weak_pins = self.finished_scenes()
-        room = await trio.to_thread.run_sync(self._measure, self.headroom())
+        room = await trio.to_thread.run_sync(self._measure)
         if room is not None:
             self.measured(room)
 
-    def _measure(self, headroom: int) -> int | None:
+    def _measure(self) -> int | None:
         """Returns None if nothing has changed, or the disk has a fault, which `look` reports."""
         store, began = self._store, time.monotonic()
         with suppress(OSError, DiskFault):
             total, _, free = shutil.disk_usage(store.folder)
             used, free = store.usage().bytes, free - _floor(total)
             space = max(0, used + free)
-            on_disk = space - min(headroom, space // 2)
+            # This is left for the renderers' own files, whose size is unknown until a job has a result.
+            on_disk = space - min(MAX_RESERVE, space // 2)
             store.ceiling = min(store.capacity, on_disk)
             if began > self._recent_since + _RECENT_SECONDS:
                 self._old_use, self._recent_use, self._recent_since = self._recent_use, store.tick(), began
                 self._walked = None  # a scene's folder or a lease may have gone, which nothing else shows
             # Free space counts in steps of about 2 %, because other programs change it all the time.
-            state = used, store.pin_changes, store.weak_pins, headroom, round(50 * math.log(max(1, free)))
+            state = used, store.pin_changes, store.weak_pins, round(50 * math.log(max(1, free)))
             if state == self._walked or began < self._next_walk:
                 return None
-            freed = store.give_back_weak(used + reserve_of(space) - on_disk)
+            freed = store.give_back_weak(used - on_disk)
             if used - freed > on_disk:
                 freed += store.give_back(used - freed - on_disk)
             if used - freed > store.capacity:
@@ -111,6 +112,20 @@ class FreeSpaceMonitor:
         if found is not None or self.fault is before:
             self._take(found)
         return self.fault
+
+    async def explains(self, failure: str) -> bool:
+        """Return whether a renderer has failed because of a disk that is still full, or on which the cache has now made room.
+
+        A renderer may have deleted the file that filled the disk, so its own words count too.
+        """
+        before = self._store.usage().bytes
+        if is_named := os.strerror(errno.ENOSPC) in failure:
+            await trio.to_thread.run_sync(self._make_way)
+        return await self.look() is not None or (is_named and self._store.usage().bytes < before)
+
+    def _make_way(self) -> None:
+        with suppress(OSError, DiskFault):
+            self._store.give_back_for_write(MAX_RESERVE)
 
     def _take(self, found: DiskFault | None) -> None:
         news = (found is None) != (self.fault is None)

@@ -74,14 +74,6 @@ class ResultRoom:
             job.stored.largest = size
             self.review()
 
-    def headroom(self) -> int:
-        """A result is on the disk as the renderer's files and as a payload, while the next one may be written."""
-        core = self._core
-        running = (job for job in core.awake.values() if job.work and not job.ended)
-        return min(
-            MAX_RESERVE, max((3 * core.at_once(job) * _frame_bytes(job) for job in running), default=0)
-        )
-
     @property
     def _reserve(self) -> int:
         return reserve_of(self._space or 0)
