@@ -1,14 +1,26 @@
 """The panel's batches and added files take an output only from a job that is known to be of the same file."""
 
+from contextlib import nullcontext
+from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
 from mesh.config.paths import Paths
+from mesh.jobs.results.outputs import OutputPattern
+from mesh.jobs.results.receipts import FileReceipt
 from mesh.jobs.results.recipes import Input, JobRecipe, Records
 from mesh.model.delivery import DeliveryState
 from mesh.model.status import JobState
-from mesh.services.jobs.inbox_submitting import OutputInUse, _check_no_rival
+from mesh.services.jobs.inbox_submitting import (
+    FramesOfAnotherScene,
+    ImagesInTheWay,
+    OutputInUse,
+    _check_movie_frames,
+    _check_no_rival,
+    _check_same_shot,
+)
 
 EARLIER = "ab" * 32
 
@@ -51,3 +63,51 @@ def test_an_output_that_is_still_being_written(tmp_path, source, waits, frames, 
         refusal = str(error)
 
     assert refusal.startswith("earlier, a job of another file or an earlier release") == is_refused
+
+
+def after_one_frame(folder, recipe):
+    """Return the records of a job that has written `a.1.png`, and a new job for that file."""
+    paths, file = Paths(folder, folder), folder / "a.1.png"
+    paths.recipes.mkdir()
+    file.write_text("frame")
+    records = Records.of(paths)
+    records.save(EARLIER, recipe)
+    records.receipts.add(folder, [(file, FileReceipt(EARLIER, 1, records.digest(str(file))))])
+    return records, Mock(pattern=OutputPattern(folder, "a.#", (".png",)), frames=(1, 2), update=None)
+
+
+@pytest.mark.parametrize(
+    ("output", "is_painted", "is_refused"),
+    [("out/", False, False), ("out/", True, True), ("out/a.#", False, True)],
+)
+def test_the_frames_of_a_movie_replace_only_those_of_a_movie(tmp_path, output, is_painted, is_refused):
+    records, job = after_one_frame(tmp_path, JobRecipe("a", scan={"output": output}))
+    if is_painted:
+        (tmp_path / "a.1.png").write_text("painted")
+
+    with pytest.raises(ImagesInTheWay) if is_refused else nullcontext():
+        _check_movie_frames(records, job)
+
+
+@pytest.mark.parametrize(
+    ("blend", "scene", "is_refused"),
+    [
+        ("a.blend", "", False),
+        ("a_v2.blend", "Day", False),
+        ("a.blend", "Night", True),
+        ("b/a.blend", "Day", True),
+    ],
+)
+def test_an_update_leaves_the_frames_of_another_scene_with_the_same_job_name(
+    tmp_path, blend, scene, is_refused
+):
+    (tmp_path / "a.blend").touch()
+    recipe = JobRecipe(
+        "a", {"scene": "Day"}, (Input("a.blend", str(tmp_path / "a.blend")),), scan={"key": ""}
+    )
+    records, job = after_one_frame(tmp_path, recipe)
+    job.update = Mock(is_deferred=False, recipe=replace(recipe, options={"scene": scene}))
+    job.scene.target.file = tmp_path / blend
+
+    with pytest.raises(FramesOfAnotherScene) if is_refused else nullcontext():
+        _check_same_shot(records, job)

@@ -25,6 +25,7 @@ from mesh.errors import MeshError
 from mesh.jobs.planning.plan import PlannedJob, note_lines
 from mesh.jobs.planning.submitting import render_ticket
 from mesh.jobs.planning.whole import StatusUnknown
+from mesh.jobs.results.freshness import frame_files
 from mesh.jobs.results.recipes import Records
 from mesh.jobs.spec.arguments import spec_from_arguments
 from mesh.jobs.spec.job_spec import JobSpec
@@ -51,6 +52,14 @@ class ChangedSinceRequest(MeshError):
 
 class OutputInUse(MeshError):
     """{name}, a job of another file or an earlier release, has not finished writing to {output}. Choose another output path, or cancel that job."""
+
+
+class ImagesInTheWay(MeshError):
+    """The frames for the movie of {name} would replace images such as {file}. Move them, or choose another output path."""
+
+
+class FramesOfAnotherScene(MeshError):
+    """{file} was rendered from another scene whose job is also named {name}. Choose another output path, or use --overwrite in place of --update."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,13 +128,18 @@ def submit_request(
 
     def check(jobs: Sequence[PlannedJob]) -> None:
         _check_unchanged(record.as_of_ns, jobs)
+        records = Records.of(paths)
+        for job in jobs:
+            _check_same_shot(records, job)
         # The add-on knows the files of one open scene, and has asked about those.
         if spec.scene_output and (spec.is_batch or not spec.snapshot):
             _check_no_rival(client, jobs, waiting)
+            for job in jobs:
+                _check_movie_frames(records, job)
 
-    withdraw(record, paths)
     with ApiClient.connect(paths) as client:
         try:
+            withdraw(record, paths)
             summary = submit_stored(client, record, spec, config, is_wanted, check)
         except (NoNode, NodeGone, StatusUnknown):
             raise
@@ -176,6 +190,37 @@ def _check_no_rival(
                 is_foreign = _source_of(other, records, waiting) != os.path.realpath(job.scene.target.file)
                 if is_foreign and (other.part_of or set(parse_frames(other.frames)) & set(job.frames)):
                     raise OutputInUse(name=other.name, output=output)
+
+
+def _check_movie_frames(records: Records, job: PlannedJob) -> None:
+    """Blender would not write a movie's frames, so they may replace only those of another movie. Raises ImagesInTheWay."""
+    plan = job.scene.prepared.plan if job.scene.prepared else None
+    if not (plan and plan.movie and plan.movie.movie):
+        return
+    for _, file in frame_files(replace(job.pattern, others=()), job.frames):
+        receipt = records.holder(file)
+        recipe = records.recipe(receipt.job) if receipt else None
+        # The output of a movie's scene is a folder. An update keeps the user's files anyway.
+        is_of_movie = recipe and str(recipe.scan.get("output")).endswith(("/", os.sep))
+        if os.path.exists(file) and not is_of_movie and (recipe or not job.update):
+            raise ImagesInTheWay(name=job.name, file=file)
+
+
+def _check_same_shot(records: Records, job: PlannedJob) -> None:
+    """An update knows a shot by its name, which a copy of a scene or a file keeps. Raises FramesOfAnotherScene."""
+    if job.update is None or job.update.is_deferred:
+        return
+    today, blend = job.update.recipe, Path(os.path.realpath(job.scene.target.file))
+    for _, file in frame_files(job.pattern, job.frames):
+        receipt = records.receipts.own(file)
+        then = records.recipe(receipt.job) if receipt else None
+        # The frames of a copied project have a recipe without a scan, which still names the original file.
+        if then and then.scan and then.name == today.name:
+            source = Path(then.inputs[0].path)
+            is_namesake = source != blend and source.name == blend.name and os.path.exists(source)
+            scenes = {recipe.options.get("scene") for recipe in (then, today)} - {None, ""}
+            if (is_namesake or len(scenes) > 1) and os.path.exists(file):
+                raise FramesOfAnotherScene(file=file, name=job.name)
 
 
 def _source_of(job: JobStatus, records: Records, waiting: Mapping[JobId, PendingRecord]) -> str:
