@@ -2,12 +2,13 @@
 
 import os
 import time
-from unittest.mock import Mock
+from unittest.mock import MagicMock, Mock
 
 import pytest
 
-from mesh.addon.render_mesh.animation import Animation
+from mesh.addon.render_mesh.animation import Animation, Remainder
 from mesh.addon.render_mesh.errands import Sending
+from mesh.addon.render_mesh.frames import shortens_movie
 from mesh.addon.render_mesh.history import History, Take
 
 
@@ -57,3 +58,41 @@ def test_a_take_knows_the_camera_of_each_frame_and_outlasts_a_damaged_record(tmp
 
     assert list(history.takes()) == ["first", "second"]
     assert [history.takes()["first"].camera_at(frame) for frame in (1, 8, 9)] == ["Wide", "Wide", "Close"]
+
+
+@pytest.mark.parametrize(
+    ("newer", "has_movie", "edited", "rendered"),
+    [
+        ("a.01.png", False, "", "2-3"),
+        ("a.02.png", False, "", "3"),
+        ("mask3.exr", False, "", "2"),
+        ("a.01.png", True, "", "1-3"),
+        ("a.01.png", True, "1", None),
+        ("a.02.png", True, "", None),
+        ("a.mp4", True, "", None),
+    ],
+)
+def test_the_remaining_frames_replace_only_files_that_are_older_than_the_job(
+    tmp_path, newer, has_movie, edited, rendered
+):
+    farm, sent = MagicMock(), time.time() + 3600
+    for name in (newer, "a.03.png"):
+        (tmp_path / name).write_text("image")
+    os.utime(tmp_path / newer, (sent + 1,) * 2)
+    names = {"folder": tmp_path, "stem": "a.##", "extensions": [".png"]}
+    destination = {"overwrite": True, "beside": ["mask#.exr"]}
+    farm.node.get.return_value = {**names, "destination": destination, "written": "1", "edited": edited}
+    farm.installation.control = str(tmp_path)
+    job = {"job": "old", "name": "a", "frames": "1-3", "submitted_ms": 1000 * sent}
+
+    trouble = Remainder(farm, job, [{"destination": tmp_path / "a.mp4"}] if has_movie else []).do()
+
+    assert (farm.node.post.call_args and farm.node.post.call_args.args[1]["frames"]) == rendered
+    assert ("have changed" in trouble) == (rendered not in ("2-3", "1-3"))
+
+
+def test_a_movie_of_some_frames_may_get_the_name_of_the_whole_one():
+    chosen = ("1,3", "2", "1-3", "1-4", "typo")
+
+    assert [frames for frames in chosen if shortens_movie("0001-0003.mp4", "1-3", frames)] == ["1,3"]
+    assert [frames for frames in chosen if shortens_movie("film.mp4", "1-3", frames)] == ["1,3", "2"]

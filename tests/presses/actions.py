@@ -59,10 +59,20 @@ _AFTERWARDS = {
     "stop start": 1,
 }
 """What follows a press at once. That is when the add-on has the most to lose."""
+_DETOURS = {
+    "color=grey save_copy animation wait": 1,
+    "color=red save_copy update wait": 1,
+    "busy animation cancel retouch remaining busy wait": 2,
+    "wait retouch update wait": 1,
+    "tick=turned renamed": 1,
+    "tick=turned save_as=attic animation": 1,
+    "add_movie": 1,
+}
+"""The artist changes something outside the panel that the next press depends on."""
 
 
 def sequence(seed):
-    """Return two or three rounds of edits, a press, and what the artist does next."""
+    """Return two or three rounds of edits, a press, and what the artist does next. Half of the seeds add a detour."""
     chance, actions = random.Random(seed), []
 
     def pick(weights):
@@ -78,4 +88,7 @@ def sequence(seed):
         actions += pick(_PRESSES)
         for _ in range(chance.randint(1, 2)):
             actions += pick(_AFTERWARDS)
+    if chance.random() < 0.5:
+        place = chance.randint(0, len(actions))
+        actions[place:place] = pick(_DETOURS)
     return actions

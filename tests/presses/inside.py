@@ -77,8 +77,12 @@ def load(path):
     yield
 
 
-def save(path):
-    bpy.ops.wm.save_as_mainfile(filepath=path)
+def save(path, copy=False):
+    bpy.ops.wm.save_as_mainfile(filepath=path, copy=copy)
+
+
+def rename(old, new):
+    bpy.data.objects[old].name = new
 
 
 def edit(settings):

@@ -40,6 +40,8 @@ class Reference:
         for name, color in zip(FILES, ("green", "red"), strict=True):
             blender.ask("edit", {"color": color})
             blender.ask("save", folder / f"{name}.blend")
+        blender.ask("edit", {"format": "FFMPEG", "output": "//film/"})
+        blender.ask("save", folder / "movie.blend")
 
     def _start(self):
         self._blender.start()
@@ -48,7 +50,7 @@ class Reference:
     def new_project(self, folder):
         folder.mkdir()
         paint(folder, "green")
-        for name in FILES:
+        for name in (*FILES, "movie"):
             shutil.copy(self._folder / f"{name}.blend", folder)
 
     def settings_of(self, file):

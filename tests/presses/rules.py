@@ -1,4 +1,4 @@
-"""The three rules. Each function yields its violations, and knows only what an artist can see."""
+"""The rules, except that for Update in `sitting.py`. Each function yields its violations, and knows only what an artist can see."""
 
 from dataclasses import dataclass
 
@@ -23,7 +23,7 @@ _ICONS = {
 
 @dataclass
 class Press:
-    """An animation that the add-on has accepted."""
+    """An animation that the add-on has accepted, or an image that the artist has painted."""
 
     blend: str
     """The job's name."""
@@ -49,6 +49,12 @@ def pixels(path):
             raise OSError(image.geterror())
         found |= {name: values[..., place] for place, name in enumerate(image.spec().channelnames)}
     return found
+
+
+def paint_image(path):
+    """Write an image that no render gives, in the format of its file extension."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    assert OpenImageIO.ImageBuf(numpy.full((8, 8, 3), 0.5, numpy.float32)).write(str(path))
 
 
 def _is_same(found, wanted):

@@ -64,7 +64,7 @@ def _plain_settings():
     eevee = "BLENDER_EEVEE_NEXT" if (4, 2) <= bpy.app.version < (5, 0) else "BLENDER_EEVEE"
     engines = {"cycles": "CYCLES", "workbench": "BLENDER_WORKBENCH", "eevee": eevee}
     found = {
-        "camera": (scene, "camera", bpy.data.objects),
+        "camera": (scene, "camera", {thing.data.name: thing for thing in bpy.data.objects}),
         "frame": (scene, "frame_current", {"1": 1, "2": 2}),
         "engine": (scene.render, "engine", engines),
         "region": (scene.render, "use_border", _SWITCH),
@@ -105,7 +105,9 @@ def change(name, value):
         case "format":
             form = scene.render.image_settings
             if hasattr(form, "media_type"):  # since 5.0
-                form.media_type = "MULTI_LAYER_IMAGE" if value == "OPEN_EXR_MULTILAYER" else "IMAGE"
+                form.media_type = {"OPEN_EXR_MULTILAYER": "MULTI_LAYER_IMAGE", "FFMPEG": "VIDEO"}.get(
+                    value, "IMAGE"
+                )
             form.file_format = value
         case "format_depth":
             scene.render.image_settings.color_depth = value

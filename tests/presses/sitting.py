@@ -97,7 +97,7 @@ class Sitting:
         self._ticks = defaultdict(set)
         """The ticked cameras of each file."""
         self._animations = []
-        """Each is a shot and its `Press`, whose files are filled in when they are first needed."""
+        """Each is a shot and its `Press`, whose files are filled in when they are first needed. A painted image has no shot."""
         self._unchecked = []
         """The presses that may not have ended."""
         self._cancelled = {}
@@ -195,7 +195,10 @@ class Sitting:
 
     def _save_as(self, name):
         self._ask("save", self._path(name))
-        self._blend = name
+        self._ticks[name], self._blend = self._ticks[self._blend], name
+
+    def _save_copy(self):
+        self._ask("save", self._path("backup"), True)
 
     def _open(self, name):
         self._blend = name
@@ -213,6 +216,20 @@ class Sitting:
         self._texture = color
         self._disturb()
         self._ask("reload_texture")
+
+    def _retouch(self):
+        """Paint the last frame of the last animation, unless a job may still write it."""
+        self._await_submissions()
+        if self._has_node() and self._animations and not self._ids(*_UNFINISHED):
+            _until("the files", lambda: all(job.delivery != "pending" for job in self._jobs()))
+            self._fill_in_files()
+            self._paint_image(max(self._animations[-1][1].files))
+
+    def _paint_image(self, path):
+        rules.paint_image(self._project / path)
+        self._animations.append(
+            (None, rules.Press("the artist", {path: rules.pixels(self._project / path)}, ()))
+        )
 
     def _disturb(self):
         for press in self._unchecked:
@@ -335,6 +352,19 @@ class Sitting:
         else:
             self._record(Shot.of(settings, self._texture), rules.Press(name, {}, EDITS["frame"]))
 
+    def _add_movie(self):
+        """Add a file whose output is a movie. The artist has an image with the name that the farm gives its first frame."""
+        self._start()
+        self._paint_image("film/movie.0001.png")
+        self._ask("add_file", self._path("movie"))
+
+    def _renamed(self):
+        """Render Animation while a ticked camera has another name."""
+        for camera in sorted(self._ticks[self._blend])[:1]:
+            self._ask("rename", camera, "renamed")
+            self._animation()
+            self._ask("rename", "renamed", camera)
+
     def _first(self):
         if job := self._job_in("waiting"):
             self._ask("select_job", job.job)
@@ -410,13 +440,14 @@ class Sitting:
         """It is pressed only for the last animation, because the rules do not say which of two jobs then gets a file."""
         job = self._job_in("cancelled")
         presses = self._cancelled.get(job.job) if job else None
-        if presses and presses[-1] is self._animations[-1][1] and self._ask("has_button", "remaining"):
+        sent = [press for shot, press in self._animations if shot]
+        if presses and presses[-1] is sent[-1] and self._ask("has_button", "remaining"):
             self._ask("select_job", job.job)
             button = ["PLAY", "Render the Remaining Frames"]
             _until("the button Render the Remaining Frames", lambda: button in self._ask("panel")["lines"])
             self._ask("press", "remaining", {"job": job.job})
             presses[-1].is_cancelled = False
-            _until("the remaining frames to be submitted", lambda: job.job != self._newest_jobs()[0].job)
+            self._await_submissions()
 
     # Rules
 
@@ -448,18 +479,22 @@ class Sitting:
     def _is_writing(self):
         return any(job.state == "done" and job.delivery == "pending" for job in self._jobs())
 
+    def _fill_in_files(self):
+        for shot, press in self._animations:
+            if shot:
+                files = [
+                    (os.path.join(os.path.dirname(path), press.folder, os.path.basename(path)), pixels)
+                    for path, pixels in self._desk.reference.files(shot).items()
+                ]
+                press.files = dict(files[int(frame) - 1] for frame in press.frames)
+
     def _violations(self, lines, is_held):
         reference, jobs = self._desk.reference, self._newest_jobs()
         yield from rules.check_survival(
             [job for job in jobs if job.name not in self._replaced], self._cancelled
         )
         if not is_held:
-            for shot, press in self._animations:
-                files = [
-                    (os.path.join(os.path.dirname(path), press.folder, os.path.basename(path)), pixels)
-                    for path, pixels in reference.files(shot).items()
-                ]
-                press.files = dict(files[int(frame) - 1] for frame in press.frames)
+            self._fill_in_files()
             yield from rules.check_files(self._project, [press for _, press in self._animations], lines)
             if self._window:
                 shot, frames = self._window

@@ -117,7 +117,7 @@ def test_the_remaining_frames_of_a_cancelled_job_come_from_the_scene_that_was_se
     assert "Continue it under Jobs" in ended(first).notes[-1]
     scribble(tmp_path / "note.txt", "edited")
 
-    rest = ended(Remainder(farm, farm.job(first.job), is_whole=False).begin())
+    rest = ended(Remainder(farm, farm.job(first.job)).begin())
 
     assert (rest.trouble, farm.job(rest.job)["frames_total"]) == ("", 2)
     assert [file.read_text()[:4] for file in (tmp_path / "out").iterdir()] == ["sent"] * 4
@@ -142,8 +142,14 @@ def test_a_request_that_is_tried_again_or_cancelled_leaves_no_second_job(tmp_pat
     submit(1, lambda: True)
     (only,) = submit(1, lambda: True)
     assert submit(2, iter([True, False]).__next__) == [only], "it was cancelled during its upload"
-    submit(3, lambda: True)
+    (newest, _), *_ = submit(3, lambda: True)
     assert farm.node.get(f"/v1/jobs/{only[0]}")["status"]["state"] == "cancelled", "with no Blender open"
+
+    request.store("next", [*words, f"--output={tmp_path}/b.#", f"--after={newest}"], time.time_ns())
+    jobs = submit(4, lambda: True)
+    assert submit(3, lambda: True) == jobs, (
+        "it fails if its job cannot be deleted, because an error would block the inbox"
+    )
 
 
 def test_a_node_without_an_inbox_gets_the_animation_from_the_command(tmp_path, farm, monkeypatch):

@@ -42,6 +42,15 @@ def test_an_added_file_does_not_take_the_output_of_an_unfinished_job(desk):
     assert desk.counts["refusals"] == before + 1
 
 
+def test_what_the_artist_does_outside_the_panel_is_neither_missed_nor_overwritten(desk):
+    before = desk.counts["refusals"]
+    actions = "busy tick=turned save_as=attic renamed color=red save_copy animation cancel retouch remaining add_movie"
+
+    desk.perform(actions.split())
+
+    assert desk.counts["refusals"] == before + 1
+
+
 def test_a_batch_and_another_file_are_queued_and_an_update_finds_them_current(desk):
     before = desk.counts.copy()
 

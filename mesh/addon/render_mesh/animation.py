@@ -11,12 +11,13 @@ from contextlib import suppress
 
 from .errands import Sending
 from .farm import AGAIN
-from .frames import frames_left
+from .frames import frame_files, frames_left
 from .inbox import Request
 from .node import NoNode, Refused
 from .words import ENDED, SETTINGS, UNDER_WAY, UPDATE, cut_short_words, delivery_words
 
 _STALE = "Some files are not up to date, because the farm may not replace them. The notes below name them."
+_CHANGED = "have changed since the job was sent. To replace them, press Render Animation."
 _OLDER_NODE = (
     "this machine still runs an older release of the farm, so keep Blender open until the job is listed. "
     "To upgrade, press “Stop the Farm on This Machine” and then “Start Again”"
@@ -36,7 +37,7 @@ class Animation(Sending):
         self._is_movie = is_movie
         self._is_stored = False
         self._stale = ""
-        """The error that an update ends with if it may not replace a requested file."""
+        """The error that it ends with if it may not replace a requested file."""
 
     def begin(self):
         """Once this returns, the node submits the animation, whatever happens to Blender. Raises OSError."""
@@ -222,21 +223,47 @@ def frames_due(job, delivery):
     return frames_left(job["frames"], ",".join(filter(None, map(delivery.get, ("written", "ceded")))))
 
 
+def _is_newer(path: str, job: dict) -> bool:
+    """Whether a file was written or moved here after the job was sent. Blender's empty placeholders do not count."""
+    with suppress(OSError):
+        found = os.stat(path)
+        return found.st_size > 0 and 1000 * max(found.st_mtime, found.st_ctime) > job["submitted_ms"]
+    return False
+
+
 class Remainder(Animation):
     """The frames that a cancelled job has not written, rendered from the scene that the farm has stored."""
 
-    def __init__(self, farm, job, is_whole):
+    def __init__(self, farm, job, parts=()):
+        """`parts` are its movies and its package, which need all frames again."""
         super().__init__(farm, job["name"], [""])
-        self._cancelled, self._is_whole = job, is_whole
+        self._cancelled, self._parts = job, parts
 
     def begin(self):
         return Sending.begin(self)
 
     def _submit(self):
         self.stage, path = "submitting the remaining frames", f"/v1/jobs/{self._cancelled['job']}"
-        delivery = {} if self._is_whole else self._farm.node.get(f"{path}/delivery")
-        if not (frames := frames_due(self._cancelled, delivery)):
+        job, delivery = self._cancelled, self._farm.node.get(f"{path}/delivery")
+        frames = frames_due(job, delivery)
+        # Overwrite was meant for the files that existed when the job was sent.
+        replaced = frame_files(delivery, frames) if delivery["destination"]["overwrite"] else ()
+        newer = ",".join(str(frame) for frame, file in replaced if _is_newer(file, job))
+        if self._parts:
+            edited = ""
+            with suppress(Refused):  # nodes up to 0.3.0 cannot tell
+                edited = self._farm.node.get(f"{path}/delivery/on-disk")["edited"]
+            if newer or edited or any(_is_newer(part["destination"], job) for part in self._parts):
+                return f"This job cannot be continued, because some of its files {_CHANGED}"
+            frames = job["frames"]
+        elif newer:
+            self._stale = (
+                f"Some frames were left out ({frames_left(newer, '')}), because their files {_CHANGED}"
+            )
+            frames = frames_left(frames, newer)
+        elif not frames:
             self.notes.append("all its frames are written")
+        if not frames:
             return ""
         answer = self._farm.node.post(f"{path}/resubmit", {"frames": frames})
         self.notes += answer["notes"]

@@ -7,7 +7,7 @@ from itertools import count
 import bpy
 
 from . import edits, encoder, session, ticks, widgets
-from .frames import output_pattern
+from .frames import frame_set, output_pattern, shortens_movie
 from .inbox import Request
 from .operators import Sender, file_name, layer_words, snapshot_words
 from .outputs import in_subfolder
@@ -56,6 +56,15 @@ def _keeping_frames(scene):
     ]
 
 
+def _check_movie(scene: bpy.types.Scene, frames: str) -> None:
+    """A test of some frames must not replace the scene's whole movie. Raises RuntimeError."""
+    movie, whole = scene.render.frame_path(), frame_set(scene.frame_start, scene.frame_end, scene.frame_step)
+    if scene.render.is_movie_format and os.path.exists(movie) and shortens_movie(movie, whole, frames):
+        raise RuntimeError(
+            f"A movie of only the frames {frames} would replace {movie}. Clear “Frames”, or move that file"
+        )
+
+
 class AnimationSender(Sender):
     updates = False
     conflict: bpy.props.EnumProperty(
@@ -101,6 +110,11 @@ class AnimationSender(Sender):
             Sender.draw(self, context)
 
     def prepare(self, scene):
+        if missing := [name for kind in ticks.KINDS for name in ticks.missing(scene, kind)]:
+            raise RuntimeError(f"“{missing[0]}” is ticked under Batch, but was not found. Untick it")
+        if scene.render_mesh.frames.strip() and not scene.render_mesh.new_version:
+            for chosen in ticks.scenes(scene):
+                _check_movie(chosen, scene.render_mesh.frame_set())
         if ticks.words(scene) and not os.path.exists(bpy.data.filepath):
             raise RuntimeError("Save the file to render a batch")
         if not self.updates and 0 < len(keeping := _keeping_frames(scene)) < len(ticks.scenes(scene)):

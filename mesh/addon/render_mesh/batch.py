@@ -97,11 +97,14 @@ class RENDER_PT_mesh_batch(SubPanel, bpy.types.Panel):
         write(context, self.layout, about if bpy.data.filepath else "Save the file to render a batch.")
         for kind, title in ticks.KINDS.items():
             names, ticked = ticks.offered(context.scene, kind), set(ticks.ticked(context.scene, kind))
-            if ticked or names[1:]:
+            missing = ticks.missing(context.scene, kind)
+            if ticked or missing or names[1:]:
                 column = self.layout.box().column(align=True)
                 _draw_tick(column, kind, "", f"All {title}", len(ticked) == len(names))
                 for name in names:
                     _draw_tick(column, kind, name, name, name in ticked)
+                for name in missing:
+                    _draw_tick(column, kind, name, f"{name} (not found)", True)
         self.layout.operator("render_mesh.add_files", text="Add Other Files…", icon="FILE_BLEND")
 
 

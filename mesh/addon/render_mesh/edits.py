@@ -9,7 +9,7 @@ from contextlib import contextmanager
 
 import bpy
 
-from . import writes
+from . import ticks, writes
 from .arrived import stamp_of
 
 
@@ -21,6 +21,8 @@ class _Seen:
     """The state in which the file was opened or saved."""
     file = "", None
     """Its path and its stamp then."""
+    before_save = "", None
+    """Its path and its stamp when the last save began."""
     opened = None, None
     """The state in which it was opened, and the stamp that it had."""
 
@@ -85,21 +87,15 @@ def uncounted():
 
 
 def save_copy(path):
-    """Save a copy with unchanged relative paths. The open file keeps its state, including the mark for unsaved changes."""
-    before, was_dirty = (_Seen.on_disk, _Seen.file), bpy.data.is_dirty
-    try:
-        bpy.ops.wm.save_as_mainfile(filepath=path, copy=True, relative_remap=False)
-    finally:
-        _Seen.on_disk, _Seen.file = before
-    if was_dirty:
-        bpy.app.timers.register(_mark_unsaved, first_interval=0.1)
+    """Save a copy with unchanged relative paths."""
+    bpy.ops.wm.save_as_mainfile(filepath=path, copy=True, relative_remap=False)
 
 
 @writes.allowed
 def _mark_unsaved():
     """Older Blenders clear the mark a moment after saving a copy, and would then quit without asking."""
-    if not bpy.data.is_dirty:
-        bpy.ops.ed.undo_push(message="Render on the Farm")
+    if not bpy.data.is_dirty and _Seen.on_disk is None:
+        bpy.ops.ed.undo_push(message="Save Copy")
 
 
 def _values(group):
@@ -139,10 +135,20 @@ def _note_file():
 
 
 @bpy.app.handlers.persistent
+def _saving(*_: object) -> None:
+    _Seen.before_save = bpy.data.filepath, stamp_of(bpy.data.filepath)
+
+
+@bpy.app.handlers.persistent
 def _saved(written=None, *_):
     """Also called for a copy. Blender 3.4 does not say what it has `written`."""
-    if written in (None, bpy.data.filepath):
+    path = bpy.data.filepath
+    if written == path or (written is None and (path, stamp_of(path)) != _Seen.before_save):
         _as_on_disk()
+        ticks.copy_from(_Seen.before_save[0])
+    elif bpy.data.is_dirty and not bpy.app.background:
+        _Seen.on_disk = None
+        bpy.app.timers.register(_mark_unsaved, first_interval=0.1)
 
 
 @bpy.app.handlers.persistent
@@ -160,6 +166,7 @@ _HANDLERS = (
     (bpy.app.handlers.load_post, _changed),
     (bpy.app.handlers.load_post, _as_on_disk),
     (bpy.app.handlers.load_post, _opened),
+    (bpy.app.handlers.save_pre, _saving),
     (bpy.app.handlers.save_post, _saved),
 )
 

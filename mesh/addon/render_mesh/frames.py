@@ -5,6 +5,7 @@ import os
 import re
 import struct
 from array import array
+from collections.abc import Iterator
 
 
 def frame_set(first, last, step):
@@ -39,6 +40,27 @@ def frames_left(frames, written):
         else:
             runs.append([frame, frame])
     return ",".join(f"{first}-{last}" if last > first else str(first) for first, last in runs)
+
+
+def shortens_movie(movie: str, whole: str, chosen: str) -> bool:
+    """Whether a movie of the frame set `chosen` lacks frames of `whole`, and would get the same path."""
+    try:
+        frames, kept = _frames_in(whole), _frames_in(chosen)
+        ends = (min(frames), max(frames)), (min(kept), max(kept))
+    except ValueError:  # the node reports it
+        return False
+    has_range = re.search(rf"{min(frames)}-\d", os.path.basename(movie))
+    return not frames <= kept and (ends[0] == ends[1] or not has_range)
+
+
+def frame_files(delivery: dict, frames: str) -> Iterator[tuple[int, str]]:
+    """Yield each frame of a frame set with each of its paths."""
+    names = [delivery["stem"] + extension for extension in delivery["extensions"]]
+    for name in (*names, *delivery["destination"].get("beside", ())):
+        start, padding, end = re.fullmatch("(.*?)(#*)([^#]*)", name).groups()
+        for frame in _frames_in(frames) if frames else ():
+            number = str(frame).zfill(len(padding) + (frame < 0)) if padding else ""
+            yield frame, os.path.join(delivery["folder"], start + number + end)
 
 
 def output_pattern(path_of):

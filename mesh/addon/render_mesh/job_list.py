@@ -126,7 +126,7 @@ class RENDER_MESH_OT_remaining(bpy.types.Operator):
         if job is None or not _can_continue(job):
             self.report({"WARNING"}, "This job cannot be continued. Press Render Animation")
             return {"CANCELLED"}
-        session.session.render_remaining(job, is_whole=bool(_parts(job)))
+        session.session.render_remaining(job, _parts(job))
         return {"FINISHED"}
 
 
@@ -203,7 +203,12 @@ def _draw_job(context, layout, job: dict) -> None:
     if words := delivery_words(job):
         write(context, column, words, icon="BLANK1")
     if job.get("delivery_waiting"):
-        note(context, column, job["delivery_waiting"], "ERROR" if job["delivery"] == "held" else "INFO")
+        note(
+            context,
+            column,
+            for_blender(job["delivery_waiting"]),
+            "ERROR" if job["delivery"] == "held" else "INFO",
+        )
     if job.get("destination") and not job.get("part_of"):  # it tells shots of one name apart
         note(context, column, os.path.dirname(job["destination"]), "BLANK1")
     if job.get("destination") and job["frames_delivered"]:

@@ -162,9 +162,9 @@ class Session:
             _writer(name, scene), (self.farm.status or {}).get("jobs", ()), is_under_way
         )
 
-    def render_remaining(self, job, is_whole):
+    def render_remaining(self, job, parts):
         self.overtaken = [one for one in self.sent if not one.is_over]
-        self.sent.insert(0, Remainder(self.farm, job, is_whole).begin())
+        self.sent.insert(0, Remainder(self.farm, job, parts).begin())
         self._states[self.sent[0]] = next(
             (state for one, state in self._states.items() if one.job == job["job"]), None
         )

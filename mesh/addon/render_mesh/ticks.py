@@ -15,8 +15,8 @@ import bpy
 KINDS = {"scenes": "Scenes", "cameras": "Cameras", "layers": "View Layers"}
 
 
-def _file() -> str:
-    name = hashlib.sha256(os.fsencode(bpy.data.filepath)).hexdigest()
+def _file(blend: str = "") -> str:
+    name = hashlib.sha256(os.fsencode(blend or bpy.data.filepath)).hexdigest()
     return os.path.join(bpy.utils.user_resource("CONFIG"), "render_mesh", f"{name}.ticks")
 
 
@@ -33,12 +33,16 @@ def scenes(active: bpy.types.Scene) -> list[bpy.types.Scene]:
 
 
 def offered(active: bpy.types.Scene, kind: str) -> list[str]:
+    return _names([] if kind == "scenes" else scenes(active), kind)
+
+
+def _names(among: list[bpy.types.Scene], kind: str) -> list[str]:
     if kind == "scenes":
         things = bpy.data.scenes
     elif kind == "cameras":
-        things = (thing for scene in scenes(active) for thing in scene.objects if thing.type == "CAMERA")
+        things = (thing for scene in among for thing in scene.objects if thing.type == "CAMERA")
     else:
-        things = (layer for scene in scenes(active) for layer in scene.view_layers)
+        things = (layer for scene in among for layer in scene.view_layers)
     return sorted({thing.name for thing in things})
 
 
@@ -47,12 +51,29 @@ def ticked(active: bpy.types.Scene, kind: str) -> list[str]:
     return [name for name in offered(active, kind) if name in names] if names else []
 
 
+def missing(active: bpy.types.Scene, kind: str) -> list[str]:
+    """The ticked names that the file no longer has, or all of them if the chosen scenes have none."""
+    names = {name for other, name in _stored(_file()) if other == kind}
+    return sorted(names.difference(_names(bpy.data.scenes, kind)) if ticked(active, kind) else names)
+
+
 def toggle(kind: str, names: list[str]) -> None:
     """Tick these, or untick them if all are ticked. Raises OSError."""
     before, pairs = _stored(_file()), {(kind, name) for name in names}
+    _store(before - pairs if pairs <= before else before | pairs)
+
+
+def copy_from(blend: str) -> None:
+    """Keep the ticks after Save As."""
+    if (pairs := _stored(_file(blend))) != _stored(_file()):
+        with suppress(OSError):
+            _store(pairs)
+
+
+def _store(pairs: frozenset) -> None:
     os.makedirs(os.path.dirname(_file()), exist_ok=True)
     with open(_file(), "w", encoding="ascii") as file:
-        json.dump(list(before - pairs if pairs <= before else before | pairs), file)
+        json.dump(list(pairs), file)
     _stored.cache_clear()
 
 

@@ -28,6 +28,12 @@ _BUTTONS = {
     ),
     "run `mesh join --create`": "press “Start a New Farm”",
     "use --overwrite in place of --update": "press Render Animation with Output > Overwrite enabled",
+    "--skip-existing keeps": "Output > Overwrite is off, which keeps",
+    "--skip-existing leaves": "Output > Overwrite is off, which leaves",
+    "Give -o a folder, in which frames are named after their job, or submit the scenes one by one with different folders": (
+        "Give each its own output path"
+    ),
+    "Choose another with --name": "Choose another under “Name”",
     "--update": f"“{UPDATE}”",
     "use --device cpu": ON_PROCESSORS,
     "--frame-timeout": "“Frame Timeout”",
