@@ -5,10 +5,11 @@ from types import SimpleNamespace
 
 import pytest
 
+from mesh.engines import blender
 from mesh.engines.blender import Blender
 from mesh.engines.blender.reuse.backoff import ProbeBackoff
 from mesh.engines.blender.reuse.frames import FrameReuser
-from mesh.engines.blender.reuse.keys import FrameParts
+from mesh.engines.blender.reuse.keys import FrameParts, code_digest
 from mesh.engines.blender.reuse.planning import plan_reuse
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import File, Files, Wish
@@ -110,6 +111,29 @@ def test_a_retake_may_write_its_passes_to_a_new_version_folder(probed, before, a
         return FrameParts.of(probed | {"files": files}, 1, None).key
 
     assert (key(before) == key(after)) is is_same
+
+
+@pytest.mark.parametrize(
+    ("file", "content", "is_same"),
+    [
+        ("inside/reuse/probe.py", b"old\r\n", True),
+        ("inside/__pycache__/render.pyc", b"new", True),
+        ("inside/._render.py", b"\xff", True),
+        ("install.py", b"new", True),
+        ("inside/reuse/probe.py", b"new\n", False),
+        ("reuse/keys.py", b"new", False),
+    ],
+)
+def test_an_upgrade_voids_reuse_only_if_the_check_has_changed(tmp_path, file, content, is_same):
+    files = {f"{name}/inside/reuse/probe.py": b"old\n" for name in "ab"} | {f"b/{file}": content}
+    for name, source in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_bytes(source)
+    assert (code_digest(tmp_path / "a") == code_digest(tmp_path / "b")) is is_same
+
+
+def test_the_key_has_the_digest_of_the_installed_check(probed):
+    assert code_digest(Path(blender.__file__).parent) in FrameParts.of(probed, 1, None).digests.values()
 
 
 def test_the_tables_of_the_colour_configuration_are_part_of_the_key(probed, tmp_path):

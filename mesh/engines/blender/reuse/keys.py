@@ -12,7 +12,6 @@ from typing import Any
 import numpy as np
 import OpenImageIO
 
-from mesh import __version__
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.reuse import MAX_PARTS_BYTES
 
@@ -35,7 +34,7 @@ class FrameParts:
         return cls(
             {
                 "the version of Blender": ascii(probed["build"]),
-                "the version of mesh": __version__,
+                "the version of mesh": code_digest(Path(__file__).parents[1]),
                 "the colour configuration": _folder_digest(colors) if colors else "",
                 _OBJECTS: "",
                 **probed["parts"],
@@ -60,6 +59,17 @@ class FrameParts:
             name for name, digest in self.digests.items() if earlier.get(_short(name)) != _short(digest)
         )
         return f"{next(changed, 'the scene')} changed"
+
+
+@cache
+def code_digest(engine: Path) -> str:
+    """Digest the code that renders and compares frames, so that an upgrade voids reuse only if that code has changed.
+
+    Reading the files as text makes a checkout with Windows line endings equal to the others.
+    """
+    files = (file for folder in ("inside", "reuse") for file in (engine / folder).rglob("[!.]*.py"))
+    sources = sorted((file.relative_to(engine).as_posix(), file.read_text("utf-8")) for file in files)
+    return sha256(ascii(sources).encode()).hexdigest()
 
 
 def pixel_digests(files: Sequence[Path]) -> list[str]:
