@@ -114,7 +114,7 @@ burn = "import time\\nwhile time.process_time() < 0.3: pass\\nprint(flush=True)\
 def machine():
     family = [psutil.Process(), *psutil.Process().children()]
     return foreign + sum(sum(one.cpu_times()[:4]) for one in family)
-foreign, usage._machine_seconds = 0.0, machine
+foreign, usage.busy_seconds = 0.0, machine
 meter = usage.UsageMeter()
 child = subprocess.Popen([sys.executable, "-c", burn], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 child.stdout.readline()

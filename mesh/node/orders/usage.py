@@ -21,13 +21,13 @@ class UsageMeter:
 
         self.input = user_input.open_monitor()
         self._me = psutil.Process()
-        self._total = _machine_seconds()
+        self._total = busy_seconds()
         self._used: dict[int, float] = {}
         """The processor time of this node and its descendants when each was last read, by process id."""
         self._used_since(self._family())
 
     def sample(self) -> UsageSample:
-        before, self._total = self._total, _machine_seconds()
+        before, self._total = self._total, busy_seconds()
         others = self._total - before - self._used_since([self._me])
         if others > _NEGLIGIBLE and processes.has_children():
             family = self._family()
@@ -52,6 +52,7 @@ class UsageMeter:
         return used
 
 
-def _machine_seconds() -> float:
+def busy_seconds() -> float:
+    """The processor time that all programs of this machine have used."""
     times = psutil.cpu_times()
     return times.user + times.system + float(getattr(times, "nice", 0.0))

@@ -6,12 +6,12 @@ from collections import OrderedDict
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
-import psutil
 import trio
 
 from mesh.engines.display_protocol import has_images
 from mesh.errors import MeshError
 from mesh.model.ids import JobId
+from mesh.node.orders.usage import busy_seconds
 from mesh.node.runtime import Node
 from mesh.sched.notifications import ResultKnown
 from mesh.system import resources
@@ -22,12 +22,6 @@ BURST_SECONDS = 0.5
 """How much unused time may be saved up. A new frame waits until that much has been earned, so a short job ends first."""
 MAX_QUEUED = 20_000
 """Further frames get their thumbnails on demand."""
-
-
-def busy_seconds() -> float:
-    """The processor time that all programs of this machine have used."""
-    times = psutil.cpu_times()
-    return times.user + times.system + getattr(times, "nice", 0.0)
 
 
 class ThumbnailQueue:
