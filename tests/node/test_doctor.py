@@ -203,6 +203,14 @@ def test_a_configured_engine_without_a_working_build_is_reported(paths):
     assert fixes(local.check_engines(paths, config, [BUILTIN, BLENDER])) == []
 
 
+@pytest.mark.parametrize("encoder", ["", "15.0"])
+def test_an_extension_encodes_movies_once_it_has_the_encoder(paths, monkeypatch, encoder):
+    monkeypatch.setattr(local, "runtime_name", lambda: "extension")
+    monkeypatch.setattr(local, "codec_version", lambda: encoder)
+    *_, result = local.check_engines(paths, with_settings(paths, ""), [BLENDER])
+    assert ("no movies" in result.message) == (not encoder)
+
+
 def test_a_card_that_needs_the_sandbox_off_is_reported_and_so_is_turning_it_off(paths, monkeypatch):
     blocked = f"The card RTX works only outside the sandbox. {how_to_turn_off('blender')}"
     monkeypatch.setattr(builds, "problems", lambda table: (blocked,) * is_sandboxed("blender", table))

@@ -20,6 +20,7 @@ from mesh.identity.folder import damage
 from mesh.identity.identity import Identity
 from mesh.identity.keys import has_root_key, was_exported
 from mesh.identity.renewal import WARN_BEFORE
+from mesh.media.codecs import codec_version
 from mesh.model.alerts import SendResult
 from mesh.model.doctor import CheckResult, failed, from_error, passed, warned
 from mesh.model.words import listed, size
@@ -195,11 +196,10 @@ def check_engines(paths: Paths, config: NodeConfig, builds: Sequence[EngineBuild
         message, _, fix = problem.rpartition(". ")
         yield warned("engines", f"{message}.", fix)
     names = [one.build if one.build.startswith(one.name) else f"{one.name} {one.build}" for one in builds]
-    limits = (
-        " It runs from the Blender extension, which renders no glTF scenes and encodes no movies."
-        if runtime_name()
-        else ""
-    )
+    limits = ""
+    if runtime_name():
+        movies = "" if codec_version() else " and encodes no movies until you download the encoder"
+        limits = f" It runs from the Blender extension, which renders no glTF scenes{movies}."
     yield passed("engines", f"It has {listed(names) or 'no renderer'}.{limits}")
 
 
