@@ -477,3 +477,10 @@ def test_harmless_probes_do_not_blame_the_sandbox():
     lines = [f"cannot open {refused[0]}: Permission denied", "Parse Error"]
     assert advice("povray", "It failed.", lines, refused, is_suspect=False) == "It failed."
     assert "refused" not in advice("own", "It failed.", lines, refused)
+
+
+def test_negative_frames_are_not_reported_as_a_bad_animation():
+    Path("ball.pov").write_text("")
+    with pytest.raises(MeshError, match="only the frames from 0") as refusal:
+        prepared("ball.pov", frames=(-1, 0, 1))
+    assert "--animation" not in str(refusal.value)

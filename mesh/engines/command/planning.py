@@ -185,7 +185,8 @@ def _check(
     except BadArgument as error:
         problems.append(BadArguments(name=options.template, reason=error))
     try:
-        animation_of(options, frames)
+        if min(frames) >= 0:  # negative frames have their own error
+            animation_of(options, frames)
     except MeshError as error:
         problems.append(error)
     whole = f"the template {options.template} renders the whole file as one movie, at its own size"
