@@ -89,9 +89,10 @@ class NodeWriting:
     def _frames_outcome(self, job: JobStatus) -> tuple[str, str] | None:
         if not (has_stopped_writing(job) or stopped_by(self._client, job)):
             return None
-        text = (
-            f"{job.name} ({job.short}): {plural(job.frames_delivered, 'frame')} written to {job.destination}."
-        )
+        # A frame does not count if one of its files was kept, though its other files are written.
+        is_partial = job.state is JobState.DONE and job.frames_delivered < job.frames_done
+        written = "completely written" if is_partial else "written"
+        text = f"{job.name} ({job.short}): {plural(job.frames_delivered, 'frame')} {written} to {job.destination}."
         problem = f"It is {job.verdict}: {job.verdict_reason}" if job.verdict is Verdict.OUTDATED else ""
         return "written", f"{text} {problem or why_stopped(self._client, job)}".strip()
 

@@ -96,8 +96,7 @@ class AwaitedFilm:
                 missing.difference_update(parse_frames(written))
         if missing:
             lost = next((job.verdict_reason for job in renders if job.verdict in _LOST), "")
-            text = (
-                f"{shot.name} is not up to date: {lost or f'it has not written {frames_in_words(missing)}'}."
-            )
+            reason = lost or f"it has not written all files of {frames_in_words(missing)}"
+            text = f"{shot.name} is not up to date: {reason}."
             click.echo(harmless(text), err=True)
         return ExitCode.FRAMES_FAILED if missing else ExitCode.DONE
