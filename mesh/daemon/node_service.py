@@ -178,9 +178,9 @@ class NodeService:
         """By name, short id or hex prefix. Raises UnknownNode, AmbiguousNode."""
         return find_node(self._node, text)
 
-    def find_job(self, text: str, *, reading: bool = False, newest: bool = False) -> JobId:
+    def find_job(self, text: str, *, reading: bool = False, newest: bool = False, frames: str = "") -> JobId:
         """By short id, hex prefix or exact name. Raises UnknownJob, AmbiguousJob."""
-        return find_job(self._node, self.pending, text, reading=reading, newest=newest)
+        return find_job(self._node, self.pending, text, reading=reading, newest=newest, frames=frames)
 
     def _new_steering(self, *, reading: bool) -> Steering:
         node = self._node
@@ -190,7 +190,7 @@ class NodeService:
     def _find_begun(self, text: str, *, reading: bool) -> JobId:
         """As `find_job`, for a job to come after. Raises NothingToFollow for one that waits for its files, which other
         nodes know nothing of, and JobHasEnded where it is cancelled."""
-        job = self.find_job(text, reading=reading, newest=True)
+        job = self.find_job(text, reading=reading, newest=True, frames="all")
         try:
             self.pending.check_begun(job)
         except NotBegun as error:
@@ -324,7 +324,7 @@ class NodeService:
         engine(request.engine)
         if request.terms.destination is not None:
             check_destination(request.terms.destination)
-        after = tuple(self.find_job(text, reading=True).hex() for text in request.terms.after)
+        after = tuple(self.find_job(text, reading=True, frames="all").hex() for text in request.terms.after)
         self._steering.policy(replace(request.terms, after=()))
         kept = replace(
             request,

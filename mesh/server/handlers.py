@@ -62,10 +62,10 @@ class Call:
     reading: bool = False
     """Whether the request changes nothing."""
 
-    def job(self, *, newest: bool = False) -> JobId:
+    def job(self, *, newest: bool = False, frames: str = "") -> JobId:
         """Return the job that the path or the query names. Raises UnknownJob, AmbiguousJob."""
         return self.service.find_job(
-            self.path.get("id") or self.query["job"], reading=self.reading, newest=newest
+            self.path.get("id") or self.query["job"], reading=self.reading, newest=newest, frames=frames
         )
 
 
@@ -117,7 +117,7 @@ async def plan(call: Call) -> JobPlan:
 
 
 async def results(call: Call) -> ResultPage:
-    return call.service.results(call.job(), call.query["after"])
+    return call.service.results(call.job(frames="all"), call.query["after"])
 
 
 async def attempts(call: Call) -> AttemptList:

@@ -218,7 +218,7 @@ def rerender(film: Film, shot: str) -> None:
         and jobs[0].verdict is Verdict.CURRENT
         and not jobs[0].newer_version
     ):
-        code, output = run(film, DESK, "rerender", shot, "--frames", "all")
+        code, output = run(film, DESK, "rerender", shot, "--frames", jobs[0].frames)
         is_own = jobs[0].destination != ""
         _require(["it has failed"] * (is_own and bool(code or jobs[0].short not in output)), output)
         settle(film, is_foreign=not is_own)

@@ -151,6 +151,10 @@ class ApiClient(
             raise AmbiguousJob(text=text, candidates=", ".join([*named, found.status.short]))
         return found
 
+    def whole_job(self, text: str) -> JobDetail:
+        """As `job`, for a caller that uses the results. The node refuses a name whose frames are spread over several jobs."""
+        return self.job(text if is_id(text) else self.results(text, 0).status.job)
+
     def newest_version(self, text: str) -> JobDetail:
         """As `job` with `changing`, but a name means its shot's newest version."""
         try:

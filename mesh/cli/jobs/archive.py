@@ -46,7 +46,7 @@ def archive(job: str, file: Path, overwrite: bool, as_json: bool) -> None:
     with mistakes:
         check_target(file, overwrite=overwrite)
     with mistakes, connect() as client:
-        job = client.job(job).status.job
+        job = client.whole_job(job).status.job
     mistakes.tell()
     with using(Paths.locate().home), connect() as client, processes.interrupt_on_terminate():
         status = _wait_for_end(client, job)

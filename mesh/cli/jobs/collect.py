@@ -88,7 +88,7 @@ def collect(
     with mistakes:
         look = look_of(typed_spec())
     with mistakes, connect() as client:
-        status = client.job(job, changing=deliver).status
+        status = (client.job(job, changing=True) if deliver else client.whole_job(job)).status
         check_look(look, status.files)
         chosen: Sequence[int] = parse_frames(status.frames)
         if frames is not None:

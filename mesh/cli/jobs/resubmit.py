@@ -105,7 +105,7 @@ def rerender(job: str, frames: str, exclude: tuple[str, ...], as_json: bool) -> 
     """
     with connect() as client:
         before = client.newest_version(job).status
-        receipt = client.rerender(before.job, frames, exclude)
+        receipt = client.rerender(job, frames, exclude)
     status, chosen = receipt.status, set(parse_frames(receipt.frames))
     note_if_stale(status)
     if taken := chosen.intersection(parse_frames(before.overwritten) if before.overwritten else ()):

@@ -19,7 +19,7 @@ from mesh.server.route import BYTES, Content, Route, Web
 
 
 def _job(call: Call) -> JobStatus:
-    return call.service.job(call.service.find_job(call.body.job, reading=True)).status
+    return call.service.job(call.service.find_job(call.body.job, reading=True, frames="all")).status
 
 
 async def export_archive(call: Call) -> Export:

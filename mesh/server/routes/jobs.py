@@ -21,7 +21,9 @@ async def resubmit(call: Call) -> Resubmission:
 
 
 async def rerender(call: Call) -> RerenderReceipt:
-    return await call.service.job_operations.rerender(call.job(newest=True), call.body)
+    return await call.service.job_operations.rerender(
+        call.job(newest=True, frames=call.body.frames), call.body
+    )
 
 
 async def delete_jobs(call: Call) -> DeletedJobs:

@@ -45,7 +45,7 @@ async def movie(call: Call) -> Content:
 
 
 async def make_movie(call: Call) -> MovieJobs:
-    source = call.service.find_job(call.path["id"], reading=True)
+    source = call.service.find_job(call.path["id"], reading=True, frames="all")
     async with call.service.projects.tracks(call.body.sound, call.body.timed_text) as (sounds, texts):
         return await call.service.movies.submit(source, replace(call.body, timed_text=texts), sounds)
 

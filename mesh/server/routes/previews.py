@@ -69,7 +69,9 @@ async def download_frame(call: Call) -> Content:
 
 async def download_frames(call: Call) -> Content:
     return _attachment(
-        await call.service.previews.archive(call.job(), call.query["frames"], call.query["format"])
+        await call.service.previews.archive(
+            call.job(frames=call.query["frames"] or "all"), call.query["frames"], call.query["format"]
+        )
     )
 
 

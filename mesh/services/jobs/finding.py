@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
+from functools import partial
 from pathlib import PurePosixPath
 
+from mesh.api.bodies.jobs import ALL_FRAMES
 from mesh.config.names import composed
 from mesh.config.references import id_prefix, is_id, resolve
 from mesh.jobs.files.restrictions import runs_template
 from mesh.migration.format1_job_ids import former_id
+from mesh.model.frames import covers, frames_in_words, parse_frames
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.status import ENDED, JobState
 from mesh.node.errors import AmbiguousJob, AmbiguousNode, JobWasDeleted, UnknownJob, UnknownNode
@@ -20,6 +23,12 @@ _MAX_CANDIDATES = 20
 _FULL_ID = re.compile("[0-9a-f]{64}")
 _SHORT_ID = 8
 """Hex digits."""
+
+
+class SpreadOverJobs(AmbiguousJob):
+    """The frames of {text!r} are spread over several jobs: {candidates}. Use the id of each job that you need. For a movie or a package, specify the folder of the frames."""
+
+    kind = "AmbiguousJob"
 
 
 def find_node(node: Node, text: str) -> NodeId:
@@ -76,10 +85,17 @@ def removed_names(node: Node) -> set[str]:
 
 
 def find_job(
-    node: Node, pending: PendingJobs, text: str, *, reading: bool = False, newest: bool = False
+    node: Node,
+    pending: PendingJobs,
+    text: str,
+    *,
+    reading: bool = False,
+    newest: bool = False,
+    frames: str = "",
 ) -> JobId:
     """If the request is just `reading` or asks for the `newest`, a name means its shot's newest version.
 
+    A request that uses `frames`, a frame set or `all`, is refused if only older versions have some of them.
     Raises UnknownJob, JobWasDeleted, AmbiguousJob.
     """
     views = node.jobs
@@ -92,8 +108,8 @@ def find_job(
     deleted = deleted_ids or [job for job, name in deleted_names.items() if name == text]
     if not deleted and id_prefix(text):  # `010` also stood for `010-Night`
         deleted = [job for job, name in deleted_names.items() if name.startswith(f"{text}-")]
-    named = [] if deleted_ids and is_id(text) else _named(node, pending, text)
-    named = _newest_versions(node, pending, named) if reading or newest else named
+    versions = [] if deleted_ids and is_id(text) else _named(node, pending, text)
+    named = _newest_versions(node, pending, versions) if reading or newest else versions
     found = resolve(text, _job_ids(node, pending), named, reading=reading, was_name=bool(deleted))
     if not found and deleted:
         last = deleted[-1]
@@ -103,10 +119,33 @@ def find_job(
         names = (pending.name(job) or "" for job in waiting)
         raise UnknownJob(text, (*map(node.directory.job_name, jobs), *names))
     if len(found) > 1:
-        candidates = [_candidate(node, pending, job) for job in found[:_MAX_CANDIDATES]]
-        candidates += [f"and {len(found) - _MAX_CANDIDATES} more"] if found[_MAX_CANDIDATES:] else []
-        raise AmbiguousJob(text=text, candidates=", ".join(candidates))
+        raise AmbiguousJob(text=text, candidates=_listed(found, partial(_candidate, node, pending)))
+    if frames and versions[1:] and found == named:
+        _check_has_frames(node, text, found[0], versions, frames)
     return found[0]
+
+
+def _check_has_frames(node: Node, text: str, newest: JobId, versions: list[JobId], frames: str) -> None:
+    """An update renders only the frames that are missing, so the newest version may be a part of its shot."""
+    views = node.jobs
+    manifest = views.manifest(newest)
+    if manifest is None or (frames != ALL_FRAMES and covers(manifest.frames, parse_frames(frames))):
+        return
+    shares: dict[JobId, set[int]] = {}
+    for job in sorted(versions, key=lambda job: len(views.graph.newer_versions(job))):
+        view = views.job(job, shares=False)
+        if view is None or (job != newest and view.state in ENDED and not view.frames_done):
+            continue
+        if share := set(view.manifest.frames).difference(*shares.values()):
+            shares[job] = share
+    if len(shares) > 1:
+        jobs = _listed(list(reversed(shares)), lambda job: f"{short(job)} ({frames_in_words(shares[job])})")
+        raise SpreadOverJobs(text=text, candidates=jobs)
+
+
+def _listed(jobs: list[JobId], describe: Callable[[JobId], str]) -> str:
+    more = [f"and {len(jobs) - _MAX_CANDIDATES} more"] if jobs[_MAX_CANDIDATES:] else []
+    return ", ".join([*map(describe, jobs[:_MAX_CANDIDATES]), *more])
 
 
 def last_submission_ms(node: Node, name: str) -> int:

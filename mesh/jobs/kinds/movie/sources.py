@@ -127,7 +127,7 @@ def job_frames(client: ApiClient, job: str, frames: str = "", *, is_new: bool = 
 
     A job that `is_new` belongs to the same request. If it has failed already, its movie or package waits for a retry.
     """
-    detail = client.job(job)
+    detail = client.whole_job(job)
     if is_new and detail.status.state is JobState.FAILED:
         detail = replace(detail, status=replace(detail.status, state=JobState.RUNNING))
     key = detail.status.job
