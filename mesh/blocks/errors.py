@@ -60,10 +60,6 @@ class FileChanged(MeshError):
     kind = "FileChanged"
 
 
-TEMPORARY_KINDS = FileChanged.kind, DiskFull.kind, NoRoomToStore.kind
-"""A request that the node submits by itself waits after these. Other jobs free their space when they end."""
-
-
 class BlockAbsent(MeshError):
     """Block {digest} is not on this node's disk. Try again, and it will be fetched from another node."""
 

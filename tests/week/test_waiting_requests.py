@@ -12,6 +12,7 @@ import pytest
 
 from mesh.api.bodies.core import JobAction
 from mesh.api.bodies.plans import UpdateAction
+from mesh.api.errors import from_node
 from mesh.jobs.planning.submitting import PlanSubmission
 from tests.week.farm import virtual_farm
 from tests.week.film import Film
@@ -66,6 +67,17 @@ def before_next_upload(monkeypatch, action):
 
     monkeypatch.setattr(PlanSubmission, "submit", after_action)
     return ended
+
+
+def test_an_update_waits_until_the_node_has_room_for_its_scene(film, monkeypatch):
+    update = defer(film, ["hall", "comp"])
+
+    def refuse():
+        raise from_node("The scene needs more room.", "NoRoomToStore", 1)
+
+    before_next_upload(monkeypatch, refuse)
+
+    assert outcome(film, update).action is UpdateAction.SUBMIT
 
 
 def test_an_update_that_is_cancelled_during_its_upload_submits_nothing(film, monkeypatch):

@@ -10,10 +10,10 @@ from mesh.api.bodies.core import SceneFile
 from mesh.api.bodies.uploads import UploadPurpose, UploadRequest, UploadStatus
 from mesh.api.client import ApiClient
 from mesh.api.errors import RefusedByNode, UnreadableSceneFile
-from mesh.blocks.errors import FileChanged
+from mesh.blocks.errors import DiskFull, FileChanged, NoRoomToStore
 from mesh.blocks.marks import mark_from, mark_of
 from mesh.blocks.meter import Meter
-from mesh.errors import MeshError
+from mesh.errors import ExitCode, MeshError
 from mesh.model.ids import Digest
 from mesh.model.transfer import STORING, TransferStatus
 from mesh.scenes.pack import SceneFile as LocalFile
@@ -31,6 +31,16 @@ class UnknownUpload(MeshError):
     """The node has no upload {upload!r}. An upload stops when it is not polled. Start it again, and it resumes."""
 
     kind = "UnknownUpload"
+
+
+def is_temporary_failure(error: MeshError) -> bool:
+    """Whether an unattended request should wait and try again. Other jobs free their disk space when they end."""
+    kind = error.details["kind"] if isinstance(error, RefusedByNode) else error.kind
+    return error.exit_code is ExitCode.NO_MESH or kind in (
+        FileChanged.kind,
+        DiskFull.kind,
+        NoRoomToStore.kind,
+    )
 
 
 def is_large(files: Sequence[LocalFile]) -> bool:

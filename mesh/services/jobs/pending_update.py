@@ -11,10 +11,10 @@ from mesh.api.bodies.core import JobAction
 from mesh.api.bodies.plans import PlanNote, PlanSummary, ShotPlan, UpdateAction
 from mesh.api.client import ApiClient
 from mesh.api.convert import from_json
-from mesh.blocks.errors import TEMPORARY_KINDS
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
-from mesh.errors import ExitCode, MeshError
+from mesh.errors import MeshError
+from mesh.jobs.files.sending import is_temporary_failure
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.planning.whole import plan_and_submit
 from mesh.jobs.results.receipts import real_file
@@ -70,8 +70,8 @@ def run_update(
             check = partial(_check_not_overtaken, client, record.submitted_ms)
             summary = submit_stored(client, record, now, config, is_wanted, check)
         except MeshError as error:
-            may_pass = error.exit_code is ExitCode.NO_MESH or error.kind in TEMPORARY_KINDS
-            if may_pass or (spec.wait_for_files and not isinstance(error, JobHasEnded | UpdateOvertaken)):
+            expects_files = spec.wait_for_files and not isinstance(error, JobHasEnded | UpdateOvertaken)
+            if expects_files or is_temporary_failure(error):
                 raise
             return ShotPlan(record.request.name, UpdateAction.FAILED, str(error), stays_stale=True), ()
     return summary.shots[0], summary.notes

@@ -14,10 +14,10 @@ from pathlib import Path
 from mesh.api.bodies.plans import ShotPlan
 from mesh.api.client import ApiClient
 from mesh.api.convert import from_json, to_json
-from mesh.blocks.errors import TEMPORARY_KINDS
 from mesh.blocks.marks import mark_from
 from mesh.config.paths import Paths
-from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.errors import MeshError, Mistakes
+from mesh.jobs.files.sending import is_temporary_failure
 from mesh.jobs.inputs.job_files.reading import JobEntry, parse_job_file
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.clashes import not_yet_written
@@ -42,7 +42,6 @@ class StillWritten(MeshError):
     """{file} is still being written."""
 
 
-_TEMPORARY = (StillWritten.kind, *TEMPORARY_KINDS)
 _CUT_OFF = "ClipsCutOff"
 """The kind of an engine's error about a file whose copy may still be under way."""
 
@@ -85,7 +84,7 @@ class WatchedSubmission:
             with self._planner:
                 jobs = self._submit(self._plan())
         except MeshError as error:
-            is_temporary = error.exit_code is ExitCode.NO_MESH or error.kind in _TEMPORARY
+            is_temporary = error.kind == StillWritten.kind or is_temporary_failure(error)
             waits = (self._expects_files or is_temporary) and not self._is_refused
             return self._status(WatchState.WAITING if waits else WatchState.REFUSED, map(str, error.each))
         listed = {job.job for job in jobs}
