@@ -46,6 +46,8 @@ _GATHER = 8 << 20
 """Bytes of blocks to collect before adding them to the index in one batch."""
 _DROPPED_AT_ONCE = 256
 _COPIES_TRIED = 4
+_FRESH_BYTES = 64 << 20
+"""Twice the size of the largest scene that is sent file by file."""
 _WEAK_SHARE = 10
 """Weak pins keep this fraction of the cache in any case, because evicting small scenes gains little."""
 
@@ -340,6 +342,14 @@ class DiskCache:
         """Evict unpinned blocks to free up to `wanted` bytes, and return the bytes freed. `used_before` comes from `tick`."""
         return self._evict(wanted, used_before)
 
+    def shrink(self, wanted: int) -> int:
+        """Like `give_back`, to stay below `ceiling`. The newest blocks stay even if pins alone exceed that, because an upload
+        is pinned only once it has a job."""
+        with self._lock:
+            return self._evict_from(
+                self._retention.older_victims(min(_FRESH_BYTES, self.ceiling // 4)), wanted
+            )
+
     def give_back_for_write(self, wanted: int) -> int:
         """Like `give_back`, after a write has failed. Weak pins give way too."""
         freed = self.give_back_weak(wanted)
@@ -356,7 +366,7 @@ class DiskCache:
         with self._lock:
             above = self._total + needed - self.ceiling
             if above > 0 and self._total >= self._crowded_until:
-                freed = self._evict(above + slack)
+                freed = self.shrink(above + slack)
                 self._crowded_until = self._total + max(slack, self._total // 20) if freed < above else 0
 
     def with_room(self, action: Callable[[], object], needed: int) -> None:

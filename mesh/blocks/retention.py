@@ -69,6 +69,16 @@ class Retention:
         """Return whether a whole file is being written, or is part of a scene folder."""
         return root in self._guarded or self._files.is_linked(root)
 
+    def older_victims(self, allowance: int) -> list[Evictable]:
+        """Like `victims`, without the newest that fit into `allowance` bytes. Expired blocks are never left out."""
+        older = []
+        for victim in reversed(list(self.victims())):
+            if victim.used and victim.size <= allowance:
+                allowance -= victim.size
+            else:
+                older.append(victim)
+        return older[::-1]
+
     def last_victims(self, weak_pins: Pins, allowance: int) -> list[Evictable]:
         """Return what only `weak_pins` keep, largest first, apart from the smallest `allowance` bytes."""
         if not weak_pins:

@@ -107,6 +107,17 @@ def test_a_renderer_that_ran_out_of_space_is_excused_as_long_as_the_cache_can_ma
     assert not trio.run(bench.room.explains, full), "its output can never fit"
 
 
+def test_an_upload_survives_in_a_cache_that_undelivered_frames_have_filled(bench):
+    store = bench.store
+    store.pin(b"job", store.put_blob([noise(6 * MB)])[0])
+    first, _ = store.put_blob([noise(300_000, 1)])
+    bench.free = 520 * MB
+    trio.run(bench.room.measure)
+    second, _ = store.put_blob([noise(300_000, 2)])
+    assert store.ceiling < 6 * MB
+    assert store.missing(first) == store.missing(second) == ()
+
+
 def refuse(code: int) -> Callable[[Path], OSError]:
     return lambda _folder: OSError(code, os.strerror(code))
 

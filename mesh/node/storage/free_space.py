@@ -94,7 +94,7 @@ class FreeSpaceMonitor:
                 return None
             freed = store.give_back_weak(used - on_disk)
             if used - freed > on_disk:
-                freed += store.give_back(used - freed - on_disk)
+                freed += store.shrink(used - freed - on_disk)
             if used - freed > store.capacity:
                 freed += store.give_back(used - freed - store.capacity, self._old_use)
             free += freed
