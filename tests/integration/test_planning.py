@@ -418,6 +418,22 @@ def test_stems_and_overrides_reach_both_the_movie_and_the_package_of_a_shot(node
         assert next(picture.decode(video=0)).to_ndarray(format="rgb24")[16, 4, 0] > 200  # it has no bars
 
 
+def test_an_update_gives_a_package_its_new_mix_and_reports_that_it_lacks_a_retouch(node, client):
+    spec = IMF | {"update": True, "output": "bg/", "sound": "mix.wav"}
+    for sample, level in ((b"\0\x20", 0.25), (b"\0\x10", 0.125)):
+        with wave.open("mix.wav", "wb") as sound:
+            sound.setparams((2, 2, 48000, 0, "NONE", ""))
+            sound.writeframes(sample * 8000)
+        for job in client.submit_spec(spec).shots[0].jobs:
+            delivered(client, job)
+        with av.open(next(Path("film").glob("pcm*.mxf"))) as file:
+            assert (
+                av.AudioResampler("fltp").resample(next(file.decode(audio=0)))[0].to_ndarray()[0, 0] == level
+            )
+    Image.new("RGB", (32, 16), GREEN).save("bg/bg.0001.png")
+    assert "does not put the retouches" in client.submit_spec(spec).shots[0].left[-1]
+
+
 def test_encoding_a_folder_that_a_job_is_still_writing_names_that_job(node, client):
     (shot,) = client.submit_spec(
         BG_SPEC | {"frames": "2-3", "output": "bg/", "deliver": True, "paused": True}

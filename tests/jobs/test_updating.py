@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import secrets
 import shutil
 from contextlib import nullcontext
@@ -102,3 +103,23 @@ def test_a_scan_keeps_the_late_files_that_the_node_has_recorded_meanwhile(home):
     current = FileState(1, "/shot.png", State.CURRENT, "", FileReceipt(job, 1, "2"))
     Comparison(records, {}, recipe).refresh([current])
     assert Records(home).recipe(job).inputs == (late,)
+
+
+def test_a_lookup_table_of_the_colour_configuration_is_an_input(monkeypatch):
+    pytest.importorskip("PyOpenColorIO")
+    monkeypatch.setattr(WriterClient, "check", lambda *_: None)
+    space = "!<ColorSpace> {name: show, from_reference: !<FileTransform> {src: show.cube}}"
+    Path("show.ocio").write_text(f"ocio_profile_version: 1\nsearch_path: .\ncolorspaces: [{space}]\n")
+    for white, reason in (("1", "not rendered yet"), ("0.5", "show.cube changed")):
+        Path("show.cube").write_text(f"LUT_1D_SIZE 2\n0 0 0\n1 1 {white}\n")
+        assert update(ocio="show.ocio").reason == reason
+
+
+def test_the_recipe_of_a_shot_lasts_as_long_as_that_of_its_movie(home):
+    shot, movie = "0" * 64, "1" * 64
+    for job, recipe in ((shot, JobRecipe("shot")), (movie, JobRecipe("shot.mp4", shot=shot))):
+        Records(home).save(job, recipe)
+        os.utime(home.recipes / f"{job}.recipe", (0, 0))
+    for jobs in ([movie], []):
+        Records(home).forget_unused(jobs)
+        assert bool(Records(home).recipe(shot)) == bool(jobs)

@@ -25,6 +25,7 @@ class Shot:
     length: int = 2
     movie: str = ""
     package: str = ""
+    fps: int = 24
 
     def path(self, frame: int, stem: str = "") -> str:
         return f"out/{self.name}/{stem or self.name}.{frame:04}.png"
@@ -57,6 +58,10 @@ class Film(Studio):
         self.foreign: set[str] = set()
         """The files that the other machine has written last."""
         self.retouched: dict[str, object] = {}
+        self.spoiled: set[str] = set()
+        """The retouched files whose frames were rendered again."""
+        self.backups: dict[str, object] = {}
+        """What this machine had written to each frame's file before its last version."""
         for name in self.versions:
             self.save_source(name)
 
@@ -92,7 +97,7 @@ class Film(Studio):
             "with": self._input(shot),
             "movie": shot.movie,
             "imf": shot.package,
-            "fps": (shot.movie or shot.package) and "24",
+            "fps": (shot.movie or shot.package) and str(shot.fps),
         }
         return {key: value for key, value in keys.items() if value}
 
@@ -110,7 +115,12 @@ class Film(Studio):
         self.retouched[path] = stamp = Stamp(RETOUCHED, 0, self.model.take)
         (self.folder / path).write_bytes(png_of(stamp))
 
+    def restore(self, path: str) -> None:
+        self.delete(path)
+        (self.folder / path).write_bytes(png_of(self.backups[path]))
+
     def delete(self, path: str) -> None:
+        self.spoiled.discard(path)
         self.retouched.pop(path, None)
         (shutil.rmtree if (self.folder / path).is_dir() else type(self.folder).unlink)(self.folder / path)
 
@@ -125,6 +135,9 @@ class Film(Studio):
     def note_writes(self, *, is_foreign: bool = False) -> None:
         for path, content in self.files().items():
             if content != self.retouched.get(path, self.rendered.get(path)):
+                if path.endswith(".png") and path in self.rendered and path not in self.foreign:
+                    self.backups[path] = self.rendered[path]
+                self.spoiled.discard(path)
                 self.rendered[path] = content
                 self.retouched.pop(path, None)
                 (self.foreign.add if is_foreign else self.foreign.discard)(path)

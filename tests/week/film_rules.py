@@ -119,7 +119,9 @@ def update_is_a_clean_render(
             changed.discard(path)
             was_clean = film.is_clean(shot, frame, before.get(path), after)
             if path in before and (before[path] == film.retouched.get(path) or path in film.foreign):
-                is_stale |= path in film.foreign or not film.is_clean(shot, frame, film.rendered[path], after)
+                is_stale |= path in film.foreign | film.spoiled or not film.is_clean(
+                    shot, frame, film.rendered[path], after
+                )
                 if after[path] != before[path] or not left:
                     yield f"{path} is not the farm's own, but was {'replaced' if left else 'not named'}"
             elif not film.is_clean(shot, frame, after.get(path), after):
@@ -141,6 +143,14 @@ def update_is_a_clean_render(
         if has_parts:
             changed -= {shot.movie, shot.package}
             yield from _parts_are_clean(film, shot, before, after)
+            on_disk = tuple(after.get(shot.path(frame)) for frame in shot.frames)
+            if not is_stale and (
+                retouches := {stamp for stamp in on_disk if stamp and stamp.version == RETOUCHED}
+            ):
+                if shot.movie and not retouches.issubset(after.get(shot.movie, ())):
+                    yield f"{shot.movie} lacks the retouches of {on_disk}"
+                if shot.package and shot.package not in left:
+                    yield f"it does not report that {shot.package} lacks the retouches"
     waiting = film.with_readers(reports)  # an earlier update may have been waiting for these shots
     yield from (
         f"{path} was not requested"
@@ -155,7 +165,7 @@ def _parts_are_clean(
     if shot.movie and shot.movie not in film.foreign:
         shown = after.get(shot.movie, ())
         is_clean = [
-            film.is_clean(shot, at + 1, one, after) or one.version == RETOUCHED
+            film.is_clean(shot, at + 1, one, after) or one == film.retouched.get(shot.path(at + 1))
             for at, one in enumerate(shown)
         ]
         if is_clean != [True] * shot.length:

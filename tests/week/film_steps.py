@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
 from functools import partial
 from subprocess import TimeoutExpired
 
@@ -70,13 +71,18 @@ def _has_jobs(film: Film) -> list[str]:
 
 
 @film_step(7, only=lambda film: ["", "", *_readable(film)[::2]])
-def update(film: Film, only: str = "") -> None:
+def update(film: Film, only: str = "", restored: str = "") -> None:
+    """A `restored` file has to be written like a missing one."""
     names, before = [only] if only else SHOTS, film.files()
+    before.pop(restored, None)
     code, output = submit(film, names, "--update", "--json")
     reports = shot_reports(output)
     _require([f"it reports on {list(reports)}"] * (reports.keys() != set(names)), output)
     _require(update_is_a_clean_render(film, before, reports), output)
-    is_stale = any(report["stays_stale"] for report in reports.values())
+    # The van's scene always writes the file that no plan knows.
+    is_stale = any(
+        report["stays_stale"] or "may not replace" in str(report["left"]) for report in reports.values()
+    )
     _require([f"it has exited with {code}"] * (code != is_stale and not only), output)
 
     jobs, files = settle(film), film.files()
@@ -123,6 +129,36 @@ def update_with_mishap(film: Film, shot: str = "hall", mishap: str = "cancel") -
         )
 
 
+@film_step(2, path=lambda film: sorted(film.backups.keys() & film.files().keys() - film.foreign))
+def update_after_restoring(film: Film, path: str) -> None:
+    if any(path in shot.files for shot in film.shots.values()):
+        film.restore(path)
+        update(film, restored=path)
+
+
+@film_step(1, shot=PLATES)
+def update_after_abandoning(film: Film, shot: str) -> None:
+    """A version fails after its first frame, and the artist goes back to the one before."""
+    edit(film, shot)
+    film.farm.set_conditions(film.model.take, [2])
+    submit(film, [shot], "--update")
+    settle(film)
+    film.farm.set_conditions(film.model.take, [])
+    edit(film, shot, -1)
+    update(film)
+
+
+@film_step(1, shot=lambda film: [name for name, shot in film.shots.items() if shot.movie or shot.package])
+def update_at_other_rate(film: Film, shot: str) -> None:
+    """The rate alternates, so a request can equal an earlier one whose file has been replaced."""
+    old = film.shots[shot]
+    film.shots[shot] = replace(old, fps=25 if old.fps == 24 else 24)
+    file = film.folder / (old.movie or f"{old.package}/ASSETMAP.xml")
+    before = file.exists() and file.read_bytes()
+    update(film)
+    _require([f"{file} has its old rate"] * (file.read_bytes() == before), "")
+
+
 @film_step(2)
 def update_by_watched_folder(film: Film) -> None:
     """Its status is not done before the whole film is current. The command then has nothing left to do."""
@@ -164,7 +200,7 @@ def cut(film: Film, shot: str, length: int) -> None:
     film.set_length(shot, length)
 
 
-@film_step(1, path=_frames)
+@film_step(2, path=_frames)
 def retouch(film: Film, path: str) -> None:
     film.retouch(path)
 
@@ -222,6 +258,9 @@ def rerender(film: Film, shot: str) -> None:
         is_own = jobs[0].destination != ""
         _require(["it has failed"] * (is_own and bool(code or jobs[0].short not in output)), output)
         settle(film, is_foreign=not is_own)
+        frames = parse_frames(jobs[0].frames)
+        files = replace(film.shots[shot], length=max(frames)).files
+        film.spoiled |= {path for path in film.retouched if path in files and files[path] in frames}
 
 
 @film_step(2, folder=lambda film: ["hall"] * (film.shots["hall"].path(1) in film.files()))

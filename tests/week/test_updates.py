@@ -11,9 +11,11 @@ from itertools import islice
 import pytest
 
 from mesh.config.paths import Paths
+from mesh.engines.command import Command
 from mesh.jobs.results.freshness import differences
 from mesh.jobs.results.receipts import FileReceipt, Receipts
 from mesh.jobs.results.recipes import Input, JobRecipe, Records
+from mesh.jobs.spec.json_specs import spec_from_json
 from tests.support.real_nodes import PATIENCE, wait_for
 from tests.week.farm import virtual_farm
 from tests.week.film import Film, Shot
@@ -350,3 +352,35 @@ def test_the_wait_for_a_movie_ends_if_its_resubmitted_shot_fails(film):
     film.farm.set_rendering(True)
     assert command.process.wait(PATIENCE) == 1
     assert "The movie was not made: yard has failed" in command.output()
+
+
+def test_a_version_keeps_its_movie_unless_its_own_frames_were_retouched(film):
+    submit(film, ["yard"], "--update", "--new-version")
+    movie = film.folder / "v001/yard.mp4"
+    first = movie.read_bytes()
+    film.retouch("out/yard/v001/yard.0001.png")
+    _, output = submit(film, ["yard"], "--update", "--new-version")
+    assert (retouched := movie.read_bytes()) != first
+    assert "does not follow `mesh rerender`" in output
+    code, output = submit(film, ["yard"], "--update", "--new-version", "--fps", "25")
+    assert (code, movie.read_bytes(), (film.folder / "v002/yard.mp4").exists()) == (0, retouched, True)
+    assert "does not have the retouches of v001" in output
+
+
+def test_a_file_that_the_new_version_does_not_write_is_named_and_blocks_nothing(film, monkeypatch):
+    submit(film, ["van"], "--update")
+    film.retouch("out/van/mask.0002.png")
+    edit(film, "van")
+    monkeypatch.setattr(WithPasses, "open", Command.open)
+    code, output = submit(film, ["van"], "--update")
+    assert code == 0, output
+    assert "leaves mask.0001.png and 1 more" in settle(film)[0].warnings[0]
+
+
+def test_a_movie_that_stays_on_the_farm_is_made_once_for_each_version(film):
+    keys = film.keys(film.shots["yard"]) | {"update": True, "keep_movie": True}
+    keys |= {key: str(film.folder / keys[key]) for key in ("file", "output")}
+    for by, count in ((0, 1), (0, 1), (1, 2)):
+        edit(film, "yard", by)
+        film.client(DESK).submit_spec(spec_from_json(keys))
+        assert sum(bool(job.movie) for job in settle(film)) == count

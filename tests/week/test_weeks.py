@@ -190,6 +190,22 @@ FILMS = {
         update(only="hall")
         submit_on_other_machine(shot="hall")
         update(only="hall")""",
+    "retouch_in_movie": """
+        update(only="yard")
+        retouch(path="out/yard/yard.0002.png")
+        update(only="yard")
+        rerender(shot="yard")
+        update(only="yard")
+        delete_file(path="out/yard/yard.0002.png")
+        update(only="yard")""",
+    "abandoned_version": """
+        update(only="yard")
+        update_after_abandoning(shot="yard")""",
+    "restored_backup": """
+        update(only="yard")
+        edit(name="yard")
+        update(only="yard")
+        update_after_restoring(path="out/yard/yard.0001.png")""",
     "watched_film": """
         update_by_watched_folder()
         edit(name="hall")

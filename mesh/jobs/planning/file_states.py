@@ -6,7 +6,7 @@ import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from enum import Enum, auto
-from itertools import islice
+from itertools import islice, takewhile
 from pathlib import Path
 from typing import NamedTuple
 
@@ -49,8 +49,10 @@ class Comparison:
         today: JobRecipe,
         look: str = "",
         shot: Comparison | None = None,
+        retouched: Sequence[str] = (),
     ) -> None:
-        """`look` is as in `FileReceipt`."""
+        """`look` is as in `FileReceipt`. A movie is current only if it was made from the `retouched` files."""
+        self._retouched = retouched
         self._records, self._jobs, self.today, self._look, self._shot = records, jobs, today, look, shot
         self._reasons: dict[str, str] = {}
 
@@ -75,7 +77,17 @@ class Comparison:
                 return listed([*found[:_MAX_REASONS], *["more"] * len(found[_MAX_REASONS:])])
         if self._shot is not None and self._shot.why_stale(recipe.shot):
             return f"it shows an earlier version of {self._shot.today.name}"
+        if self._retouched and (
+            unseen := set(self._retouched).difference(file.path for file in recipe.inputs)
+        ):
+            return f"{os.path.basename(min(unseen))} was retouched"
         return status.outdated.partition(";")[0] if status and not status.outdated_source else ""
+
+    def is_other_request(self, job: str) -> bool:
+        """Whether a movie or a package differs in more than the content of its frames."""
+        old = self._records.recipe(job) or JobRecipe("")
+        named = tuple(file for file in old.inputs if file.name)
+        return any(differences(self._records, replace(old, inputs=named), self.today))
 
     def outdated_source(self, job: str) -> str:
         """The name of an outdated job whose files this one has read."""
@@ -95,7 +107,10 @@ class Comparison:
             reason = "another machine has written" if newest else "it cannot tell what is in"
             return FileState(frame, path, State.PROTECTED, reason)
         why = self.why_stale(own.job) or ("" if own.look == self._look else "the view or the format changed")
-        if not why and (is_held or not os.path.isdir(path)):  # a package that was changed is damaged
+        if not is_held and (earlier := records.restored(path)):
+            own, is_held, why = earlier, True, why or f"{os.path.basename(path)} is an earlier version"
+        # A package that was changed is damaged.
+        if not why and (is_held or not (os.path.isdir(path) or self._has_missed_rerender(path, own))):
             return FileState(frame, path, State.CURRENT if is_held else State.RETOUCHED, "", own)
         if not is_held:
             return FileState(frame, path, State.PROTECTED, "somebody has changed", own)
@@ -109,13 +124,17 @@ class Comparison:
             )
         return FileState(frame, path, State.STALE, why, own)
 
+    def _has_missed_rerender(self, path: str, own: FileReceipt) -> bool:
+        kept = takewhile(lambda receipt: not receipt.digest, self._records.receipts.own_history(path))
+        return any(receipt.epoch > own.epoch and not self.why_stale(receipt.job) for receipt in kept)
+
     def frame_states(
         self, pattern: OutputPattern, frames: Iterable[int]
     ) -> tuple[list[FileState], list[FileState]]:
         """Return the files of these frames, and the other files that the shot has written here.
 
-        A renderer may write files that the plan does not name. They count if a job with today's recipe has them, or if
-        they are in the way of a frame that is going to be rendered.
+        A renderer may write files that the plan does not name. They count if a job with today's recipe has them. Of the
+        other files, the protected ones may be in the way of a frame that is going to be rendered.
         """
         wanted = set(frames)
         states = [self.state(frame, path) for frame, path in frame_files(pattern, sorted(wanted))]
@@ -126,7 +145,7 @@ class Comparison:
             is_todays = frame in wanted and not why
             found = self.state(frame, path) if is_todays or frame in needed else None
             if found is not None and (is_todays or found.state is State.PROTECTED):
-                states.append(found)
+                (states if is_todays else others).append(found)
             elif os.path.exists(path) and (
                 not receipt.digest or self._records.receipts.newest(path) == receipt
             ):

@@ -103,9 +103,8 @@ def known_movies(job: PlannedJob) -> PlannedJob:
         if job.spec.movie
         else [job.pattern.folder / one for one in job.scene.scanned("movies")]
     )
-    return replace(
-        job, movies=tuple(MovieWish(output, deliver=not job.spec.keep_movie) for output in outputs)
-    )
+    deliver = not job.spec.keep_movie if job.spec.movie else job.is_written
+    return replace(job, movies=tuple(MovieWish(output, deliver=deliver) for output in outputs))
 
 
 def _with_frame_names(job: PlannedJob, export: MovieExport) -> PlannedJob:

@@ -149,6 +149,12 @@ class ShotUpdate:
     """Whether it was made from an outdated job, so that rendering it again would not help."""
     other_build: str = ""
     """The build that has rendered the current frames, if the farm no longer has it."""
+    is_retouched: bool = False
+    """Whether somebody has changed a current frame."""
+    encodes_files: bool = False
+    """Whether its new movies are made from the files, and not from the results of a job."""
+    replaces_part: bool = False
+    """Whether a movie or a package with other options or tracks takes the place of an existing one."""
     waits_for: tuple[PlannedJob, ...] = ()
     waits_on_farm: tuple[JobStatus, ...] = ()
     is_deferred: bool = False

@@ -283,13 +283,18 @@ class Planner:
         is_known = scene.known is not None and not has_new_files(job, self.records, scene.known)
         if is_known or scene.known is None:
             job = self._updater.update(job)
-        needs_version = version and job.update and (job.update.is_stale or job.update.is_protected)
+        last = job.update
+        needs_version = version and last and (last.is_stale or last.is_protected or last.replaces_part)
         if scene.known is not None and (not is_known or needs_version or job.has_new_jobs):
             return self._update(self._scan(scene, may_prepare=True))
-        assert job.update is not None
+        assert last is not None
         if needs_version:
             whole = self._updater.update(self._place(scene) or job)
-            job = replace(whole, update=whole.update and replace(whole.update, reason=job.update.reason))
+            assert whole.update is not None
+            left = [f"the new version does not have the retouches of {version}"] if last.is_retouched else []
+            job = replace(
+                whole, update=replace(whole.update, reason=last.reason, left=(*whole.update.left, *left))
+            )
         elif version:  # if it has to wait, the node looks for its version again
             job = replace(job, scene=scene)
         return self._after_farm_jobs(job, self._updater)

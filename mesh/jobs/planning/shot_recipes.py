@@ -18,6 +18,7 @@ from mesh.engines.contract import Engine, Plan
 from mesh.engines.file_map import is_temporary
 from mesh.engines.options import pack
 from mesh.engines.support.folders import walk_files
+from mesh.errors import MeshError
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob
 from mesh.jobs.results.freshness import changed_inputs
 from mesh.jobs.results.receipts import look_key, real_file
@@ -46,11 +47,7 @@ def shot_recipe(job: PlannedJob, records: Records) -> JobRecipe:
         return scene.known or JobRecipe(scene.name)
     plan, spec = prepared.plan, scene.spec
     named = [(file.tree_path, file.local) for file in prepared.files if not is_temporary(file.local)]
-    others = [
-        *plan.consulted,
-        *([Path(spec.ocio)] if spec.ocio and not is_built_in_config("ocio", spec.ocio) else []),
-    ]
-    named += [(file.name, file) for file in others]
+    named += [(file.name, file) for file in (*plan.consulted, *_color_files(scene))]
     # A file that the scene has looked for in vain can change it by appearing.
     named += [
         (one, Path(one)) for one in plan.patterns or () if not (glob.has_magic(one) or os.path.exists(one))
@@ -77,6 +74,20 @@ def shot_recipe(job: PlannedJob, records: Records) -> JobRecipe:
     }
     options = result_options(prepared.engine, plan.options, plan.picture, prepared.terms.progressive)
     return JobRecipe(prepared.name, options, inputs, folder, scan=to_json(scan))
+
+
+def _color_files(scene: InspectedScene) -> list[Path]:
+    """The configuration of --ocio. If the writer applies it, no plan has its lookup tables."""
+    source = scene.spec.ocio
+    if not source or is_built_in_config("ocio", source):
+        return []
+    from mesh.engines.ocio_copy import resolved_config
+
+    with suppress(MeshError):  # the check of the look reports it
+        if not scene.files:
+            config = resolved_config(source, os.environ)
+            return [*config.sources, *(table.local for table in config.tables)]
+    return [Path(source)]
 
 
 def _probed_folder(plan: Plan[Any]) -> str:

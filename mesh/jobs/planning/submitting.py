@@ -124,20 +124,20 @@ class PlanSubmission:
         ]
         waits, is_deferred, made = awaited_jobs(update, self.shots, ids), update.is_deferred, []
         if not is_deferred:
-            lacks_parts = not has_all and bool(job.movies or job.package)
-            needs_files = lacks_parts and bool(shot.frames) and not update.source
+            needs_files = update.encodes_files and bool(shot.frames)
+            now = replace(job, movies=()) if needs_files else job
             is_deferred = needs_files and job.scene.can_wait  # its movie is made once they are written
             take_up(self.client, job, update, defers=is_deferred and self.may_defer)
             if job.frames:
-                whole = job if has_all else replace(job, movies=(), package=None)
+                whole = now if has_all else replace(job, movies=(), package=None)
                 renders.append(self._submit(whole, after).hex())
                 made = self.jobs[-1].shown
             if is_deferred:
                 waits = renders
             elif needs_files:
                 shot = replace(shot, left=(*shot.left, "submit it again to make its movie"), stays_stale=True)
-            elif lacks_parts:
-                made += self._attach(job, update.source)
+            if not (is_deferred or has_all) and (now.movies or now.package):
+                made += self._attach(now, update)
         shot = self.shots[job] = replace(shot, jobs=(*shot.jobs, *(one.hex() for one in made)))
         if not (is_deferred and self.may_defer):
             self.held += [job] * is_deferred
@@ -147,10 +147,11 @@ class PlanSubmission:
         self.shots[job] = replace(shot, deferred=deferred)
         return [deferred]
 
-    def _attach(self, job: PlannedJob, source: str) -> list[JobId]:
-        """Submit the movies and the package of a shot that is not rendered again. Without a `source` job, they read its files."""
+    def _attach(self, job: PlannedJob, update: ShotUpdate) -> list[JobId]:
+        """Submit the movies and the package of a shot that is not rendered again."""
         self._note_sending()
-        made = [attach_package(self.client, source, job)] if job.package else []
+        made = [attach_package(self.client, update.source, job)] if job.package else []
+        source = "" if update.encodes_files else update.source
         return made + [
             attach_movie(self.client, source, job, index).movie for index in range(len(job.movies))
         ]

@@ -102,7 +102,7 @@ def deferred_request(
 
 
 def written_frames(job: PlannedJob, wish: MovieWish) -> tuple[FrameSource, MovieWish]:
-    """The shot's frames as files, for a movie that no job has all frames of. The scene still gives their rate and their view."""
+    """The shot's frames as files, for a movie of retouched frames or of several jobs. The scene still gives their rate and their view."""
     prepared, terms = job.scene.prepared, job.scene.terms
     assert prepared is not None
     source = planned_source(replace(job, frames=job.scene.frames), prepared)

@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
+from mesh.api.bodies.plans import NoteKind, PlanNote
 from mesh.api.client import ApiClient
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.file_states import Comparison, FileState, State
@@ -30,6 +31,9 @@ from mesh.model.words import listed
 
 _NEEDED = (State.MISSING, State.STALE)
 _NAMED_FILES = 3
+_FROM_FILES = (
+    "the movie is made from the files, so it does not follow `mesh rerender`. Update again after a rerender"
+)
 
 
 class Updater:
@@ -65,13 +69,17 @@ class Updater:
         for status in identical:
             self._continue(work, status)
         source = next((one for one in identical if self._offers(one).issuperset(job.scene.frames)), None)
-        parts = [output for output in job.parts if self._needs_part(work, shot, output)]
+        outputs = dict.fromkeys((*(movie.output for movie in job.movies), *job.parts))
+        parts = [output for output in outputs if self._needs_part(work, shot, output)]
         has_all = source is not None or work.needed == set(job.scene.frames)
         reason = _why_not_from_files(job, parts, work.states) if parts and not has_all else ""
         if reason := reason or _why_not_in_part(job, work):
             work.reasons.append(reason)
             work.needed = set(job.scene.frames)
             work.continued = [one for one in work.continued if not one.frames]
+            has_all = True
+        movies = tuple(movie for movie in job.movies if movie.output in parts)
+        encodes_files = any(not has_all or work.shown_retouches(movie.output) for movie in movies)
         self._continue_shown(work, identical, source if parts else None)
         if job.scene.prepared is not None and not (job.scene.prepared.lacking or self._is_dry_run):
             with suppress(OSError):
@@ -80,6 +88,11 @@ class Updater:
         holders = dict.fromkeys(one.receipt.job for one in current if one.receipt)
         stuck = "" if work.is_stale else next(filter(None, map(shot.outdated_source, holders)), "")
         left = [*_left(job, work.kept(), leftovers, work.needed)]
+        left += [
+            f"{output.name} cannot be made from the files, so --update does not put the retouches of {_names(files)} into it"
+            for output in outputs
+            if (files := work.retouches(output)) and not work.shown_retouches(output)
+        ]
         left += [f"it stays outdated, because it depends on {stuck}. Update that job too"] if stuck else []
         older = (
             one
@@ -102,6 +115,9 @@ class Updater:
             any(one.state is State.PROTECTED for one in work.kept()),
             bool(stuck),
             self._other_build(job, holders),
+            is_retouched=any(file.state is State.RETOUCHED for file in states),
+            encodes_files=encodes_files,
+            replaces_part=work.replaces_part,
         )
         written = work.needed - work.blocked
         destination = job.destination and replace(
@@ -113,7 +129,10 @@ class Updater:
             job,
             frames=tuple(sorted(work.needed)),
             destination=destination,
-            movies=tuple(movie for movie in job.movies if movie.output in parts),
+            movies=movies,
+            notes=(*job.notes, PlanNote(NoteKind.MOVIE, _FROM_FILES, job.name))
+            if encodes_files
+            else job.notes,
             package=job.package if job.package and job.package.output in parts else None,
             update=update,
         )
@@ -181,13 +200,18 @@ class Updater:
         ]
 
     def _find_overtaken(self, work: _Work, shot: Comparison, here: Sequence[JobStatus]) -> None:
-        """Unfinished jobs are going to write some of the files."""
+        """Unfinished jobs are going to write some of the files, and abandoned versions may still own their names."""
         busy = {one.job: one for one in here if one.state not in ENDED or one.delivery in UNDER_WAY}
+        has_rivals = busy or here[1:] or any(status.lost_files for status in here)
         owners = (
-            self._owners.of("", work.job.pattern, work.job.scene.frames, strict=False).others if busy else {}
+            self._owners.of("", work.job.pattern, work.job.scene.frames, strict=False).others
+            if has_rivals
+            else {}
         )
         for job, frames in owners.items():
             if (status := busy.get(job)) is None or self._client is None:
+                if self.records.recipe(job) and shot.is_version(job) and shot.why_stale(job):
+                    work.abandoned |= frames - work.blocked - work.needed
                 continue
             written = self._client.delivery(job).written
             frames.difference_update(parse_frames(written) if written else ())
@@ -209,7 +233,10 @@ class Updater:
         return set(parse_frames(done) if done else ())
 
     def _continue(self, work: _Work, job: JobStatus) -> None:
-        if work.needed and (frames := work.needed & self._offers(job)):
+        held = (file.frame for file in work.states if file.receipt and file.receipt.job == job.job)
+        wanted = work.needed | work.abandoned.intersection(held)
+        if wanted and (frames := wanted & self._offers(job)):
+            work.abandoned -= frames
             work.take(job, frames, is_due=False)
 
     def _other_build(self, job: PlannedJob, holders: Iterable[str]) -> str:
@@ -222,7 +249,10 @@ class Updater:
     def _needs_part(self, work: _Work, shot: Comparison, output: Path) -> bool:
         """Whether a movie or a package has to be submitted."""
         path = real_file(output.absolute())
-        part = Comparison(self.records, self.jobs, part_recipe(work.job, output, self.records), shot=shot)
+        today = part_recipe(work.job, output, self.records)
+        part = Comparison(self.records, self.jobs, today, shot=shot, retouched=work.shown_retouches(output))
+        if output not in work.job.parts:
+            return self._needs_kept_movie(work, part)
         here = self._at.get(_key(path), [])
         for status in here:
             self._adopt_part(status, part.today)
@@ -231,6 +261,8 @@ class Updater:
             part.today.name, output.parent, [found], (one for one in here if one.kind is Kind.MOVIE)
         ):
             found = part.state(1, path)
+        if found.state is State.STALE and found.receipt:
+            work.replaces_part |= part.is_other_request(found.receipt.job)
         if found.state is State.CURRENT and work.is_stale:
             found = found._replace(state=State.STALE)
         reason = f"{output.name}: {found.reason}" if found.reason else f"{output.name} is missing"
@@ -239,7 +271,10 @@ class Updater:
             is_lost = status.state is JobState.CANCELLED or status.successor or part.why_stale(status.job)
             recipe = self.records.recipe(status.job)
             is_unfinished = (status.movie or status).state not in (JobState.DONE, JobState.CANCELLED)
-            can_restore = status.kind is Kind.MOVIE or status.verdict is not Verdict.REPLACED
+            is_replaced = status.verdict is Verdict.REPLACED or (
+                found.state is State.STALE and not is_unfinished
+            )
+            can_restore = status.kind is Kind.MOVIE or not is_replaced
             can_restore &= is_unfinished or not work.is_stale  # the loss of its shot's files outdates it
             if is_lost and is_unfinished and recipe and self.records.shot_name(recipe) == work.job.name:
                 work.superseded.append(status.job)
@@ -257,6 +292,18 @@ class Updater:
             return False
         if not work.is_stale and (found.receipt or not work.needed):
             work.reasons.append(reason)
+        return True
+
+    def _needs_kept_movie(self, work: _Work, part: Comparison) -> bool:
+        """A movie that stays on the farm has no file, so only its job can be current."""
+        for status in self.jobs.values() if not (work.is_stale and work.needed) else ():
+            if status.movie is None or status.movie.state is JobState.CANCELLED or status.successor:
+                continue
+            if part.is_version(status.job) and not part.why_stale(status.job):
+                if status.movie.state is not JobState.DONE:
+                    work.continued.append(Continued(status, "", is_due=True))
+                return False
+        work.reasons = work.reasons or [f"the farm has no current {part.today.name}"]
         return True
 
     def _continue_shown(self, work: _Work, identical: Iterable[JobStatus], source: JobStatus | None) -> None:
@@ -288,6 +335,9 @@ class _Work:
         self.parts: list[FileState] = []
         self.continued: list[Continued] = []
         self.superseded: list[str] = []
+        self.replaces_part = False
+        self.abandoned: set[int] = set()
+        """The current frames whose names an ended version has claimed. The jobs that wrote them take them back."""
         self._due: set[int] = set()
         self.needed = {one.frame for one in states if one.state in _NEEDED}
         self.blocked = {one.frame for one in states if one.state is State.PROTECTED} - self.needed
@@ -312,6 +362,24 @@ class _Work:
             one._replace(state=State.PROTECTED, reason=reason) if one.frame in frames else one
             for one in self.states
         ]
+
+    def retouches(self, output: Path) -> list[FileState]:
+        """The retouched files that belong in a movie or a package. Each view of a scene has its own movie."""
+        job, pattern = self.job, self.job.pattern
+        view = next((index for index, movie in enumerate(job.movies) if movie.output == output), 0)
+        endings = [file[1:] for file in job.scene.files[view : view + 1]]
+        endings = endings or ([".png"] if ".png" in pattern.endings else list(pattern.endings))
+        return [
+            file
+            for file in self.states
+            if file.state is State.RETOUCHED
+            if any(file.path == real_file(f"{pattern.name(file.frame)}{ending}") for ending in endings)
+        ]
+
+    def shown_retouches(self, output: Path) -> list[str]:
+        """The real paths of the `retouches`, if `output` can be made from files."""
+        paths = [os.path.realpath(file.path) for file in self.retouches(output)]
+        return paths if paths and not _why_not_from_files(self.job, [output], self.states) else []
 
     def kept(self) -> list[FileState]:
         """The files that stay as they are, although they are not current."""
@@ -339,7 +407,7 @@ def _why_not_in_part(job: PlannedJob, work: _Work) -> str:
 
 
 def _left(
-    job: PlannedJob, kept: Iterable[FileState], leftovers: Iterable[FileState], rendered: set[int]
+    job: PlannedJob, kept: Iterable[FileState], leftovers: Sequence[FileState], rendered: set[int]
 ) -> Iterator[str]:
     groups: dict[str, list[FileState]] = defaultdict(list)
     for one in kept:
@@ -349,6 +417,9 @@ def _left(
             yield f"--update leaves {_names(files)}, because {reason} {_them(files)}. Delete {_them(files)} and update again, or use --overwrite in place of --update"
         else:
             yield f"--update leaves {_names(files)}, because somebody has changed {_them(files)}"
+    if files := [file for file in leftovers if file.state is State.PROTECTED]:
+        yield f"--update may not replace {_names(files)}. If the new version writes {_them(files)} too, the shot stays stale until you delete {_them(files)} and update again"
+    leftovers = [file for file in leftovers if file.state is not State.PROTECTED]
     for is_old, what in (
         (True, f"from an earlier version of {job.name}"),
         (False, "from an earlier request"),

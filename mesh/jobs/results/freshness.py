@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import os
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import field
 from itertools import chain
 from pathlib import Path
 
 from mesh.jobs.results.outputs import OutputPattern, name_key
-from mesh.jobs.results.receipts import FileReceipt, real_file
+from mesh.jobs.results.receipts import FileReceipt, is_below, real_file
 from mesh.jobs.results.recipes import Input, JobRecipe, Records
 from mesh.lazy.dataclasses import dataclass
 
@@ -164,6 +164,20 @@ def versions_among(records: Records, files: Iterable[tuple[int, str]]) -> list[t
         else:
             found[1].update(frames)
     return versions
+
+
+def orphaned_files(records: Records, job: str, folder: str, frames: Container[int]) -> list[str]:
+    """The names of the files that only other versions of a job's shot have for its written `frames`."""
+    recipe = records.recipe(job)
+    written = records.written_by(folder, recipe.name) if recipe else {}
+    writers = {receipt.job for receipt in written.values()}
+    versions = {other for other in writers if not are_alike(records, other, job)}
+    return [
+        name
+        for name, receipt in written.items()
+        if receipt.job in versions and receipt.frame in frames
+        if is_below(name) and os.path.exists(os.path.join(folder, name))
+    ]
 
 
 def are_alike(records: Records, job: str, other: str) -> bool:

@@ -109,6 +109,14 @@ class Receipts:
         """The newest of this machine."""
         return self._newest(path, with_shared=False)
 
+    def own_history(self, path: str) -> list[FileReceipt]:
+        """All receipts of this machine, newest first, including those of jobs that have kept the file."""
+        folder, name = os.path.split(path)
+        found: list[FileReceipt] = []
+        for prefix, local, _ in self._logs_above(folder):
+            found += _receipts(local, name_key(prefix + name), with_kept=True)
+        return sorted(found, key=lambda receipt: -receipt.unix_ms)
+
     def names(self, folder: str) -> list[str]:
         """The files that were written or kept for an output folder, as the `name_key` of their paths in it."""
         return list({name: None for log in self._logs_of(folder) for name in log.names()})

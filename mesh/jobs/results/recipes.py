@@ -178,7 +178,7 @@ class Records:
         return ""
 
     def forget_unused(self, jobs: Collection[str]) -> None:
-        """Remove the old recipes of jobs that are gone, unless they still describe a file."""
+        """Remove the old recipes of jobs that are gone, unless they still describe a file, or the shot of a movie or a package."""
         old = [
             path
             for path in self._folder.glob("*.recipe")
@@ -187,8 +187,11 @@ class Records:
         recipes = {path.stem: self._file(path.stem).read_if_intact() for path in old}
         folders = {recipe.folder for recipe in recipes.values() if recipe and recipe.folder}
         used = {history[0].job for folder in folders for history in self.receipts.histories(folder)}
+        if unused := recipes.keys() - used:
+            kept = (path.stem for path in self._folder.glob("*.recipe") if path.stem not in unused)
+            unused -= {part.shot for job in kept if (part := self._file(job).read_if_intact())}
         for path in old:
-            if path.stem not in used:
+            if path.stem in unused:
                 key = (recipe := recipes[path.stem]) and recipe.scan.get("key")
                 if key and self.latest(key) == path.stem:
                     files.remove(self._folder / f"{key}.latest")
@@ -274,12 +277,21 @@ class Records:
         receipt = self.receipts.own(path)
         return receipt if receipt is not None and self.digest(path, receipt) == receipt.digest else None
 
+    def restored(self, path: str) -> FileReceipt | None:
+        """The earlier receipt that a changed file matches, as it does if it comes from a backup."""
+        own = self.receipts.own(path)
+        if own is None or own != self.receipts.newest(path):
+            return None
+        digest = self.digest(path, own)
+        history = self.receipts.own_history(path) if digest not in ("", own.digest) else []
+        return next((receipt for receipt in history if receipt.digest == digest), None)
+
     def shot_name(self, recipe: JobRecipe) -> str:
         """For a movie or a package, the name of the shot that it shows."""
         return shot.name if (shot := self.recipe(recipe.shot)) else ""
 
     def may_replace(self, path: str, job: str) -> bool:
         """Whether a version of the job's shot has written the file, and nobody has changed it since."""
-        receipt = self.holder(path)
+        receipt = self.holder(path) or self.restored(path)
         old, new = receipt and self.recipe(receipt.job), self.recipe(job)
         return bool(old and new and (old.name, self.shot_name(old)) == (new.name, self.shot_name(new)))

@@ -25,7 +25,7 @@ from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
 from mesh.jobs.results.collection import Collector, FrameWritten
 from mesh.jobs.results.digests import mark_at
-from mesh.jobs.results.freshness import are_alike
+from mesh.jobs.results.freshness import are_alike, orphaned_files
 from mesh.jobs.results.outputs import disk_error
 from mesh.jobs.results.ownership import Owners, Ownership
 from mesh.jobs.results.receipts import Receipts, real_file
@@ -36,7 +36,7 @@ from mesh.model.frames import few_ranges, frames_in_words
 from mesh.model.ids import JobId, short
 from mesh.model.status import ENDED, JobState
 from mesh.node.errors import HomeUnwritable
-from mesh.sched.events import ActOnJob, Watch
+from mesh.sched.events import ActOnJob, ReportWarning, Watch
 from mesh.sched.ledger.delivery import delivery_words
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.record import DeliveryRecord, PackageOrder, frames_in
@@ -452,6 +452,8 @@ class Deliverer:
                             spared.add(frame)
                 except NameTaken as error:
                     problem = problem or self._in_the_way(error)
+            if self.record.destination.update and len(written) >= len(self.due):
+                await self._report_orphans()
         finally:
             # This raises at once if the node is stopping. The frames of this turn are then written again after its restart.
             await self._in_thread(place.close, job, [file for one in written for file, _ in one.files])
@@ -468,6 +470,16 @@ class Deliverer:
         if not self.due:
             self._collector = None
         return problem, bool(written or has_more or outstanding.coming or collector.ceded)
+
+    async def _report_orphans(self) -> None:
+        """No plan can tell which files a new version no longer writes."""
+        job, folder = self.record.job, self.record.place.real_folder
+        frames = self.due.union(self.record.own())
+        if names := await self._in_thread(orphaned_files, self._depot.records(), job.hex(), folder, frames):
+            files = f"{names[0]} and {len(names) - 1} more" if names[1:] else names[0]
+            self._host.feed(
+                ReportWarning(job, f"--update leaves {files}, which only an earlier version has written")
+            )
 
     async def _write_frame(self, collector: Collector, frame: int) -> FrameWritten | None:
         """Raises NameTaken rather than replace a file that has appeared since the job was submitted."""
@@ -530,7 +542,7 @@ class Deliverer:
         records, job = self._depot.records(), self.record.job.hex()
         receipts = (records.receipts.own(real_file(file)) for file in written.kept)
         return not all(
-            one and one.epoch == written.epoch and are_alike(records, one.job, job) for one in receipts
+            one and one.epoch >= written.epoch and are_alike(records, one.job, job) for one in receipts
         )
 
     async def _write_package(self) -> None:

@@ -27,8 +27,11 @@ class ShotPackages:
         self._node, self._deliveries = node, deliveries
 
     async def add(self, shot: JobId, request: ShotPackageRequest) -> JobId:
-        """Submit the job that encodes the package, unless the shot has it already. Raises every validation error together."""
-        if job := self._deliveries.package_of(shot, replace(request, recipe="")):
+        """Submit the job that encodes the package, unless the shot has it already. Raises every validation error together.
+
+        An update has compared the shot's packages with their recipes, and asks only if none of them will do.
+        """
+        if not request.update and (job := self._deliveries.package_of(shot, replace(request, recipe=""))):
             return job
         records = []
 
