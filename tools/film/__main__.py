@@ -1,7 +1,7 @@
 """Takes a film through five passes with `--update`, and compares the final files with a clean render by Blender alone.
 
 Each pass is submitted once, and must end by itself in spite of what happens to the machines. It must write exactly the
-folders that its changes affect. The wheel is built from HEAD. At full size, the run needs 50 GB of disk space.
+folders that its changes affect. The wheel is built from HEAD. At full size, the run needs 55 GB of disk space.
 """
 
 from __future__ import annotations
@@ -19,12 +19,12 @@ from pathlib import Path
 
 from mesh.model.status import JobStatus
 from mesh.model.verdict import Verdict
-from tools.film.project import EDIT, JOBS, WITH_CLOTH, Project
+from tools.film.project import EDIT, FRAMES, JOBS, WITH_CLOTH, Project
 from tools.film.studio import MACHINES, SUBMITTER, WORKERS, Studio, give_to_user, install
 
 _UNFINISHED = (Verdict.WAITING, Verdict.RUNNING, Verdict.WRITING, Verdict.HELD, Verdict.FAILED)
-_DISK_FRAMES = 13
-"""The manual asks for room for a job's scene, which is five frames for a comp, and about six frames."""
+_DISK_FRAMES = 4 * FRAMES
+"""The manual asks for room for a scene, such as a comp's plates, and for three times a movie's segment."""
 _DISK_OVERHEAD = 50_000_000
 
 
