@@ -277,6 +277,8 @@ class DiskCache:
         with self._lock:
             self.with_room(partial(self._index.pin_all, pins), 1)
             self._retention.pinned(root for _, root in pins if root)
+            if not self.weak_pins.isdisjoint(pins):  # a retake needs the scene again
+                self.weak_pins = self.weak_pins.difference(pins)
             self.pin_changes += 1
             if any(root is None for _, root in pins):
                 self._crowded_until = 0

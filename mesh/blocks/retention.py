@@ -80,11 +80,15 @@ class Retention:
         return older[::-1]
 
     def last_victims(self, weak_pins: Pins, allowance: int) -> list[Evictable]:
-        """Return what only `weak_pins` keep, largest first, apart from the smallest `allowance` bytes."""
+        """Return what only `weak_pins` keep, largest first, apart from the smallest `allowance` bytes.
+
+        A scene's table and generated files stay, because the user's files cannot restore them.
+        """
         if not weak_pins:
             return []
-        unpinned = {victim.digest for victim in self.victims()}
-        weak = (victim for victim in self.victims(weak_pins) if victim.digest not in unpinned)
+        skipped = present_blocks(self._source, (root for _, root in weak_pins), includes=_is_generated)
+        skipped.update(victim.digest for victim in self.victims())
+        weak = (victim for victim in self.victims(weak_pins) if victim.digest not in skipped)
         ordered = sorted(weak, key=attrgetter("size"))
         totals = list(accumulate(victim.size for victim in ordered))
         return ordered[bisect_right(totals, allowance) :][::-1]
@@ -117,3 +121,8 @@ class Retention:
             if needed <= {one.digest for one in others} and not self._files.unreadable(others):
                 evicted.add(file.root)
                 yield Evictable(file.used, file.root, file.size, is_whole_file=True)
+
+
+def _is_generated(path: str) -> bool:
+    """The folder `.mesh-files` holds the user's own files."""
+    return path.startswith(".mesh-") and not path.startswith(".mesh-files/")

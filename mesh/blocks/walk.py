@@ -123,11 +123,15 @@ def _descend(
 
 
 def present_blocks(
-    source: BlockSource, roots: Iterable[Digest], without_leaves: Container[Digest] = ()
+    source: BlockSource,
+    roots: Iterable[Digest],
+    without_leaves: Container[Digest] = (),
+    includes: Callable[[str], bool] = lambda _path: True,
 ) -> set[Digest]:
     """Return the digests of all blocks of these blobs, whether their leaves are stored or not.
 
     The walk stops at recipes that are absent or invalid. Of the blobs in `without_leaves`, only recipes are returned.
+    `includes` selects a scene's files by their paths.
     """
     found: set[Digest] = set()
     seen: dict[bool, set[Part]] = {False: set(), True: set()}
@@ -155,7 +159,8 @@ def present_blocks(
         except (BlockAbsent, BlockCorrupt, BadRecipe, BadTree):
             continue
         for entry in files:
-            collect(entry.root)
+            if includes(entry.path):
+                collect(entry.root)
     return found
 
 

@@ -16,6 +16,9 @@ import trio
 from mesh.blocks import disk
 from mesh.blocks.errors import DiskFault, DiskFull
 from mesh.blocks.store import BlockStore
+from mesh.blocks.tree import TreeEntry
+from mesh.engines.file_map import STORED_FOLDER
+from mesh.engines.playback_files import VIEW_TABLE
 from mesh.node.storage.free_space import FreeSpaceMonitor
 from tests.support.store_lab import ROOMY, HastyDisk, noise
 
@@ -80,7 +83,10 @@ def test_finished_scenes_give_way_last_and_only_to_a_full_disk(bench):
     # given the scenes of finished jobs, one of which an unfinished job uses too, in a cache that is over its limit
     store = bench.store
     sizes = {"plates": 8 * MB, "small": 20_000, "shared": MB, "unpinned": 8 * MB}
-    roots = {name: store.put_blob([noise(size, seed)])[0] for seed, (name, size) in enumerate(sizes.items())}
+    roots = {
+        name: store.put_tree([TreeEntry(name, *store.put_blob([noise(size, seed)]))])
+        for seed, (name, size) in enumerate(sizes.items())
+    }
     finished = frozenset((b"finished", roots[name]) for name in ("plates", "small", "shared"))
     store.pin_all([*finished, (b"running", roots["shared"])])
     store.capacity = 4 * MB
@@ -105,6 +111,35 @@ def test_a_renderer_that_ran_out_of_space_is_excused_as_long_as_the_cache_can_ma
     assert trio.run(bench.room.explains, full)
     assert bench.store.missing(spare) != ()
     assert not trio.run(bench.room.explains, full), "its output can never fit"
+
+
+def finished_scene(store):
+    names = f"{STORED_FOLDER}/plate.exr", VIEW_TABLE
+    scene = store.put_tree(
+        TreeEntry(name, *store.put_blob([noise(MB, seed)])) for seed, name in enumerate(names)
+    )
+    store.pin(b"job", scene)
+    store.weak_pins, store.ceiling = frozenset({(b"job", scene)}), 0
+    return scene
+
+
+def test_the_users_own_files_are_enough_to_restore_an_evicted_scene(bench):
+    scene = finished_scene(bench.store)
+    assert bench.store.give_back_for_write(GB) >= MB
+    bench.store.put_blob([noise(MB, 0)])
+    assert bench.store.missing(scene) == ()
+
+
+def test_a_retake_protects_its_scene_before_the_next_measurement(bench):
+    bench.store.pin(b"job", finished_scene(bench.store))
+    assert bench.store.give_back_for_write(GB) == 0
+
+
+@pytest.mark.parametrize(("free", "is_evicted"), [(50 * GB, False), (GB, True)])
+def test_a_renderers_complaint_evicts_no_finished_scene_from_a_roomy_disk(bench, free, is_evicted):
+    scene, bench.free = finished_scene(bench.store), free
+    assert trio.run(bench.room.explains, os.strerror(errno.ENOSPC)) is is_evicted
+    assert bool(bench.store.missing(scene)) is is_evicted
 
 
 def test_an_upload_survives_in_a_cache_that_undelivered_frames_have_filled(bench):

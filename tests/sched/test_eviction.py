@@ -365,8 +365,25 @@ def test_a_scene_gives_way_only_once_its_job_has_nothing_left_to_write(state):
     assert bench.machine.finished_scenes() == ({(job, of.scene_root)} if is_idle else set())
 
 
+def test_finished_scenes_are_listed_again_only_after_a_job_has_changed():
+    bench, job = rendered_for_a(shot())
+    assert not bench.machine.finished_scenes()
+    bench.hear(A, delivery(job, DeliveryState.DELIVERED))
+    assert (finished := bench.machine.finished_scenes())
+    assert bench.machine.finished_scenes() is finished
+
+
 def test_a_retake_keeps_the_scene_and_checks_what_is_left_of_it():
     desk = Submitter(shot())
     effects = desk.tell(RerenderFrames(desk.job, "1"))
     assert desk.machine.finished_scenes() == set()
+    assert desk.of.scene_root in [one.root for one in effects if isinstance(one, Fetch)]
+
+
+def test_a_submitter_that_has_restarted_also_checks_the_scene_for_a_retake():
+    desk, again = Submitter(shot()), Bench(slots=0, boot=2)
+    again.tell(Restore(on_disk(desk.effects)))
+    again.tell(Start(0))
+    again.peer(A)
+    effects = again.tell(RerenderFrames(desk.job, "1"))
     assert desk.of.scene_root in [one.root for one in effects if isinstance(one, Fetch)]

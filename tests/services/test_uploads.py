@@ -23,7 +23,7 @@ from mesh.blocks.importing import Importer
 from mesh.blocks.records import RecordStore
 from mesh.blocks.split import FRAMES_FILE, encode_frame_list
 from mesh.blocks.store import BlockStore
-from mesh.blocks.tree import BYTES_MAX, FILES_MAX, check_limits
+from mesh.blocks.tree import BYTES_MAX, FILES_MAX, TreeEntry, check_limits
 from mesh.cli.submitting.storing import storing_progress
 from mesh.jobs.files import sending
 from mesh.jobs.files.sending import UnknownUpload, describe, store_scene
@@ -126,7 +126,7 @@ def test_a_scene_takes_the_room_of_finished_scenes_but_not_the_reserve_of_other_
     tmp_path, files, monkeypatch
 ):
     async def test(uploads, store):
-        other, _ = store.put_blob([noise(290_000, 9)])
+        other = store.put_tree([TreeEntry("plate.exr", *store.put_blob([noise(290_000, 9)]))])
         store.pin(b"job", other)
         usage = shutil.disk_usage(tmp_path)
         monkeypatch.setattr(shutil, "disk_usage", lambda _folder: usage._replace(free=110_000))

@@ -124,8 +124,12 @@ class FreeSpaceMonitor:
         return await self.look() is not None or (is_named and self._store.usage().bytes < before)
 
     def _make_way(self) -> None:
+        """If this disk has plenty of room, another one was probably full, so finished scenes stay."""
         with suppress(OSError, DiskFault):
-            self._store.give_back_for_write(MAX_RESERVE)
+            if shutil.disk_usage(self._store.folder).free < _PLENTY:
+                self._store.give_back_for_write(MAX_RESERVE)
+            else:
+                self._store.give_back(MAX_RESERVE)
 
     def _take(self, found: DiskFault | None) -> None:
         news = (found is None) != (self.fault is None)

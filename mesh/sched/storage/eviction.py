@@ -48,11 +48,14 @@ class Eviction:
         self._scenes = scenes
         self._room = room
         self._readers = readers
+        self._finished: frozenset[tuple[JobId, Digest]] | None = None
+        """Cached until a job changes, because an idle node keeps asking for it."""
 
     # --- the holder's side --------------------------------------------------------------------------
 
     def update(self, job: Job) -> None:
         """Plan the next request about a job, and about its source."""
+        self._finished = None
         self._plan(job)
         if job.manifest.inputs and (source := self._core.jobs.get(job.manifest.inputs.job)):
             self._plan(source)
@@ -104,10 +107,12 @@ class Eviction:
         self._room.review()
 
     def finished_scenes(self) -> frozenset[tuple[JobId, Digest]]:
-        finished = filter(self._is_scene_idle, self._core.jobs.values())
-        return frozenset(
-            (job.id, root) for job in finished for root in (job.manifest.scene_root, job.scene_root)
-        )
+        if self._finished is None:
+            idle = filter(self._is_scene_idle, self._core.jobs.values())
+            self._finished = frozenset(
+                (job.id, root) for job in idle for root in (job.manifest.scene_root, job.scene_root)
+            )
+        return self._finished
 
     def _is_scene_idle(self, job: Job) -> bool:
         """A bake or a movie's segments are never delivered, so the jobs that read them decide."""

@@ -59,9 +59,11 @@ class Scenes:
         if job.stored.is_scene_evictable and not job.ended:  # only a fetch shows what is left of it
             job.stored.is_scene_evictable = False
             self.gone(job)
-        if job.stored.is_scene_unchecked and job.stored.scene is SceneState.HERE and not job.ended:
-            job.stored.scene, job.stored.scene_asked = SceneState.ABSENT, True  # as after a restart
-        job.stored.is_scene_unchecked &= job.ended
+        if job.stored.is_scene_unchecked and not job.ended:
+            job.stored.is_scene_unchecked = False
+            job.stored.scene_asked |= core.me in job.facts.scene_holders
+            if job.stored.scene is SceneState.HERE:
+                job.stored.scene, job.stored.scene_asked = SceneState.ABSENT, True  # as after a restart
         job.stored.scene_asked |= self._is_needed_by_workers(job)
         if job.stored.scene is not SceneState.ABSENT or job.ended or core.waiting_for((Alarm.SCENE, job.id)):
             return
