@@ -105,6 +105,8 @@ def test_one_blender_renders_one_frame_after_the_other(opened: Opens) -> None:
         ("abort", FrameFailed, "SIGABRT. End of its log: .*smoke cache: no such grid"),
         ("fail", FrameFailed, "CUDA out of memory"),
         ("nothing", NotAllWritten, r"did not write \*\.png"),
+        ("truncated", NotAllWritten, r"did not write \*\.png completely"),
+        ("gap", NotAllWritten, r"did not write \*\.png completely"),
         ("empty", NotAllWritten, r"did not write \*\.png"),
     ],
 )

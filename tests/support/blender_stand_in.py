@@ -106,6 +106,9 @@ for line in requests:
     folder.mkdir(parents=True, exist_ok=True)
     picture = folder / "frame.png"
     picture.write_text("" if act == "empty" else f"{{os.getpid()}} {{frame}} {{cards}}")
+    if act in ("truncated", "gap"):
+        end = "0000000049454e44ae426082" if act == "gap" else ""
+        picture.write_bytes(bytes.fromhex("89504e470d0a1a0a0000200049444154" + "55" * 100 + end))
     if act == "large":
         picture.write_text(str(frame) * 9_000_000)
     memory = int(float(act) * 1e9) if act.replace(".", "").isdigit() else 10**8

@@ -28,6 +28,7 @@ from mesh.engines.blender.settings import Device, Options, SamplingMode, cache_f
 from mesh.engines.blender.versions import numbers
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
 from mesh.engines.hosting.hang_detection import LOOK_SECONDS, HangDetector
+from mesh.engines.payloads.complete import is_broken_image
 from mesh.engines.reuse import FindsEarlier
 from mesh.engines.sandbox.gpu_cache import JOB_CACHE
 from mesh.engines.support.scene_view import SceneView
@@ -73,7 +74,7 @@ class Hanging(FailedHere):
 
 
 class NotAllWritten(FailedHere):
-    """Blender finished frame {frame} without an error but did not write {missing}{words}"""
+    """Blender finished frame {frame} without an error but did not write {missing} completely{words}"""
 
 
 class FrameFailed(FailedHere):
@@ -353,6 +354,8 @@ class BlenderSession(Session):
             log = self._log.take()
         files = tuple(File(name, Path(path)) for name, path in rendered["files"])
         missing = set(self._files) - {file.name for file in files if Path(str(file.content)).stat().st_size}
+        # On a full disk, Blender reports a truncated PNG, EXR or Targa file as saved.
+        missing |= {name for name, path in rendered["files"] if is_broken_image(Path(path))}
         if missing:
             words = self._blender.last_words if self._blender else ""
             self.close()

@@ -15,15 +15,11 @@ from mesh.engines.command.scene_files import STEM, JobPlaces
 from mesh.engines.command.templates import BadArgument, Template, program_name, template_of
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
 from mesh.engines.file_map import ABSENT_NOTICE
-from mesh.engines.payloads.complete import is_complete
+from mesh.engines.payloads.complete import is_broken_image
 from mesh.engines.sandbox.launch import is_confined
-from mesh.model.previews import IMAGE_EXTENSIONS
 from mesh.model.units import Unit
 from mesh.system import files as system_files
 from mesh.system.staging import new_folder
-
-_CHECKED = frozenset(IMAGE_EXTENSIONS) - {".rgb"}
-"""Raw pixels also have the extension .rgb, and a black frame of them would count as empty."""
 
 
 class NothingWritten(FailedHere):
@@ -168,7 +164,7 @@ class CommandSession(Session):
             (frame,) = numbered or alike
         names: dict[str, Path] = {}
         for file in sorted(files, key=lambda one: (one != frame, not one.name.startswith(STEM))):
-            if file.suffix.lower() in _CHECKED and not is_complete(file):
+            if is_broken_image(file):
                 raise ImageCutOff(program=program_name(self._template), file=file.name)
             name = f"*{ending}" if file == frame else _beside(file, run.folder)
             found = frame_number(file) if self._template.batch > 1 and file != frame else None

@@ -10,10 +10,15 @@ import os
 import re
 import struct
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Any, BinaryIO
 
+from mesh.model.previews import IMAGE_EXTENSIONS
+
+_CHECKED = frozenset(IMAGE_EXTENSIONS) - {".rgb"}
+"""Raw pixels also have the extension .rgb, and a black frame of them would count as empty."""
 _EXR_TILED, _EXR_DEEP, _EXR_MULTIPART = 0x200, 0x800, 0x1000
 _TIFF_SIZES = {3: 2, 4: 4, 5: 8, 8: 2, 9: 4, 10: 8, 11: 4, 12: 8}
 """The bytes in one value of each TIFF field type that has more than one."""
@@ -54,6 +59,24 @@ def is_complete(file: Path) -> bool:
         return False
     except OSError:
         return file.exists()  # never replace what cannot be examined
+
+
+def is_broken_image(file: Path) -> bool:
+    """Check what a renderer has just written. If the disk was full only for a moment, a PNG may lack its middle."""
+    if file.suffix.lower() not in _CHECKED:
+        return False
+    with suppress(OSError), file.open("rb") as stream:
+        if stream.read(4) == b"\x89PNG":
+            return not _has_all_chunks(_Data(stream))
+    return not is_complete(file)
+
+
+def _has_all_chunks(png: _Data) -> bool:
+    at, kind = 8, b""
+    while kind != b"IEND" and at + 12 <= png.size:
+        length, kind = png.unpack(">I4s", at)
+        at += 12 + length
+    return kind == b"IEND"
 
 
 def _is_whole(data: _Data, extension: str) -> bool:

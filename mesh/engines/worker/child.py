@@ -6,8 +6,10 @@ a unit can be stopped while it renders; the main thread renders; a third sends t
 
 from __future__ import annotations
 
+import errno
 import os
 import queue
+import shutil
 import sys
 import threading
 import time
@@ -60,6 +62,7 @@ if TYPE_CHECKING:  # these load numpy
     from mesh.render.pixels import Payload
 
 _WORK = "work"
+_FULL_BYTES = 64 << 10
 
 PROGRESS_SECONDS = 0.2
 """The least time between two reports of progress."""
@@ -231,9 +234,13 @@ class RendererChild:
                 raise GivenUp
             unit, result = self._result(session, attempt)
         except (GivenUp, MeshError, MemoryError) as error:
+            if isinstance(error, MeshError):
+                self._end_if_disk_is_full(request)
             self._await_packing()
             self.say(self._failure(request, error))
             return
+        if isinstance(result, Files):
+            self._end_if_disk_is_full(request)
         self._await_packing()
         if isinstance(result, Files) and _is_large(result):
             result, is_aside = _set_aside(result, request.target)
@@ -248,6 +255,19 @@ class RendererChild:
                 self._packing.start()
                 return
         self._answer(request, unit, result, began)
+
+    def _end_if_disk_is_full(self, request: RenderUnit) -> None:
+        """Programs ignore failed writes, so neither this result nor the files of later ones, such as a bake's, can be trusted."""
+        with suppress(OSError):
+            if shutil.disk_usage(os.curdir).free < _FULL_BYTES:
+                self._await_packing()
+                self.say(
+                    self._failure(
+                        request, NotWritten(target=request.target, reason=os.strerror(errno.ENOSPC))
+                    )
+                )
+                self.flush()
+                end_all()
 
     def _await_packing(self) -> None:
         if self._packing is not None:
