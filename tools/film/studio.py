@@ -124,6 +124,8 @@ class Studio:
     def upgrade(self, name: str) -> None:
         self.switch_off(name)
         self._releases[name] = NEW
+        log = self._disk(name).with_suffix(".log")
+        log.rename(log.with_suffix(f".{OLD}.log"))  # its bugs cannot be fixed any more
         self.start(name)
 
     def mesh(self, *words: str, on: str = SUBMITTER) -> str:

@@ -282,7 +282,7 @@ class Links:
             return relay
 
     def _dial_if_needed(self, queue: SendQueue) -> None:
-        if not queue.wants_dial:
+        if self._stopped or not queue.wants_dial:
             return
         if self._nursery is None:
             raise RuntimeError("serve() has not started")
