@@ -89,6 +89,8 @@ class NodeWriting:
     def _frames_outcome(self, job: JobStatus) -> tuple[str, str] | None:
         if not (has_stopped_writing(job) or stopped_by(self._client, job)):
             return None
+        for warning in job.warnings:
+            click.echo(harmless(f"Warning from {warning}"), err=True)
         # A frame does not count if one of its files was kept, though its other files are written.
         is_partial = job.state is JobState.DONE and job.frames_delivered < job.frames_done
         written = "completely written" if is_partial else "written"

@@ -72,7 +72,7 @@ def why_outdated(view: JobView, views: Views, told: WaitReasons) -> str:
         return f"{what}; make the package again from the new frames"
     if found.cause is Cause.REPLACED and _can_be_made_again(view, views):
         return f"{what}; make the movie again with: {told.command(view, 'resubmit')}"
-    return f"{what}; encode the folder that has the new frames"
+    return f"{what}; encode the folder that has the new frames, or repeat the --update that made it"
 
 
 def _can_be_made_again(view: JobView, views: Views) -> bool:
