@@ -312,6 +312,8 @@ class RenderExecutor:
                 if isinstance(error, OSError) and error.errno == EFBIG:
                     discard(inputs.pop())
                     continue
+                # A movie's frames may need more space than the cache leaves free.
+                await self._room.explains(str(error))
                 if self._running.pop(effect.attempt, None) is not None:
                     self._answer(running.failed(str(error), unstored=True))
                 if isinstance(error, BlockAbsent | BlockCorrupt):
