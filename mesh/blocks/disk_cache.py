@@ -50,6 +50,8 @@ _FRESH_BYTES = 64 << 20
 """Twice the size of the largest scene that is sent file by file."""
 _WEAK_SHARE = 10
 """Weak pins keep this fraction of the cache in any case, because evicting small scenes gains little."""
+_MIN_WEAK_BASE = 64 << 20
+"""For that, the cache counts as at least this large, even while other programs fill its disk."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -417,7 +419,8 @@ class DiskCache:
             return self._evict_from(old, wanted)
 
     def _last_victims(self) -> list[Evictable]:
-        return self._retention.last_victims(self.weak_pins, self.ceiling // _WEAK_SHARE)
+        base = max(self.ceiling, min(self.capacity, _MIN_WEAK_BASE))
+        return self._retention.last_victims(self.weak_pins, base // _WEAK_SHARE)
 
     def _evict_from(self, candidates: Iterable[Evictable], wanted: int) -> int:
         """The caller holds the lock."""

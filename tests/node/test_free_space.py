@@ -100,7 +100,7 @@ def test_finished_scenes_give_way_last_and_only_to_a_full_disk(bench):
 
     assert kept_with(20 * MB) == {"plates", "small", "shared"}
     assert kept_with(10 * MB) == {"small", "shared"}
-    assert kept_with(MB) == {"small", "shared"}
+    assert kept_with(MB) == kept_with(0) == {"small", "shared"}
 
 
 def test_a_renderer_that_ran_out_of_space_is_excused_as_long_as_the_cache_can_make_room(bench):
@@ -119,7 +119,8 @@ def finished_scene(store):
         TreeEntry(name, *store.put_blob([noise(MB, seed)])) for seed, name in enumerate(names)
     )
     store.pin(b"job", scene)
-    store.weak_pins, store.ceiling = frozenset({(b"job", scene)}), 0
+    store.weak_pins = frozenset({(b"job", scene)})
+    store.capacity = store.ceiling = 0
     return scene
 
 
