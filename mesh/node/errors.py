@@ -161,7 +161,7 @@ class LogUnavailable(MeshError):
 class SceneNotKept(MeshError):
     """The scene ({size:.1f} MB) does not fit into this node's cache in {folder}, which has space for
     {room:.1f} MB. Free some disk space, or under `[cache]` in mesh.toml raise `limit` or set `folder` to a
-    larger disk."""
+    larger disk. If you are resubmitting a job whose scene was evicted, submit its scene file again."""
 
     kind = "SceneNotKept"
 

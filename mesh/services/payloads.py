@@ -14,7 +14,7 @@ from mesh.engines.file_map import COPIES_FILE, MAP_FILE
 from mesh.engines.playback_files import PLAYBACK_FILE, VIEW_TABLE
 from mesh.model.ids import Digest, NodeId, short
 from mesh.model.manifest import Manifest
-from mesh.model.status import JobState
+from mesh.model.status import ENDED, JobState
 from mesh.model.words import listed
 from mesh.node.errors import BlobOnItsWay, BlobUnavailable, BlobWaitsForHours, LogUnavailable
 from mesh.node.runtime import Node
@@ -26,6 +26,8 @@ from mesh.services.frame_files import FrameNotRendered, FramesArePixels, file_in
 
 _GENERATED = (PLAYBACK_FILE, VIEW_TABLE, FRAMES_FILE, VOLUMES_FILE, COPIES_FILE)
 _GONE = "no online machine has it in its cache or as an unchanged file"
+_NOT_CACHED = "files of it are missing from the cache"
+_IF_EVICTED = "If a full disk has evicted it since the job ended, submit its scene file again."
 
 
 class Payloads:
@@ -33,16 +35,19 @@ class Payloads:
         self._node = node
 
     async def plan(self, view: JobView) -> JobPlan:
-        """What the job renders, once its scene is on this node. Raises BlobUnavailable."""
+        """What the job renders, once its scene is on this node. Raises BlobUnavailable.
+
+        The submitter of an ended job needs only the scene's table, because a movie or a package reads no evicted file.
+        """
         manifest = view.manifest
         holders = dict.fromkeys((view.submitter, *view.durable_on))
         others = tuple(holder for holder in holders if holder != self._node.me)
         reason = await self._node.blob_waiters.fetch(manifest.scene_root, others)
-        if reason is not None:
-            raise BlobUnavailable(f"The scene of {manifest.name}", self._where(others) or reason)
-        files = {
-            one.path: SceneFile(one.path, one.root, one.size) for one in await self._scene_files(manifest)
-        }
+        may_lack_files = view.state in ENDED and view.submitter == self._node.me
+        entries = await self._scene_files(manifest) if reason is None or may_lack_files else ()
+        if not entries:
+            raise _scene_unavailable(view, self._where(others) or reason or _NOT_CACHED)
+        files = {one.path: SceneFile(one.path, one.root, one.size) for one in entries}
         file_map = files.pop(MAP_FILE, None)
         generated = tuple(files.pop(name) for name in _GENERATED if name in files)
         return JobPlan(view.job, manifest, tuple(files.values()), file_map=file_map, generated=generated)
@@ -76,6 +81,8 @@ class Payloads:
             raise on_its_way
         begun = False
         try:
+            if reason is not None and result is None and not holders:
+                raise _scene_unavailable(view, _NOT_CACHED)
             if reason is not None and result is None:
                 raise LogUnavailable(
                     names=" or ".join(map(self._node.directory.node_name, holders)), reason=reason
@@ -136,12 +143,16 @@ class Payloads:
 
     async def _check_scene_file(self, root: Digest, manifest: Manifest) -> None:
         """Raises BlobUnavailable unless it is a file of the job's scene, and that scene is here."""
-        try:
-            files = await self._scene_files(manifest)
-        except (BlockAbsent, BlockCorrupt):
-            files = ()
-        if root not in (file.root for file in files):
+        if root not in (file.root for file in await self._scene_files(manifest)):
             raise BlobUnavailable(f"Blob {short(root)}", "it does not belong to this job")
 
     async def _scene_files(self, manifest: Manifest) -> tuple[TreeEntry, ...]:
-        return await self._node.disk.tree(manifest.scene_root)
+        try:
+            return await self._node.disk.tree(manifest.scene_root)
+        except (BlockAbsent, BlockCorrupt):
+            return ()
+
+
+def _scene_unavailable(view: JobView, reason: str) -> BlobUnavailable:
+    hint = _IF_EVICTED if view.state in ENDED else ""
+    return BlobUnavailable(f"The scene of {view.manifest.name}", reason, hint)

@@ -9,6 +9,7 @@ import sys
 import time
 from dataclasses import dataclass, field
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from PIL import Image
@@ -194,6 +195,20 @@ def test_a_movie_says_first_that_an_evicted_frame_is_rendered_again(farm):
     said = farm.run("desk", "encode", job, "--fps=24", "-o", farm.folder / "shot.mp4")
     assert rendered[3:] == [2]
     assert said.index("are rendered again") < said.index("is written to")
+
+
+def test_a_job_whose_scene_was_evicted_can_be_encoded_and_other_commands_name_the_remedy(farm):
+    farm.resize(desk=1000, rack=1000)
+    job = farm.delivered(
+        "comp", 2, "--deliver", "--template=grey", "--resolution=160x160", "-o", farm.folder / "#.png"
+    )
+    with patch("mesh.blocks.disk_cache._WEAK_SHARE", sys.maxsize):
+        farm.resize(desk=-1000, rack=-1000)  # no room even for the blocks in the index
+    farm.resize(desk=1000, rack=1000)
+    farm.run("desk", "encode", job, "--fps=24", "-o", farm.folder / "comp.mp4")
+    for words in (("archive", job, farm.folder / "comp.zip"), ("resubmit", job)):
+        done = fork_server.run_mesh(farm.nodes["desk"].environment, *words, timeout=600)
+        assert "submit its scene file again" in " ".join(done.stderr.split()), done.stderr
 
 
 def test_a_job_that_is_larger_than_all_disks_can_be_collected_after_its_files_were_moved(farm):
