@@ -123,3 +123,10 @@ def test_the_recipe_of_a_shot_lasts_as_long_as_that_of_its_movie(home):
     for jobs in ([movie], []):
         Records(home).forget_unused(jobs)
         assert bool(Records(home).recipe(shot)) == bool(jobs)
+
+
+def test_a_track_that_occurs_twice_keeps_both_places_when_its_digest_arrives(home):
+    job, silence = "a" * 64, Input("stem", "/silence.wav", "mark")
+    Records(home).save(job, JobRecipe("film.mov", inputs=(silence, silence)))
+    Records(home).update_inputs(job, [read := silence._replace(digest="1")])
+    assert Records(home).recipe(job).inputs == (read, read)

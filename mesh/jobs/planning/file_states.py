@@ -138,7 +138,7 @@ class Comparison:
         """
         wanted = set(frames)
         states = [self.state(frame, path) for frame, path in frame_files(pattern, sorted(wanted))]
-        known, others = {name_key(one.path) for one in states}, []
+        known, others = {name_key(one.path) for one in states}, list[FileState]()
         needed = {one.frame for one in states if one.state in (State.MISSING, State.STALE)}
         for path, receipt in self._written(os.path.realpath(pattern.folder), known):
             frame, why = receipt.frame, self.why_stale(receipt.job)

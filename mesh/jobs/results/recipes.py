@@ -145,8 +145,10 @@ class Records:
         """Add inputs to a job's recipe, or replace those of the same name and path. Raises OSError."""
         with _CHANGING:
             if recipe := self._file(job).read_if_intact():
-                merged = {one[:2]: one for one in (*recipe.inputs, *inputs)}
-                self._file(job).write(replace(recipe, inputs=tuple(merged.values())))
+                new, known = {file[:2]: file for file in inputs}, {file[:2] for file in recipe.inputs}
+                kept = (new.get(file[:2], file) for file in recipe.inputs)  # a track may occur twice
+                added = (file for key, file in new.items() if key not in known)
+                self._file(job).write(replace(recipe, inputs=(*kept, *added)))
 
     def add_absent(self, job: str, reported: Iterable[str]) -> None:
         """Record portable paths that a renderer has looked for in vain, even if the files have appeared since. Raises OSError.

@@ -26,7 +26,7 @@ _SHORT_ID = 8
 
 
 class SpreadOverJobs(AmbiguousJob):
-    """The frames of {text!r} are spread over several jobs: {candidates}. Use the id of each job that you need. For a movie or a package, specify the folder of the frames."""
+    """The frames of {text!r} are spread over several jobs: {candidates}. Use the id of each job that you need, or only the newest if the shot was shortened. For a movie or a package of several jobs, specify the folder of the frames."""
 
     kind = "AmbiguousJob"
 

@@ -59,7 +59,7 @@ class ImagesInTheWay(MeshError):
 
 
 class FramesOfAnotherScene(MeshError):
-    """{file} was rendered from another scene whose job is also named {name}. Choose another output path, or use --overwrite in place of --update."""
+    """{file} was rendered from another scene whose job is also named {name}, or before this scene was renamed. Move the old frames, choose another output path, or use --overwrite in place of --update."""
 
 
 @dataclass(frozen=True, slots=True)
