@@ -1,7 +1,7 @@
 """Takes a film through five passes with `--update`, and compares the final files with a clean render by Blender alone.
 
 Each pass is submitted once, and must end by itself in spite of what happens to the machines. It must write exactly the
-folders that its changes affect. The wheel is built from HEAD. At full size, the run needs 55 GB of disk space.
+files that its changes affect. The wheel is built from HEAD. At full size, the run needs 55 GB of disk space.
 """
 
 from __future__ import annotations
@@ -58,11 +58,11 @@ class Production:
             studio.wait("the shot's end", lambda jobs: _newest(jobs, WITH_CLOTH).state == "done", WORKERS[0])
             studio.start(SUBMITTER)
 
-        project.frame("sh020", 2).unlink()
+        (lost := project.frame("sh020", 2)).unlink()
         project.paint("sign", seed=99)
         project.mix(660)
         with self._update(
-            "a lost frame, a texture and a mix, and the submitter dies", "sh020", "sh120", "comp120", EDIT
+            "a lost frame, a texture and a mix, and the submitter dies", lost.name, "sh120", "comp120", EDIT
         ):
             self._wait_for_a_file()
             studio.kill(SUBMITTER)
@@ -85,7 +85,7 @@ class Production:
 
     @contextmanager
     def _update(self, title: str, *expected: str) -> Iterator[None]:
-        """Submit the film, and wait for its end after the block."""
+        """Submit the film, and wait for its end after the block. It must write the `expected` files and folders."""
         give_to_user(self.project.folder)
         before, began = self.project.outputs(), time.monotonic()
         print(f"Pass: {title}", flush=True)
@@ -93,8 +93,11 @@ class Production:
         yield
         self.studio.wait("the pass ended", lambda jobs: not any(job.verdict in _UNFINISHED for job in jobs))
         written = [file for file, _ in self.project.outputs() - before]
-        if (folders := {file.parent.name for file in written}) != set(expected):
-            raise RuntimeError(f"The pass has written {sorted(folders)} instead of {sorted(expected)}.")
+        due = {file for file, _ in self.project.outputs() if {file.name, file.parent.name} & {*expected}}
+        if wrong := due.symmetric_difference(written):
+            raise RuntimeError(
+                f"The pass has written these needlessly, or has left them out: {sorted(wrong)}"
+            )
         shots = json.loads(self.studio.mesh("submit", "film.toml", "--update", "--dry-run", "--json"))[
             "shots"
         ]

@@ -10,7 +10,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+import av
 import numpy as np
+from numpy.typing import NDArray
 from PIL import Image
 
 from tools.differential.compare import differences
@@ -37,6 +39,7 @@ _LIBRARIES = {
     "hero": ("monkey", 3),
 }
 _BYTES_PER_PIXEL = 44
+_SOUND_STEP = 2**-15
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,6 +114,19 @@ class Project:
             yield from differences(scratch / "out" / name, self.folder / "out" / name)
             if name in SHOTS and name not in COMPS.values():
                 shutil.rmtree(scratch / "out" / name)
+        movie = f"out/{EDIT}/{EDIT}.mkv"
+        expected, found = _sound(scratch / movie), _sound(self.folder / movie)
+        if expected.shape != found.shape or np.abs(expected - found).max() > _SOUND_STEP:
+            yield f"{movie}: its sound differs"
+
+
+def _sound(movie: Path) -> NDArray[np.float32]:
+    """The samples under the picture. Blender pads the last block."""
+    with av.open(str(movie)) as container:
+        resampler = av.AudioResampler("fltp")
+        blocks = [block for frame in container.decode(audio=0) for block in resampler.resample(frame)]
+    samples = np.hstack([block.to_ndarray() for block in blocks], dtype=np.float32)
+    return samples[:, : 48000 * FRAMES * len(COMPS) // 24]
 
 
 def _job_table(name: str) -> str:

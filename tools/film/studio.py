@@ -130,7 +130,7 @@ class Studio:
 
     def mesh(self, *words: str, on: str = SUBMITTER) -> str:
         """Return a command's output. Raises CalledProcessError if it fails."""
-        command = (*_AS_USER, self._home / self._releases[on] / "bin" / "mesh", *words)
+        command = (*_AS_USER, str(self._home / self._releases[on] / "bin" / "mesh"), *words)
         variables = self._nodes[on].environment
         return subprocess.check_output(
             command, cwd=self._project, env=variables, stdin=subprocess.DEVNULL, text=True
@@ -138,7 +138,7 @@ class Studio:
 
     def wait(self, what: str, happened: Callable[[Sequence[JobStatus]], bool], on: str = SUBMITTER) -> None:
         """Raises RuntimeError if a job fails, or if none makes progress for a long time."""
-        seen, deadline = set(), time.monotonic() + _STALL_SECONDS
+        seen, deadline = set[tuple[str, int, int]](), time.monotonic() + _STALL_SECONDS
         with self._nodes[on].connect() as client:
             while not happened(jobs := client.jobs()):
                 used = (shutil.disk_usage(self._disk(name)).used for name in MACHINES)
