@@ -67,6 +67,7 @@ _DETOURS = {
     "tick=turned renamed": 1,
     "tick=turned save_as=attic animation": 1,
     "add_movie": 1,
+    "color=bright recover update wait": 1,
 }
 """The artist changes something outside the panel that the next press depends on."""
 

@@ -77,6 +77,11 @@ def load(path):
     yield
 
 
+def recover():
+    bpy.ops.wm.recover_last_session("EXEC_DEFAULT", True)  # with undo, as from the menu
+    yield
+
+
 def save(path, copy=False):
     bpy.ops.wm.save_as_mainfile(filepath=path, copy=copy)
 

@@ -208,6 +208,12 @@ class Sitting:
         self._save()
         self._open(self._blend)
 
+    def _recover(self):
+        """Quit without saving, and use Recover Last Session."""
+        self._ask("edit", {})  # Blender writes the last undo step
+        self._quit()
+        self._ask("recover")
+
     def _undo(self):
         self._ask("undo")
 

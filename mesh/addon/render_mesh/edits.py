@@ -25,6 +25,8 @@ class _Seen:
     """Its path and its stamp when the last save began."""
     opened = None, None
     """The state in which it was opened, and the stamp that it had."""
+    was_saved = False
+    """Since it was opened."""
 
 
 def state(scene):
@@ -50,12 +52,22 @@ def unsaved_images():
 
 
 def is_saved(scene):
-    return not bpy.data.is_dirty and state(scene) == _Seen.on_disk
+    return not bpy.data.is_dirty and _is_on_disk(scene)
 
 
 def is_unmodified(scene):
     """Like `is_saved`, but it can be true without a window, where Blender's mark is always set."""
-    return is_saved(scene) or (bpy.app.background and state(scene) == _Seen.on_disk)
+    return is_saved(scene) or (bpy.app.background and _is_on_disk(scene))
+
+
+def _is_on_disk(scene: bpy.types.Scene) -> bool:
+    return state(scene) == _Seen.on_disk and (_Seen.was_saved or not _was_recovered())
+
+
+def _was_recovered() -> bool:
+    """The only trace in Blender 3.4 is the operator's properties, which it keeps from after `load_post` until the next load."""
+    last = bpy.context.window_manager.operator_properties_last
+    return any("use_scripts" in last(name) for name in ("wm.recover_auto_save", "wm.recover_last_session"))
 
 
 def is_replaced():
@@ -73,7 +85,7 @@ def cameras(scene):
 def as_opened(scene):
     """The stamp of the file that was opened, if nothing has changed since; else None."""
     then, stamp = _Seen.opened
-    return stamp if state(scene) == then else None
+    return stamp if state(scene) == then and not _was_recovered() else None
 
 
 @contextmanager
@@ -145,6 +157,7 @@ def _saved(written=None, *_):
     path = bpy.data.filepath
     if written == path or (written is None and (path, stamp_of(path)) != _Seen.before_save):
         _as_on_disk()
+        _Seen.was_saved = True
         ticks.copy_from(_Seen.before_save[0])
     elif bpy.data.is_dirty and not bpy.app.background:
         _Seen.on_disk = None
@@ -157,6 +170,9 @@ def _opened(read=None, *_):
     is_marked = bpy.data.is_dirty and not bpy.app.background  # without a window, the mark is always set
     is_that_file = not is_marked and read in (None, bpy.data.filepath)
     _Seen.opened = state(bpy.context.scene), stamp_of(bpy.data.filepath) if is_that_file else None
+    _Seen.was_saved = False
+    if read not in (None, bpy.data.filepath):
+        _Seen.on_disk = None
 
 
 _HANDLERS = (
