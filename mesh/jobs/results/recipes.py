@@ -150,6 +150,14 @@ class Records:
                 added = (file for key, file in new.items() if key not in known)
                 self._file(job).write(replace(recipe, inputs=(*kept, *added)))
 
+    def renewed(self, job: str) -> JobRecipe | None:
+        """The recipe of a job that reads its inputs again now, as a package does. None if they are unchanged."""
+        recipe = self.recipe(job)
+        if recipe is None or all(map(self.is_unchanged, recipe.inputs)):
+            return None
+        inputs = self.inputs((file.name, file.link or file.path) for file in recipe.inputs)
+        return replace(recipe, inputs=self.with_digests(inputs))
+
     def add_absent(self, job: str, reported: Iterable[str]) -> None:
         """Record portable paths that a renderer has looked for in vain, even if the files have appeared since. Raises OSError.
 

@@ -100,5 +100,9 @@ def write_package(client: ApiClient, record: DeliveryRecord, report: Callable[[E
         report(ExportReport(update.text, playlist=update.playlist))
 
     changes = _changes(client, records, job, manifest.inputs.job.hex())
+    recipe = records.renewed(job)
     made = build_package(client, checked, progress, encoded_by=job)
+    if recipe is not None:
+        with suppress(OSError):  # the package is written all the same
+            records.save(job, recipe)
     report(ExportReport(notes=(*changes, *checked.warnings, *made.warnings), playlist=made.playlist))
