@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import partial
@@ -273,3 +274,40 @@ def encode_folder(film: Film, folder: str = "hall") -> None:
     _require(
         ["it does not warn of mixed versions"] * (is_mixed and not code and "mixes" not in output), output
     )
+
+
+@film_step(1, shot=lambda film: [name for name in _has_jobs(film) if name in PLATES])
+def deliver_oldest_version(film: Film, shot: str) -> None:
+    """Without a flag, it replaces no frame."""
+    jobs = [job for job in settle(film) if job.name == shot and job.destination and job.submitter_node]
+    if jobs and jobs[-1].verdict is Verdict.REPLACED:
+        before = film.files()
+        _, output = run(film, DESK, "collect", jobs[-1].job, "--deliver")
+        settle(film)
+        after, own = film.files(), film.shots[shot]
+        paths = before.keys() & map(own.path, own.frames)
+        _require((f"{path} was replaced" for path in paths if after[path] != before[path]), output)
+
+
+@film_step(1)
+def review_two_versions(film: Film) -> None:
+    """The artist deletes the frames of each version, and keeps its movie."""
+    folder = film.folder / "review"
+    flags = (
+        "--update",
+        "--new-version",
+        "--name",
+        "review",
+        "-o",
+        folder / "frames",
+        "--movie",
+        folder / "review.mp4",
+    )
+    for by in (1, -1):
+        before = {movie: movie.read_bytes() for movie in folder.glob("v*/*.mp4")}
+        edit(film, "yard", by)
+        code, output = submit(film, ["yard"], *flags)
+        _require(["it has failed"] * code, output)
+        _require((f"{movie} was replaced" for movie in before if movie.read_bytes() != before[movie]), output)
+        settle(film)
+        shutil.rmtree(folder / "frames")

@@ -20,7 +20,16 @@ from tests.support.real_nodes import PATIENCE, wait_for
 from tests.week.farm import virtual_farm
 from tests.week.film import Film, Shot
 from tests.week.film_rules import settle, shot_reports
-from tests.week.film_steps import SHOTS, delete_jobs, edit, run, submit, update_by_watched_folder
+from tests.week.film_steps import (
+    SHOTS,
+    delete_jobs,
+    deliver_oldest_version,
+    edit,
+    review_two_versions,
+    run,
+    submit,
+    update_by_watched_folder,
+)
 from tests.week.model import DESK
 from tests.week.passes_engine import WithPasses
 
@@ -384,3 +393,19 @@ def test_a_movie_that_stays_on_the_farm_is_made_once_for_each_version(film):
         edit(film, "yard", by)
         film.client(DESK).submit_spec(spec_from_json(keys))
         assert sum(bool(job.movie) for job in settle(film)) == count
+
+
+def test_restoring_the_frames_of_an_old_version_leaves_those_of_the_new_one(film):
+    for _ in range(2):
+        edit(film, "hall")
+        submit(film, ["hall"], "--update")
+    old = settle(film)[-1].job
+    deliver_oldest_version(film, "hall")
+    assert run(film, DESK, "collect", old, "--deliver", "--overwrite")[0] == 0
+    settle(film)
+    edit(film, "hall", -1)
+    assert film.is_clean(film.shots["hall"], 1, film.files()["out/hall/hall.0001.png"], {})
+
+
+def test_a_version_keeps_its_movie_after_its_frames_were_deleted(film):
+    review_two_versions(film)

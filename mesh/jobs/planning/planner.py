@@ -380,14 +380,19 @@ class Planner:
         return replace(pattern, others=scene.beside)
 
     def _version(self, scene: InspectedScene, output: str | None) -> str:
+        def is_taken(version: str) -> bool:
+            """An update would replace the movie or the package of a version whose frames are gone."""
+            spec = spec_in_version(scene.spec, version)
+            return spec.update and any(map(os.path.exists, filter(None, (spec.movie, spec.dcp, spec.imf))))
+
         parent = os.path.abspath(versions_folder(output))
-        if parent not in self._versions:
+        if parent not in self._versions or is_taken(self._versions[parent]):
             self._pattern(scene, output)  # no folder is made for an output that is refused
             reserves = not self.caller.is_dry_run
             missing = [
                 str(one) for one in reversed((Path(parent), *Path(parent).parents)) if not one.exists()
             ]
-            version = self._versions[parent] = next_version(output, reserve=reserves)
+            version = self._versions[parent] = next_version(output, reserve=reserves, is_taken=is_taken)
             self._unused_folders += [*missing, os.path.join(parent, version)] if reserves else []
         return self._versions[parent]
 

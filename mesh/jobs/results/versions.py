@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
@@ -27,7 +27,9 @@ def existing_versions(output: str | None) -> list[str]:
     return []
 
 
-def next_version(output: str | None, *, reserve: bool = True) -> str:
+def next_version(
+    output: str | None, *, reserve: bool = True, is_taken: Callable[[str], bool] = lambda _: False
+) -> str:
     """Return the name of the next version folder for `-o output`, such as `v003`. Raises UnwritableFolder.
 
     With `reserve` the folder is created. Only one caller can do that, also on NFS and SMB, so no two get the same version.
@@ -36,11 +38,11 @@ def next_version(output: str | None, *, reserve: bool = True) -> str:
     try:
         names = os.listdir(folder) if folder.exists() else []
         number = max((int(found[1]) for found in map(_VERSION.fullmatch, names) if found), default=0) + 1
-        while reserve and not _create(folder / f"v{number:03d}"):
+        while is_taken(version := f"v{number:03d}") or (reserve and not _create(folder / version)):
             number += 1
     except OSError as error:
         raise UnwritableFolder(folder=folder, reason=error.strerror) from error
-    return f"v{number:03d}"
+    return version
 
 
 def in_version(output: str | None, version: str) -> str:

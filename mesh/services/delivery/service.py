@@ -173,7 +173,13 @@ class Deliveries:
             lambda: check_spares_originals(self._depot.records().recipe(job.hex()), pattern, frames)
         )
         async with self._changing.setdefault((job, name_key(record.place.real_folder)), trio.Lock()):
-            await self._install(await self._prepare(await self._with_progress(record), view.manifest))
+            record = await self._with_progress(record)
+            if old and old.record.ceded and record.destination.update and not destination.update:
+                # The earlier --update does not cover the names that another job has taken since.
+                ceded = sorted(set(frames_in(old.record.ceded)).intersection(frames))
+                await in_own_thread(partial(record.place.check, ceded, Existing.REFUSE))
+                await self._take(record, ceded, Existing.REFUSE, lambda _: False)
+            await self._install(await self._prepare(record, view.manifest))
 
     async def deliver_package(self, record: DeliveryRecord) -> None:
         """The caller has checked that the package may replace what is there. Raises what `deliver` raises."""
