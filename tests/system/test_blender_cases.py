@@ -17,7 +17,7 @@ import pytest
 
 from mesh.config.paths import Paths
 from mesh.control.client import Client
-from mesh.engines.payloads.complete import is_complete
+from mesh.engines.payloads.complete import is_broken_image, is_complete
 from mesh.model.features import Feature
 from tests.integration.test_commands import mesh_command
 from tests.support.soak import few
@@ -245,7 +245,7 @@ def test_a_truncated_image_is_recognised_in_every_format_that_blender_writes(cas
     assert len(files) >= 13
     for file in files:
         data, cut = file.read_bytes(), tmp_path / file.name
-        assert is_complete(file), file.name
+        assert is_complete(file) and not is_broken_image(file), file.name
         for size in (0, 1, 11, 200, len(data) // 2, len(data) - 600):  # a Targa is whole without its footer
             cut.write_bytes(data[: max(0, min(size, len(data) - 30))])
             assert not is_complete(cut), (file.name, size)
