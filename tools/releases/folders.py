@@ -6,6 +6,7 @@ The release's own `mesh` program runs three nodes on loopback. The result is `te
 one data folder for each node, and `farm.json`, which lists node ids, jobs, digests of collected files and an open invite.
 From 0.2.0 on, the archive also has a project folder, and the farm does what `studio.py` describes. From 0.3.0 on, it also
 does what `pipeline.py` describes, and a copy that starts from the new record has to pass `pipeline_checks.py`.
+`film.py` has the steps and checks for 0.4.0 and later.
 The keys in the archive belong to this test farm only.
 
 The recorded farm has to outlive the usual limits. Its certificates are valid from ten years ago until thirty years from
@@ -29,9 +30,9 @@ from pathlib import Path
 from typing import Any
 
 from tools.harness import system_blender
-from tools.releases import pipeline, studio
+from tools.releases import film, pipeline, studio
 from tools.releases.farm import NODES, PICTURE, SITECUSTOMIZE, Farm, digests, wait
-from tools.releases.pipeline_checks import CHECKS, OpenedFarm
+from tools.releases.pipeline_checks import CHECKS, Check, OpenedFarm
 
 RELEASES = Path(__file__).parents[2] / "tests" / "releases"
 MISSING_SCENE = "/projects/export/late.gltf"
@@ -45,6 +46,11 @@ def recorded_farms(fact: str = "jobs") -> list[str]:
     """The commits whose `farm.json` has this key."""
     files = sorted(RELEASES.glob("*/farm.json"))
     return [file.parent.name for file in files if fact in json.loads(file.read_bytes())]
+
+
+def checks_of(commit: str) -> list[Check]:
+    """The checks for a record that has the pipeline."""
+    return CHECKS + (film.CHECKS if commit in recorded_farms("film") else [])
 
 
 def unpack(commit: str, folder: Path) -> dict[str, Any]:
@@ -94,12 +100,14 @@ def _play(farm: Farm) -> dict[str, Any]:
         (farm.folder / node).mkdir()
         (farm.folder / node / "mesh.toml").write_text(_SETTINGS)
     version = tuple(map(int, farm.mesh(founder, "--version").split()[-1].split(".")))
-    has_studio, has_pipeline = version >= (0, 2), version >= (0, 3)
+    has_studio, has_pipeline, has_film = version >= (0, 2), version >= (0, 3), version >= (0, 4)
     with ExitStack() as nodes:
         if has_studio:
             nodes.enter_context(studio.set_up(farm))
         if has_pipeline:
             pipeline.set_up(farm)
+        if has_film:
+            film.set_up(farm)
         port = _free_port()
         nodes.enter_context(farm.running(founder, port, "--found"))
         invite = farm.ask(founder, "invite", "--uses", "3", "--hours", "87600")["code"]
@@ -124,6 +132,8 @@ def _play(farm: Farm) -> dict[str, Any]:
         farm.mesh(founder, "edit", "edited", "--priority", "4")
         farm.mesh(member2, "cancel", "cancelled")
         more = studio.play(farm) if has_studio else {}
+        if has_film:
+            more["film"] = film.play(farm)
         if has_pipeline:
             more["pipeline"] = pipeline.play(farm, port)
         for node in NODES:
@@ -181,7 +191,7 @@ def _check(commit: str, farm: Farm) -> None:
         for member in members:
             nodes.enter_context(farm.running(member, 0, *at))
         opened = OpenedFarm(facts, farm.mesh, lambda code: farm.running("worker", 0, *at, code=code))
-        for check in CHECKS:
+        for check in checks_of(commit):
             print(f"Checking that {check.__name__.replace('_', ' ')}.", flush=True)
             check(opened)
 
@@ -197,6 +207,8 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="recorded-farm-", dir="/tmp") as folder:
         farm = Farm(options.python.absolute(), Path(folder))
         facts = _play(farm)
+        if "film" in facts:
+            film.evict(farm)
         _pack(farm, target / "farm.tar.xz")
     (target / "farm.json").write_text(json.dumps(facts, indent=1) + "\n", "utf-8")
     if "pipeline" in facts:
