@@ -7,7 +7,7 @@ from bisect import bisect_right
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator
 from heapq import merge
-from itertools import accumulate, chain
+from itertools import accumulate, chain, takewhile
 from operator import attrgetter
 from typing import NamedTuple
 
@@ -49,7 +49,8 @@ class Retention:
 
     def await_pin(self, root: Digest, seconds: float) -> None:
         now = time.monotonic()
-        self._unpinned = {one: until for one, until in self._unpinned.items() if until > now}
+        expired = list(takewhile(lambda old: self._unpinned[old] <= now, self._unpinned))
+        self.pinned((*expired, root))
         self._unpinned[root] = now + seconds
 
     def pinned(self, roots: Iterable[Digest]) -> None:

@@ -118,6 +118,13 @@ class BlockStore(DiskCache):
         self.flush()
         return stored
 
+    def put_upload(self, chunks: Iterable[bytes]) -> Stored:
+        """Like `put_blob`, for one file of a scene. It is kept while the others arrive."""
+        stored = self.add_blob(chunks, BlobKind.BYTES)
+        self.await_pin(stored[0])
+        self.flush()
+        return stored
+
     def add_blob(self, chunks: Iterable[bytes], kind: BlobKind) -> Stored:
         """Like `put_blob`, but the blob is durable only after `flush`."""
         source = iter(chunks)
@@ -225,6 +232,7 @@ class BlockStore(DiskCache):
         """Return whether a blob is complete, and if so mark it as just stored. Raises BadRecipe."""
         if self.missing(root):
             return False
+        self.await_pin(root)
         self.touch(present_blocks(self, (root,)))
         return True
 

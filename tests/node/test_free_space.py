@@ -154,6 +154,16 @@ def test_an_upload_survives_in_a_cache_that_undelivered_frames_have_filled(bench
     assert store.missing(first) == store.missing(second) == ()
 
 
+def test_an_upload_survives_while_large_frames_pass_through_the_cache(bench):
+    store = bench.store
+    upload, _ = store.put_upload([noise(300_000)])
+    store.put_blob([noise(7 * MB, 1)])
+    bench.free = 520 * MB
+    trio.run(bench.room.measure)
+    assert store.usage().bytes < 5 * MB
+    assert store.missing(upload) == ()
+
+
 def refuse(code: int) -> Callable[[Path], OSError]:
     return lambda _folder: OSError(code, os.strerror(code))
 

@@ -52,6 +52,7 @@ def test_a_scene_that_pushes_itself_out_of_the_cache_is_refused_by_size(tmp_path
             files = []
             for number in range(FILES):
                 root, size = await disk.put_stream(chunks(random.randbytes(FILE_BYTES)))
+                store.await_pin(root, seconds=0)  # the upload is too slow for its files to be kept
                 files.append(SceneFile(f"{number}.bin", root, size))
             # when it is submitted, then it is refused
             with pytest.raises(SceneNotKept, match=r"The scene \(1\.6 MB\) .* space for 0\.8 MB\."):

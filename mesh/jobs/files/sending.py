@@ -40,6 +40,7 @@ def is_temporary_failure(error: MeshError) -> bool:
         FileChanged.kind,
         DiskFull.kind,
         NoRoomToStore.kind,
+        "SceneNotKept",
     )
 
 

@@ -251,7 +251,7 @@ class NodeDisk:
             while (chunk := trio.from_thread.run(next_chunk)) is not None:
                 yield chunk
 
-        return await trio.to_thread.run_sync(lambda: self.store.put_blob(pull()), limiter=self._uploaders)
+        return await trio.to_thread.run_sync(lambda: self.store.put_upload(pull()), limiter=self._uploaders)
 
     async def put_bytes(self, data: bytes) -> tuple[Digest, int]:
         """Store bytes as a blob. Returns (root, size). Raises DiskFault."""
