@@ -41,7 +41,7 @@ def update(folder="film", late=(), **keys):
     keys = {"file": f"{folder}/shot.gltf", "output": f"{folder}/out", "format": "png", "update": True} | keys
     mistakes, job_id = Mistakes(), secrets.token_hex(32)
     with Planner(Caller(Paths.locate(), lambda _spec: nullcontext())) as planner:
-        jobs = planner.plan(spec_from_json(keys), mistakes)
+        jobs = planner.together(planner.plan(spec_from_json(keys), mistakes), mistakes)
         mistakes.tell()
         (job,), records = jobs, planner.records
         for frame in job.frames:
@@ -75,6 +75,21 @@ def test_a_scene_keeps_its_name_whether_or_not_the_command_waits(deliver, name, 
     shot = update(scene="Night", deliver=not deliver, new_version=new_version)
     assert (shot.name, shot.reason) == (name, "up to date")
     assert update(scene="Day", deliver=True, new_version=new_version).name == "shot-Day"
+
+
+@pytest.mark.parametrize("scenes", [["Day"], ["Day", "Dusk"]])
+def test_the_files_of_a_removed_or_renamed_scene_are_reported_until_they_are_deleted(scenes):
+    update(scenes=["Night"])
+    assert update(scenes=["Day"]).left == ()
+    changed = [{"name": name, "nodes": [0]} for name in scenes]
+    Path("film/shot.gltf").write_text(json.dumps(TRIANGLE | {"scenes": changed}))
+    for _ in range(2):
+        (note,) = update(scenes=["Day"]).left
+        assert "shot-Night.0001.png (frame 1) from an earlier version of shot.gltf" in note
+        assert ("shot-Day.0001.png" in note) == (scenes == ["Day"])
+    for file in Path("film/out").glob("shot-*"):
+        file.unlink()
+    assert update(scenes=["Day"]).left == ()
 
 
 @pytest.mark.parametrize("is_known", [False, True])

@@ -16,6 +16,7 @@ from mesh.api.bodies.plans import NoteKind
 from mesh.api.client import ApiClient
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.planning.clashes import ReadsOldFrames
+from mesh.jobs.planning.left_files import notes_on_other_shots
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.results.destination import delivered_pattern
 from mesh.jobs.results.freshness import frame_files
@@ -123,8 +124,13 @@ def in_update_order(
         mistakes.add(ReadEachOther(chain=" after ".join(job.name for job in error.args[1][::-1])))
         return list(jobs)
     placed: dict[PlannedJob, PlannedJob] = {}
+    notes = dict(notes_on_other_shots(jobs, farm.values(), records))
     for job in order:
         placed[job] = replace(job, after=tuple(placed[one] for one in job.after))
+        if job.update and job in notes:
+            placed[job] = replace(
+                placed[job], update=replace(job.update, left=(*job.update.left, notes[job]))
+            )
         with mistakes:
             read = {
                 placed[one] if isinstance(one, PlannedJob) else one: file for one, file in reads[job].items()

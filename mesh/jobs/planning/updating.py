@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -13,6 +13,7 @@ from mesh.api.bodies.plans import NoteKind, PlanNote
 from mesh.api.client import ApiClient
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.file_states import Comparison, FileState, State
+from mesh.jobs.planning.left_files import file_names, left_notes
 from mesh.jobs.planning.plan import Continued, PlannedJob, ShotUpdate
 from mesh.jobs.planning.recognising import rebuild_recipe, recognise_copies, recognise_results
 from mesh.jobs.planning.shot_recipes import part_recipe, shot_recipe
@@ -30,7 +31,6 @@ from mesh.model.verdict import Verdict
 from mesh.model.words import listed
 
 _NEEDED = (State.MISSING, State.STALE)
-_NAMED_FILES = 3
 _FROM_FILES = (
     "the movie is made from the files, so it does not follow `mesh rerender`. Update again after a rerender"
 )
@@ -87,9 +87,9 @@ class Updater:
         current = (one for one in states if one.state in (State.CURRENT, State.RETOUCHED))
         holders = dict.fromkeys(one.receipt.job for one in current if one.receipt)
         stuck = "" if work.is_stale else next(filter(None, map(shot.outdated_source, holders)), "")
-        left = [*_left(job, work.kept(), leftovers, work.needed)]
+        left = [*left_notes(job, work.kept(), leftovers, work.needed)]
         left += [
-            f"{output.name} cannot be made from the files, so --update does not put the retouches of {_names(files)} into it"
+            f"{output.name} cannot be made from the files, so --update does not put the retouches of {file_names(files)} into it"
             for output in outputs
             if (files := work.retouches(output)) and not work.shown_retouches(output)
         ]
@@ -404,40 +404,6 @@ def _why_not_in_part(job: PlannedJob, work: _Work) -> str:
     options = prepared.plan.options
     simulates = engine.without_bake(options) != options or engine.traits(options).in_order
     return "all frames must come from one simulation" if simulates else ""
-
-
-def _left(
-    job: PlannedJob, kept: Iterable[FileState], leftovers: Sequence[FileState], rendered: set[int]
-) -> Iterator[str]:
-    groups: dict[str, list[FileState]] = defaultdict(list)
-    for one in kept:
-        groups[one.reason].append(one)
-    for reason, files in groups.items():
-        if reason:
-            yield f"--update leaves {_names(files)}, because {reason} {_them(files)}. Delete {_them(files)} and update again, or use --overwrite in place of --update"
-        else:
-            yield f"--update leaves {_names(files)}, because somebody has changed {_them(files)}"
-    if files := [file for file in leftovers if file.state is State.PROTECTED]:
-        yield f"--update may not replace {_names(files)}. If the new version writes {_them(files)} too, the shot stays stale until you delete {_them(files)} and update again"
-    leftovers = [file for file in leftovers if file.state is not State.PROTECTED]
-    for is_old, what in (
-        (True, f"from an earlier version of {job.name}"),
-        (False, "from an earlier request"),
-    ):
-        if files := [one for one in leftovers if one.frame not in rendered and bool(one.reason) is is_old]:
-            frames = frames_in_words({one.frame for one in files})
-            yield f"--update leaves {_names(files)}{'' if files[_NAMED_FILES:] else f' ({frames})'} {what}. This request does not write {_them(files)}"
-
-
-def _names(files: Sequence[FileState]) -> str:
-    paths = sorted(one.path for one in files)
-    names = [paths[0], *(os.path.relpath(path, os.path.dirname(paths[0])) for path in paths[1:_NAMED_FILES])]
-    more = frames_in_words({one.frame for one in files})
-    return listed([*names, f"{len(paths) - _NAMED_FILES} more ({more})"] if paths[_NAMED_FILES:] else names)
-
-
-def _them(files: Sequence[FileState]) -> str:
-    return "them" if files[1:] else "it"
 
 
 def _key(destination: object) -> str:

@@ -1,0 +1,83 @@
+"""Names the files that an update leaves in place although they are not current."""
+
+from __future__ import annotations
+
+import os
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+
+from mesh.jobs.planning.file_states import FileState, State
+from mesh.jobs.planning.plan import PlannedJob
+from mesh.jobs.results.outputs import name_key
+from mesh.jobs.results.receipts import is_below
+from mesh.jobs.results.recipes import Records
+from mesh.model.frames import frames_in_words
+from mesh.model.status import ENDED, JobStatus
+from mesh.model.words import listed
+
+_NAMED_FILES = 3
+
+
+def left_notes(
+    job: PlannedJob, kept: Iterable[FileState], leftovers: Sequence[FileState], rendered: set[int]
+) -> Iterator[str]:
+    groups: dict[str, list[FileState]] = defaultdict(list)
+    for one in kept:
+        groups[one.reason].append(one)
+    for reason, files in groups.items():
+        if reason:
+            yield f"--update leaves {file_names(files)}, because {reason} {_them(files)}. Delete {_them(files)} and update again, or use --overwrite in place of --update"
+        else:
+            yield f"--update leaves {file_names(files)}, because somebody has changed {_them(files)}"
+    if files := [file for file in leftovers if file.state is State.PROTECTED]:
+        yield f"--update may not replace {file_names(files)}. If the new version writes {_them(files)} too, the shot stays stale until you delete {_them(files)} and update again"
+    leftovers = [file for file in leftovers if file.state is not State.PROTECTED]
+    for is_old, what in (
+        (True, f"from an earlier version of {job.name}"),
+        (False, "from an earlier request"),
+    ):
+        if files := [one for one in leftovers if one.frame not in rendered and bool(one.reason) is is_old]:
+            yield _unwritten(files, what)
+
+
+def notes_on_other_shots(
+    jobs: Sequence[PlannedJob], farm: Iterable[JobStatus], records: Records
+) -> Iterator[tuple[PlannedJob, str]]:
+    """Stale files of the same scene file that no shot of the request writes, as after a camera of a batch is renamed."""
+    names = {job.name for job in jobs} | {job.name for job in farm if job.state not in ENDED}
+    shots: dict[tuple[str, str], PlannedJob] = {}
+    requested: dict[str, set[str]] = defaultdict(set)
+    for job in jobs:
+        if job.update and (today := job.update.recipe).inputs:
+            folder = os.path.realpath(job.pattern.folder)
+            shots.setdefault((folder, today.inputs[0].path), job)
+            stems = map(job.pattern.file_name, job.scene.frames)
+            requested[folder].update(name_key(stem + end) for stem in stems for end in job.pattern.endings)
+    stale: dict[PlannedJob, list[FileState]] = defaultdict(list)
+    for folder, known in requested.items():
+        for name in filter(is_below, set(records.receipts.names(folder)) - known):
+            receipt = records.receipts.newest(path := os.path.join(folder, name))
+            old = receipt and records.recipe(receipt.job)
+            if not (receipt and old and old.inputs) or old.name in names:
+                continue
+            shot = shots.get((folder, old.inputs[0].path))
+            if shot and os.path.exists(path) and not records.is_unchanged(old.inputs[0]):
+                stale[shot].append(FileState(receipt.frame, path, State.STALE))
+    for job, files in stale.items():
+        yield job, _unwritten(files, f"from an earlier version of {job.scene.target.file.name}")
+
+
+def _unwritten(files: Sequence[FileState], origin: str) -> str:
+    frames = "" if files[_NAMED_FILES:] else f" ({frames_in_words({file.frame for file in files})})"
+    return f"--update leaves {file_names(files)}{frames} {origin}. This request does not write {_them(files)}"
+
+
+def file_names(files: Sequence[FileState]) -> str:
+    paths = sorted(one.path for one in files)
+    names = [paths[0], *(os.path.relpath(path, os.path.dirname(paths[0])) for path in paths[1:_NAMED_FILES])]
+    more = frames_in_words({one.frame for one in files})
+    return listed([*names, f"{len(paths) - _NAMED_FILES} more ({more})"] if paths[_NAMED_FILES:] else names)
+
+
+def _them(files: Sequence[FileState]) -> str:
+    return "them" if files[1:] else "it"
