@@ -320,6 +320,7 @@ def test_marks_are_known_after_a_restart_for_as_long_as_their_files_are_stored(t
     asked = [marks.mark_of(tmp_path / "project/a"), "", "another"]
     with BlockStore(tmp_path / "store", ROOMY, HastyDisk()) as store:
         assert store.known_files(asked) == ((entry.root, 20_000), None, None)
+    with BlockStore(tmp_path / "store", ROOMY, HastyDisk()) as store:  # no upload is about to use it
         store.give_back(ROOMY)
         assert store.known_files(asked) == (None, None, None)
 

@@ -318,7 +318,7 @@ def test_a_missing_clip_stops_the_job_unless_that_is_allowed(film):
 
     job = prepared(allow_missing=True)
 
-    assert "gone.mp4" in job.warnings[0] and str(film / "gone.mp4") in job.patterns
+    assert "gone.mp4" in job.warnings[0] and str(film / "gone.mp4") in job.plan.patterns
     assert copied(job)["mlt_service"] == "color"
 
 

@@ -57,8 +57,9 @@ class RoomyDisk:
     def refused(self, _fault: DiskFault) -> None:
         pass
 
-    async def look(self) -> None:
+    async def explains(self, _failure: str) -> bool:
         await trio.lowlevel.checkpoint()
+        return False
 
 
 def rendering(

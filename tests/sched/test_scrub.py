@@ -337,6 +337,7 @@ def test_a_scene_that_can_no_longer_be_read_is_fetched_again_and_counts_as_nobod
     bench.hear(A, StealGrant(job, asked.request, Boot(1), (0, 4), 0.0))
     begun = bench.render()
     # When a block of the scene turns out to be gone as the unit starts
+    bench.scenes.clear()
     effects = bench.tell(
         RenderFailed(begun.job, begun.unit, begun.attempt, "a block is gone", scene_gone=True)
     )

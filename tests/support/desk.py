@@ -18,7 +18,6 @@ from mesh.node.status.relations import with_relations
 from mesh.sched.events import Start
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.service import Deliveries
-from mesh.wire.effects import BlobReady
 from tests.support.joining_writer import JoiningWriter
 from tests.support.sched_bench import ME, Bench
 from tests.support.statuses import job_status
@@ -84,8 +83,6 @@ class Desk:
     def render(self, *pixels: bytes) -> None:
         """Finish the next frames. Each file will hold its one byte."""
         for one in pixels:
-            for root in self.views.open_scenes():  # a retake checks that its scene is still on the disk
-                self.bench.tell(BlobReady(root))
             self.bench.finish(self.bench.render(), one)
 
     def wait(self, seconds: float = 0.0) -> None:

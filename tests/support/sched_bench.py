@@ -20,6 +20,7 @@ from mesh.wire.codec import encode_record
 from mesh.wire.effects import (
     BlobReady,
     Effect,
+    Fetch,
     MessageReceived,
     Notify,
     Persist,
@@ -82,11 +83,17 @@ class Bench:
         self.effects: list[Effect] = []
         self.timers: list[SetTimer] = []
         self._others = Authors()
+        self.scenes: set[Digest] = set()
+        """Those on the disk. A job that is reopened fetches its scene again, which then succeeds at once."""
         self.tell(SetCapacity(slots, (ENGINE,)))
 
     def tell(self, event: SchedEvent) -> list[Effect]:
         if isinstance(event, MessageReceived) and isinstance(event.message, LedgerDelta):
             event = replace(event, message=self._others.sign(event.message))
+        if isinstance(event, SubmitJob):
+            self.scenes.add(event.manifest.scene_root)
+        elif isinstance(event, BlobReady) and event.root in self.machine.views.open_scenes():
+            self.scenes.add(event.root)
         effects = self.machine.handle(event, self.now)
         self.machine.check()
         for effect in effects:
@@ -96,6 +103,8 @@ class Bench:
                 encode_record(effect.record)
         self.effects += effects
         self.timers += [effect for effect in effects if isinstance(effect, SetTimer)]
+        for root in sorted(self.scenes & {effect.root for effect in effects if isinstance(effect, Fetch)}):
+            effects = effects + self.tell(BlobReady(root))
         return effects
 
     def hear(self, sender: NodeId, message: object) -> list[Effect]:
