@@ -92,6 +92,20 @@ def test_the_files_of_a_removed_or_renamed_scene_are_reported_until_they_are_del
     assert update(scenes=["Day"]).left == ()
 
 
+def test_a_comp_reports_that_it_reads_the_plates_of_a_renamed_scene():
+    shutil.copy("film/shot.gltf", "film/comp.gltf")
+    plates = {"output": "film/{scene}/plate.####"}
+    comp = {"file": "film/comp.gltf", "with": ["film/Night"]}
+    update(scenes=["Night"], **plates)
+    assert update(**comp).left == ()
+    Path("film/shot.gltf").write_text(Path("film/shot.gltf").read_text().replace("Night", "Dusk"))
+    update(scenes=["Dusk"], **plates)
+    for change in ({}, {"samples": 2}):
+        (note,) = update(**comp, **change).left
+        assert "plate.0001.png from an earlier version of shot.gltf" in note
+    assert update(**comp | {"with": ["film/Dusk"]}).left == ()
+
+
 @pytest.mark.parametrize("is_known", [False, True])
 def test_a_copied_project_is_stale_if_its_copy_of_a_late_file_changes(is_known):
     Path("film/late.png").write_text("old")

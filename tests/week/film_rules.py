@@ -113,7 +113,10 @@ def update_is_a_clean_render(
     yield from (f"{path} was deleted" for path in before.keys() - after.keys())
     changed = {path for path in after if after[path] != before.get(path)}
     for name, report in reports.items():
-        shot, left, is_stale = film.shots[name], " ".join(report["left"]), False
+        own = [note for note in report["left"] if not note.startswith("it reads ")]
+        shot, left, is_stale = film.shots[name], " ".join(own), False
+        if own == report["left"] and _reads_old_plate(film, shot, after):
+            yield f"it does not report that {name} reads an earlier version of {shot.plate}"
         has_parts = bool(shot.movie or shot.package)
         for path, frame in shot.files.items():
             changed.discard(path)
@@ -157,6 +160,14 @@ def update_is_a_clean_render(
         for path in changed
         if path.split("/")[1:2] not in ([one] for one in waiting)
     )
+
+
+def _reads_old_plate(film: Film, shot: Shot, files: dict[str, object]) -> bool:
+    path = film.shots[shot.plate].path(1) if shot.plate else ""
+    plate = files.get(path)
+    if plate is None or path in film.foreign or plate != film.rendered.get(path):
+        return False
+    return plate.version % 16 != film.versions[shot.plate]
 
 
 def _parts_are_clean(

@@ -28,6 +28,7 @@ from tests.week.film_steps import (
     review_two_versions,
     run,
     submit,
+    update,
     update_by_watched_folder,
 )
 from tests.week.model import DESK
@@ -64,6 +65,13 @@ def test_a_dry_run_gives_each_shot_its_reason_and_changes_nothing(film):
     submit(film, ["van"], "--update", "--dry-run", "--name", "other")
     edit(film, "van")
     assert submit(film, ["van"], "--update")[0] == 0
+
+
+def test_a_comp_reports_a_plate_whose_scene_has_changed(film):
+    update(film)
+    settle(film)
+    edit(film, "hall")
+    update(film, "comp")
 
 
 def test_a_movie_that_the_shot_has_not_written_is_left(film):

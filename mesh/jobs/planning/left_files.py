@@ -10,7 +10,7 @@ from mesh.jobs.planning.file_states import FileState, State
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.results.outputs import name_key
 from mesh.jobs.results.receipts import is_below
-from mesh.jobs.results.recipes import Records
+from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.model.frames import frames_in_words
 from mesh.model.status import ENDED, JobStatus
 from mesh.model.words import listed
@@ -65,6 +65,23 @@ def notes_on_other_shots(
                 stale[shot].append(FileState(receipt.frame, path, State.STALE))
     for job, files in stale.items():
         yield job, _unwritten(files, f"from an earlier version of {job.scene.target.file.name}")
+
+
+def notes_on_inputs(today: JobRecipe, records: Records) -> Iterator[str]:
+    """Files that a shot reads although their own scene has changed, like the plates of a renamed view layer."""
+    written: dict[str, list[FileState]] = defaultdict(list)
+    for file in today.inputs:
+        if file.exists and (receipt := records.receipts.newest(file.path)):
+            written[receipt.job].append(FileState(receipt.frame, file.path, State.STALE))
+    stale: dict[str, list[FileState]] = defaultdict(list)
+    for job, files in written.items():
+        recipe = records.recipe(job)
+        shot = records.recipe(recipe.shot) if recipe and recipe.shot else recipe
+        for scene in shot.inputs[:1] if shot and shot.name != today.name else ():
+            if os.path.exists(scene.path) and not records.is_unchanged(scene):
+                stale[os.path.basename(scene.path)] += files
+    for name, files in stale.items():
+        yield f"it reads {file_names(files)} from an earlier version of {name}. Update that shot, or change the path if its files have new names"
 
 
 def _unwritten(files: Sequence[FileState], origin: str) -> str:
