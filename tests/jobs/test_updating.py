@@ -104,6 +104,9 @@ def test_a_comp_reports_that_it_reads_the_plates_of_a_renamed_scene():
         (note,) = update(**comp, **change).left
         assert "plate.0001.png from an earlier version of shot.gltf" in note
     assert update(**comp | {"with": ["film/Dusk"]}).left == ()
+    Path("film/triangle.bin").write_bytes(Path("triangle.bin").read_bytes() + bytes(4))
+    (note,) = update(**comp | {"with": ["film/Dusk"]}).left
+    assert "plate.0001.png from an earlier version of triangle.bin" in note
 
 
 @pytest.mark.parametrize("is_known", [False, True])

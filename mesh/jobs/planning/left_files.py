@@ -42,7 +42,7 @@ def left_notes(
 
 def notes_on_other_shots(
     jobs: Sequence[PlannedJob], farm: Iterable[JobStatus], records: Records
-) -> Iterator[tuple[PlannedJob, str]]:
+) -> dict[PlannedJob, list[str]]:
     """Stale files of the same scene file that no shot of the request writes, as after a camera of a batch is renamed."""
     names = {job.name for job in jobs} | {job.name for job in farm if job.state not in ENDED}
     shots: dict[tuple[str, str], PlannedJob] = {}
@@ -53,35 +53,42 @@ def notes_on_other_shots(
             shots.setdefault((folder, today.inputs[0].path), job)
             stems = map(job.pattern.file_name, job.scene.frames)
             requested[folder].update(name_key(stem + end) for stem in stems for end in job.pattern.endings)
-    stale: dict[PlannedJob, list[FileState]] = defaultdict(list)
+    others: dict[PlannedJob, list[str]] = defaultdict(list)
     for folder, known in requested.items():
         for name in filter(is_below, set(records.receipts.names(folder)) - known):
             receipt = records.receipts.newest(path := os.path.join(folder, name))
-            old = receipt and records.recipe(receipt.job)
-            if not (receipt and old and old.inputs) or old.name in names:
-                continue
-            shot = shots.get((folder, old.inputs[0].path))
-            if shot and os.path.exists(path) and not records.is_unchanged(old.inputs[0]):
-                stale[shot].append(FileState(receipt.frame, path, State.STALE))
-    for job, files in stale.items():
-        yield job, _unwritten(files, f"from an earlier version of {job.scene.target.file.name}")
+            old = records.recipe(receipt.job) if receipt else None
+            if old and old.inputs and old.name not in names and (folder, old.inputs[0].path) in shots:
+                others[shots[folder, old.inputs[0].path]].append(path)
+    return {
+        job: [
+            _unwritten(files, origin) for origin, files in _stale_by_origin(paths, job.name, records).items()
+        ]
+        for job, paths in others.items()
+    }
 
 
 def notes_on_inputs(today: JobRecipe, records: Records) -> Iterator[str]:
-    """Files that a shot reads although their own scene has changed, like the plates of a renamed view layer."""
+    """Stale files of other shots that this one reads, like the plates of a renamed view layer."""
+    for origin, files in _stale_by_origin((file.path for file in today.inputs), today.name, records).items():
+        yield f"it reads {file_names(files)} {origin}. Update that shot, or change the path if its files have new names"
+
+
+def _stale_by_origin(paths: Iterable[str], own_name: str, records: Records) -> dict[str, list[FileState]]:
+    """Group the files of other shots by the first input that has changed since. Sources may be archived, so missing ones do not count."""
     written: dict[str, list[FileState]] = defaultdict(list)
-    for file in today.inputs:
-        if file.exists and (receipt := records.receipts.newest(file.path)):
-            written[receipt.job].append(FileState(receipt.frame, file.path, State.STALE))
+    for path in paths:
+        if (receipt := records.receipts.newest(path)) and os.path.exists(path):
+            written[receipt.job].append(FileState(receipt.frame, path, State.STALE))
     stale: dict[str, list[FileState]] = defaultdict(list)
-    for job, files in written.items():
+    for job, files in sorted(written.items()):
         recipe = records.recipe(job)
         shot = records.recipe(recipe.shot) if recipe and recipe.shot else recipe
-        for scene in shot.inputs[:1] if shot and shot.name != today.name else ():
-            if os.path.exists(scene.path) and not records.is_unchanged(scene):
-                stale[os.path.basename(scene.path)] += files
-    for name, files in stale.items():
-        yield f"it reads {file_names(files)} from an earlier version of {name}. Update that shot, or change the path if its files have new names"
+        for source in shot.inputs if shot and shot.name != own_name else ():
+            if os.path.exists(source.path) and not records.is_unchanged(source):
+                stale[f"from an earlier version of {os.path.basename(source.path)}"] += files
+                break
+    return stale
 
 
 def _unwritten(files: Sequence[FileState], origin: str) -> str:

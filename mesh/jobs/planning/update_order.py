@@ -124,12 +124,12 @@ def in_update_order(
         mistakes.add(ReadEachOther(chain=" after ".join(job.name for job in error.args[1][::-1])))
         return list(jobs)
     placed: dict[PlannedJob, PlannedJob] = {}
-    notes = dict(notes_on_other_shots(jobs, farm.values(), records))
+    notes = notes_on_other_shots(jobs, farm.values(), records)
     for job in order:
         placed[job] = replace(job, after=tuple(placed[one] for one in job.after))
         if job.update and job in notes:
             placed[job] = replace(
-                placed[job], update=replace(job.update, left=(*job.update.left, notes[job]))
+                placed[job], update=replace(job.update, left=(*job.update.left, *notes[job]))
             )
         with mistakes:
             read = {
