@@ -8,6 +8,7 @@ import os
 import signal
 import sys
 import time
+from contextlib import suppress
 from types import SimpleNamespace
 from typing import Any
 from unittest.mock import Mock
@@ -20,7 +21,7 @@ from blender_compositor import compositor, write_files
 bpy.ops.wm.read_factory_settings()
 bpy.ops.preferences.addon_install(filepath=str(ARCHIVE))
 bpy.ops.preferences.addon_enable(module="render_mesh")
-from render_mesh import missing_files, operators, session, window  # noqa: E402  # it is there only now
+from render_mesh import baking, missing_files, operators, session, window  # noqa: E402  # it is there only now
 
 BLEND = FOLDER / "home" / "work" / "gift" / "shots" / "Küche 1.blend"
 
@@ -289,6 +290,49 @@ def continued() -> dict[str, Any]:
     wait_until(lambda: late.is_over)
     mesh.show_found(late, scene)
     return facts | {"late": [bool(late.picture), mesh.shown]}
+
+
+def file_outputs() -> dict[str, bool]:
+    """Return whether each press writes the file of a File Output node, and whether an old frame is shown as an image."""
+    scene = small_scene()
+    scene.render_mesh.wait = True
+    tree, passes, _ = compositor(scene)
+    write_files(tree, "//passes/", {"colour": passes["Image"]})
+    bpy.ops.render_mesh.frame()
+    (file,) = (BLEND.parent / "passes").iterdir()
+    wait_until(bpy.ops.render_mesh.show.poll)
+
+    def writes(button: Any) -> bool:
+        file.write_bytes(b"newer")
+        with suppress(RuntimeError):
+            button()
+        return file.read_bytes() != b"newer"
+
+    def shows_image() -> bool:
+        if image := bpy.data.images.get("Mesh Render"):
+            bpy.data.images.remove(image)
+        bpy.ops.render_mesh.show()
+        return "Mesh Render" in bpy.data.images
+
+    facts = {"current writes": writes(bpy.ops.render_mesh.show)}
+    scene.objects["Cube"].driver_add("location", 0).driver.expression = "len(str(frame))"  # needs Run Scripts
+    facts["old writes"] = writes(bpy.ops.render_mesh.show)
+    facts["refused writes"] = writes(bpy.ops.render_mesh.frame)
+    scene.render.use_compositing = False
+    facts["old is image"] = shows_image()
+    scene.render.resolution_percentage = 50
+    facts["resized is image"] = shows_image()
+    scene.render.resolution_percentage, scene.view_layers[0].name = 100, "Layer"
+    return facts | {"renamed is image": shows_image()}
+
+
+def bake_after_render() -> dict[str, str]:
+    small_scene().objects["Cube"].modifiers.new("Cloth", "CLOTH").point_cache.frame_end = 2
+    bpy.ops.render.render()
+    bpy.ops.render_mesh.bake()
+    wait_until(lambda: baking.current().is_over)
+    session.session.look()
+    return {"question": baking.current().trouble or baking.current().question}
 
 
 def two_movies() -> dict[str, Any]:

@@ -257,6 +257,30 @@ def test_a_movie_is_written_beside_its_frames(tmp_path: Path, blender: Path, ada
     assert ["File Output" in str(notes) for notes in said["frame notes"]] == [False, True]
 
 
+@pytest.mark.needs("blender")
+def test_an_old_or_refused_frame_leaves_the_files_of_file_output_nodes(
+    tmp_path: Path, ada: NodeProcess
+) -> None:
+    """It uses Debian's Blender, because 4.5 writes no file after a refusal anyway."""
+    script = f"import sys; sys.path.append({str(HERE)!r}); del sys.argv[1:-2]; import addon_files"
+    command = ["blender", "-b", "--python-expr", script, "--", "file_outputs"]
+
+    assert press([*command, addon(ada.home, tmp_path)], tmp_path, {}) == {
+        "current writes": True,
+        "old writes": False,
+        "refused writes": False,
+        "old is image": False,
+        "resized is image": True,
+        "renamed is image": True,
+    }
+
+
+def test_a_bake_asks_before_it_clears_the_render_slots(
+    tmp_path: Path, blender: Path, ada: NodeProcess
+) -> None:
+    assert "clears the render slots" in with_files("bake_after_render", tmp_path, blender, ada)["question"]
+
+
 def test_two_scenes_of_one_file_keep_the_frames_of_both_movies(
     tmp_path: Path, blender: Path, ada: NodeProcess
 ) -> None:

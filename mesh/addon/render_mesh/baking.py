@@ -97,7 +97,9 @@ def _arrived(bake):
     scene = bpy.context.scene
     is_as_sent = current() is bake and scene.name == bake.scene and edits.state(scene) == bake.state
     bake.question = _CHANGED
-    if is_as_sent:
+    if is_as_sent and edits.has_render_result():
+        bake.question = "The bake is ready. Attaching it clears the render slots."
+    elif is_as_sent:
         bake.question = "The bake is ready."  # stays if attaching is refused
         _attach(bake)
 
@@ -158,12 +160,13 @@ class RENDER_MESH_OT_bake(Sender, bpy.types.Operator):
         if "--device" in words:  # simulations run on processors
             del words[words.index("--device") : words.index("--device") + 2]
         bake = _bakes[bpy.data.filepath] = Bake(session.session.farm, words, scene, start)
+        session.session.word = ""
         session.session.when_over(bake, lambda: _arrived(bake))
         return bake
 
 
 class RENDER_MESH_OT_attach_bake(bpy.types.Operator):
-    """Save the file and open it again with the farm's caches. This clears the undo history"""
+    """Save the file and open it again with the farm's caches. This clears the undo history and the render slots"""
 
     bl_idname = "render_mesh.attach_bake"
     bl_label = "Attach the Bake"

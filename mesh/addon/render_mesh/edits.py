@@ -27,6 +27,7 @@ class _Seen:
     """The state in which it was opened, and the stamp that it had."""
     was_saved = False
     """Since it was opened."""
+    has_rendered = False
 
 
 def state(scene):
@@ -74,6 +75,11 @@ def is_replaced():
     """Whether somebody else has written the file since it was opened or saved here."""
     path, stamp = _Seen.file
     return path == bpy.data.filepath and stamp_of(path) not in (stamp, None)
+
+
+def has_render_result() -> bool:
+    """Whether opening the file again would clear a render slot. `Image.has_data` is false until the result is drawn."""
+    return _Seen.has_rendered
 
 
 def cameras(scene):
@@ -170,12 +176,18 @@ def _opened(read=None, *_):
     is_marked = bpy.data.is_dirty and not bpy.app.background  # without a window, the mark is always set
     is_that_file = not is_marked and read in (None, bpy.data.filepath)
     _Seen.opened = state(bpy.context.scene), stamp_of(bpy.data.filepath) if is_that_file else None
-    _Seen.was_saved = False
+    _Seen.was_saved = _Seen.has_rendered = False
     if read not in (None, bpy.data.filepath):
         _Seen.on_disk = None
 
 
+@bpy.app.handlers.persistent
+def _rendering(*_: object) -> None:
+    _Seen.has_rendered = True
+
+
 _HANDLERS = (
+    (bpy.app.handlers.render_init, _rendering),
     (bpy.app.handlers.depsgraph_update_post, _updated),
     (bpy.app.handlers.undo_post, _changed),
     (bpy.app.handlers.redo_post, _changed),

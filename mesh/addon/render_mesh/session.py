@@ -293,7 +293,11 @@ class Session:
                 take, is_current = finding.take, self._is_current(finding, scene)
                 camera = take.camera_at(finding.frame) if take else ""
                 sent_ms = 1000 * take.time if take else finding.status["submitted_ms"]
-                _show(finding.picture, scene)
+                # The compositor would write an old frame over the files of a newer one.
+                if is_current or (window.fits(finding.picture, scene) and not window.has_file_outputs(scene)):
+                    _show(finding.picture, scene)
+                else:
+                    window.show_image(finding.picture)
                 self.shown = shown_words(finding.frame, camera, sent_ms, is_current, time.time())
 
     def _is_current(self, finding, scene):

@@ -8,6 +8,7 @@ class does it, since its passes and their sockets are those that the file knows.
 Other pictures are shown as images.
 """
 
+import struct
 import time
 from contextlib import suppress
 
@@ -31,6 +32,8 @@ class _Waiting:
         self._cycles = CyclesRender
         self._own = own = {name: getattr(CyclesRender, name) for name in _METHODS}
 
+        writes_files = has_file_outputs(bpy.context.scene)
+
         # Blender counts their arguments.
         def update(engine, data, depsgraph):
             if engine.is_preview:
@@ -41,6 +44,9 @@ class _Waiting:
                 own["render"](engine, depsgraph)
             else:
                 _fill(engine, depsgraph.view_layer_eval.name, errand)
+                # Only a reported error keeps the compositor from writing an empty picture over those files.
+                if writes_files and errand.is_over and not errand.picture:
+                    engine.report({"ERROR"}, errand.trouble or "The frame was cancelled")
 
         def render_frame_finish(engine):
             if engine.is_preview:
@@ -118,8 +124,12 @@ def frame_format(scene):
 
 def skips_file_outputs(scene):
     """Whether F12 writes files that the farm's frame lacks, because the compositor does not run here for a finished image."""
+    return has_file_outputs(scene) and not holds_passes(scene)
+
+
+def has_file_outputs(scene: bpy.types.Scene) -> bool:
     has_outputs = any(node.type == "OUTPUT_FILE" and not node.mute for node in _compositing(scene))
-    return has_outputs and scene.render.use_compositing and not holds_passes(scene)
+    return has_outputs and scene.render.use_compositing
 
 
 def _strips(scene):
@@ -145,6 +155,19 @@ def has_layers(path):
     with open(path, "rb") as file:
         head = file.read(1 << 16)
     return head.startswith(b"\x76\x2f\x31\x01") and b".Combined.R\0" in head
+
+
+def fits(path: str, scene: bpy.types.Scene) -> bool:
+    """Whether an EXR has the scene's size and view layers. Otherwise the render result would stay black."""
+    with open(path, "rb") as file:
+        head = file.read(1 << 16)
+    render, single = scene.render, edits.single_layer(scene)
+    corner = (
+        size * render.resolution_percentage // 100 - 1 for size in (render.resolution_x, render.resolution_y)
+    )
+    layers = [single] if single else [layer.name for layer in scene.view_layers if layer.use]
+    has_size = b"dataWindow\0box2i\0" + struct.pack("<5i", 16, 0, 0, *corner) in head
+    return has_size and all(f"\0{layer}.Combined.R\0".encode() in head for layer in layers)
 
 
 def check_free():
