@@ -329,10 +329,15 @@ def file_outputs() -> dict[str, bool]:
 def bake_after_render() -> dict[str, str]:
     small_scene().objects["Cube"].modifiers.new("Cloth", "CLOTH").point_cache.frame_end = 2
     bpy.ops.render.render()
-    bpy.ops.render_mesh.bake()
-    wait_until(lambda: baking.current().is_over)
-    session.session.look()
-    return {"question": baking.current().trouble or baking.current().question}
+    facts = {}
+    for caller in ("press", "script"):
+        bpy.ops.render_mesh.bake()
+        bake = baking.current()
+        bake.is_pressed |= caller == "press"  # without a window, Blender invokes no operator
+        wait_until(lambda: baking.current().is_over)
+        session.session.look()
+        facts[caller] = bake.trouble or bake.question or session.session.word
+    return facts
 
 
 def two_movies() -> dict[str, Any]:

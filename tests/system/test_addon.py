@@ -278,7 +278,9 @@ def test_an_old_or_refused_frame_leaves_the_files_of_file_output_nodes(
 def test_a_bake_asks_before_it_clears_the_render_slots(
     tmp_path: Path, blender: Path, ada: NodeProcess
 ) -> None:
-    assert "clears the render slots" in with_files("bake_after_render", tmp_path, blender, ada)["question"]
+    said = with_files("bake_after_render", tmp_path, blender, ada)
+    assert "clears the render slots" in said["press"]
+    assert "is attached" in said["script"]
 
 
 def test_two_scenes_of_one_file_keep_the_frames_of_both_movies(

@@ -31,6 +31,8 @@ class Bake(Errand):
         self.notes = []
         self.question = ""
         """Why the finished bake was not attached without asking."""
+        self.is_pressed = False
+        """A script that has started the bake expects it to be attached, whatever it has rendered."""
         self.prefix = attach.new_prefix()
         self.configured = []
         """The simulations that an attempt to attach has marked as baked. They still need their files if it has failed."""
@@ -97,7 +99,7 @@ def _arrived(bake):
     scene = bpy.context.scene
     is_as_sent = current() is bake and scene.name == bake.scene and edits.state(scene) == bake.state
     bake.question = _CHANGED
-    if is_as_sent and edits.has_render_result():
+    if is_as_sent and bake.is_pressed and edits.has_render_result():
         bake.question = "The bake is ready. Attaching it clears the render slots."
     elif is_as_sent:
         bake.question = "The bake is ready."  # stays if attaching is refused
@@ -160,6 +162,7 @@ class RENDER_MESH_OT_bake(Sender, bpy.types.Operator):
         if "--device" in words:  # simulations run on processors
             del words[words.index("--device") : words.index("--device") + 2]
         bake = _bakes[bpy.data.filepath] = Bake(session.session.farm, words, scene, start)
+        bake.is_pressed = self.options.is_invoke
         session.session.word = ""
         session.session.when_over(bake, lambda: _arrived(bake))
         return bake
