@@ -7,7 +7,7 @@ nothing. Fetched blocks are not synced one by one.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import chain
 from pathlib import Path
@@ -163,6 +163,14 @@ class BlockStore(DiskCache):
         ordered = tuple(sorted(entries, key=lambda entry: entry.path))
         root, _ = self.put_blob((encode_tree(ordered),), BlobKind.TREE)
         self._last_tree = root, ordered
+        return root
+
+    def put_scene(self, entries: Collection[TreeEntry], seconds: float = 60.0) -> Digest:
+        """Like `put_tree`, at the end of an upload. The scene then waits for its pin in place of its files."""
+        root = self.put_tree(entries)
+        with self._lock:
+            self._retention.await_pin(root, seconds)
+            self._retention.pinned(entry.root for entry in entries)
         return root
 
     def put_pinned(self, blocks: Mapping[Digest, bytes], pins: Sequence[tuple[bytes, Digest | None]]) -> None:

@@ -202,7 +202,6 @@ def test_a_job_whose_scene_was_evicted_can_be_encoded_and_other_commands_name_th
     job = farm.delivered(
         "comp", 2, "--deliver", "--template=grey", "--resolution=160x160", "-o", farm.folder / "#.png"
     )
-    time.sleep(61)  # an upload is kept for a minute of the farm's virtual time
     with patch("mesh.blocks.disk_cache._WEAK_SHARE", sys.maxsize):
         farm.resize(desk=-1000, rack=-1000)  # no room even for the blocks in the index
     farm.resize(desk=1000, rack=1000)

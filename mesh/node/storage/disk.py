@@ -292,7 +292,7 @@ class NodeDisk:
 
     async def put_tree(self, entries: tuple[TreeEntry, ...]) -> Digest:
         """Store a scene's file table. Raises BadTree or DiskFault."""
-        return await trio.to_thread.run_sync(self.store.put_tree, entries, limiter=self._limiter)
+        return await trio.to_thread.run_sync(self.store.put_scene, entries, limiter=self._limiter)
 
     async def whole(self, root: Digest) -> bool:
         """Return whether a blob, or a scene with all its files, is complete here. Raises BadRecipe or

@@ -169,10 +169,9 @@ class SceneImport:
         pairs = zip(self._files, self._stored, strict=True)
         listed = self._proofs.entries()
         self._held.update(entry.root for entry in listed)
-        root = self._store.put_tree(
-            (*listed, *(TreeEntry(file.name, *stored) for file, stored in pairs if stored))
+        root = self._store.put_scene(
+            (*listed, *(TreeEntry(file.name, *stored) for file, stored in pairs if stored)), HELD_SECONDS
         )
-        self._store.await_pin(root, HELD_SECONDS)
         self._store.release(self._holder)
         return root
 
