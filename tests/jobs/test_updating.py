@@ -107,6 +107,8 @@ def test_a_comp_reports_that_it_reads_the_plates_of_a_renamed_scene():
     Path("film/triangle.bin").write_bytes(Path("triangle.bin").read_bytes() + bytes(4))
     (note,) = update(**comp | {"with": ["film/Dusk"]}).left
     assert "plate.0001.png from an earlier version of triangle.bin" in note
+    Path("film/Dusk/plate.0001.png").write_text("rendered locally")
+    assert update(**comp | {"with": ["film/Dusk"]}).left == ()
 
 
 @pytest.mark.parametrize("is_known", [False, True])

@@ -94,6 +94,8 @@ class Production:
         self.studio.wait("the pass ended", lambda jobs: not any(job.verdict in _UNFINISHED for job in jobs))
         written = [file for file, _ in self.project.outputs() - before]
         due = {file for file, _ in self.project.outputs() if {file.name, file.parent.name} & {*expected}}
+        if absent := {*expected} - {name for file in due for name in (file.name, file.parent.name)}:
+            raise RuntimeError(f"The pass has not written {sorted(absent)}")
         if wrong := due.symmetric_difference(written):
             raise RuntimeError(
                 f"The pass has written these needlessly, or has left them out: {sorted(wrong)}"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from functools import cache
 
 from mesh.jobs.planning.file_states import FileState, State
 from mesh.jobs.planning.plan import PlannedJob
@@ -60,35 +61,42 @@ def notes_on_other_shots(
             old = records.recipe(receipt.job) if receipt else None
             if old and old.inputs and old.name not in names and (folder, old.inputs[0].path) in shots:
                 others[shots[folder, old.inputs[0].path]].append(path)
+    stale = OtherShots(records).stale
     return {
-        job: [
-            _unwritten(files, origin) for origin, files in _stale_by_origin(paths, job.name, records).items()
-        ]
+        job: [_unwritten(files, origin) for origin, files in stale(paths, job.name).items()]
         for job, paths in others.items()
     }
 
 
-def notes_on_inputs(today: JobRecipe, records: Records) -> Iterator[str]:
-    """Stale files of other shots that this one reads, like the plates of a renamed view layer."""
-    for origin, files in _stale_by_origin((file.path for file in today.inputs), today.name, records).items():
-        yield f"it reads {file_names(files)} {origin}. Update that shot, or change the path if its files have new names"
+class OtherShots:
+    """Finds stale files of shots that are not planned, from their recorded inputs. It checks each input once."""
 
+    def __init__(self, records: Records) -> None:
+        self._records = records
+        # Sources may be archived, so missing ones do not count.
+        self._has_changed = cache(lambda file: os.path.exists(file.path) and not records.is_unchanged(file))
 
-def _stale_by_origin(paths: Iterable[str], own_name: str, records: Records) -> dict[str, list[FileState]]:
-    """Group the files of other shots by the first input that has changed since. Sources may be archived, so missing ones do not count."""
-    written: dict[str, list[FileState]] = defaultdict(list)
-    for path in paths:
-        if (receipt := records.receipts.newest(path)) and os.path.exists(path):
-            written[receipt.job].append(FileState(receipt.frame, path, State.STALE))
-    stale: dict[str, list[FileState]] = defaultdict(list)
-    for job, files in sorted(written.items()):
-        recipe = records.recipe(job)
-        shot = records.recipe(recipe.shot) if recipe and recipe.shot else recipe
-        for source in shot.inputs if shot and shot.name != own_name else ():
-            if os.path.exists(source.path) and not records.is_unchanged(source):
-                stale[f"from an earlier version of {os.path.basename(source.path)}"] += files
-                break
-    return stale
+    def notes_on_inputs(self, today: JobRecipe) -> Iterator[str]:
+        """Name those that a shot reads, like the plates of a renamed view layer."""
+        for origin, files in self.stale((file.path for file in today.inputs), today.name).items():
+            yield f"it reads {file_names(files)} {origin}. Update that shot, or change the path if its files have new names"
+
+    def stale(self, paths: Iterable[str], own_name: str) -> dict[str, list[FileState]]:
+        """Group them by the first input that has changed. A file that somebody has replaced may well be current."""
+        records = self._records
+        written: dict[str, list[FileState]] = defaultdict(list)
+        for path in paths:
+            if receipt := records.receipts.newest(path):
+                written[receipt.job].append(FileState(receipt.frame, path, State.STALE))
+        stale: dict[str, list[FileState]] = defaultdict(list)
+        for job, files in sorted(written.items()):
+            recipe = records.recipe(job)
+            shot = records.recipe(recipe.shot) if recipe and recipe.shot else recipe
+            sources = shot.inputs if shot and shot.name != own_name else ()
+            changed = next(filter(self._has_changed, sources), None)
+            if changed and (unedited := [file for file in files if records.holder(file.path)]):
+                stale[f"from an earlier version of {os.path.basename(changed.path)}"] += unedited
+        return stale
 
 
 def _unwritten(files: Sequence[FileState], origin: str) -> str:

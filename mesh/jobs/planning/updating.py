@@ -13,7 +13,7 @@ from mesh.api.bodies.plans import NoteKind, PlanNote
 from mesh.api.client import ApiClient
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.file_states import Comparison, FileState, State
-from mesh.jobs.planning.left_files import file_names, left_notes, notes_on_inputs
+from mesh.jobs.planning.left_files import OtherShots, file_names, left_notes
 from mesh.jobs.planning.plan import Continued, PlannedJob, ShotUpdate
 from mesh.jobs.planning.recognising import rebuild_recipe, recognise_copies, recognise_results
 from mesh.jobs.planning.shot_recipes import part_recipe, shot_recipe
@@ -42,6 +42,7 @@ class Updater:
     def __init__(self, records: Records, owners: Owners, client: ApiClient | None, caller: Caller) -> None:
         self._is_dry_run, resumes = caller.is_dry_run, caller.resumes
         self.records, self._owners, self._client = records, owners, client
+        self._others = OtherShots(records)
         self._mesh = client.status() if client else None
         self.jobs = {job.job: job for job in self._mesh.jobs if job.job != resumes} if self._mesh else {}
         self._at: dict[str, list[JobStatus]] = defaultdict(list)
@@ -88,7 +89,7 @@ class Updater:
         holders = dict.fromkeys(one.receipt.job for one in current if one.receipt)
         stuck = "" if work.is_stale else next(filter(None, map(shot.outdated_source, holders)), "")
         left = [*left_notes(job, work.kept(), leftovers, work.needed)]
-        left += notes_on_inputs(shot.today, self.records)
+        left += self._others.notes_on_inputs(shot.today)
         left += [
             f"{output.name} cannot be made from the files, so --update does not put the retouches of {file_names(files)} into it"
             for output in outputs
