@@ -329,6 +329,8 @@ def test_a_message_from_a_task_that_outlives_the_links_is_dropped(tmp_path: Path
         async with network() as net:
             ann, bob = await net.start(ann_identity), await net.start(bob_identity)
         ann.links.send(bob.id, control(0))
+        await ann.links.send_when_room(bob.id, block(1))
+        ann.links.keep([bob.id])
         assert not ann.links.connected(bob.id)
 
     run(test)

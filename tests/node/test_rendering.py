@@ -8,6 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import cast
+from unittest.mock import AsyncMock
 
 import pytest
 import trio
@@ -185,6 +186,21 @@ def test_a_disk_that_becomes_read_only_during_a_frame_fails_only_the_attempt(
     monkeypatch.setattr(files, "remove", refuse)
     failed = heard(tmp_path, EngineDone(Attempt(1), UNIT, payload=tmp_path / "pixels", seconds=1.0))[-1]
     assert isinstance(failed, RenderFailed) and failed.unstored
+
+
+def test_the_cache_makes_room_before_a_unit_whose_inputs_do_not_fit_is_given_back(tmp_path, monkeypatch):
+    full, events = OSError(errno.ENOSPC, "No space left on device"), []
+    monkeypatch.setattr(EmptyDisk, "get_file", AsyncMock(side_effect=full), raising=False)
+    monkeypatch.setattr(RoomyDisk, "explains", AsyncMock(side_effect=events.append))
+
+    async def main():
+        made = rendering(tmp_path, events)
+        async with trio.open_nursery() as made._nursery:
+            made.render(Render(JOB, sleeping_job(), UNIT, Attempt(1), NodeId(bytes(32)), pieces=(bytes(32),)))
+
+    trio.run(main)
+    *_, reason_for_room, failed = events
+    assert (reason_for_room, failed.unstored) == (str(full), True)
 
 
 def test_an_internal_error_fails_only_the_attempt(tmp_path: Path) -> None:
