@@ -68,6 +68,7 @@ _DETOURS = {
     "tick=turned save_as=attic animation": 1,
     "add_movie": 1,
     "color=bright recover update wait": 1,
+    "still wait file_output": 2,
 }
 """The artist changes something outside the panel that the next press depends on."""
 

@@ -18,6 +18,7 @@ sys.path.extend(map(str, (Path(__file__).parent, Path(__file__).parents[1] / "sy
 import addon_layout
 import scene
 from addon_hands import button, is_idle, key, play, redraw, until
+from blender_compositor import compositor, write_files
 
 POINTS = [(u, v) for u in (0.25, 0.75) for v in (0.25, 0.75)]
 """The middle of each square."""
@@ -94,6 +95,16 @@ def edit(settings):
     for name, value in settings.items():
         scene.change(name, value)
     bpy.ops.ed.undo_push(message="Edit")
+
+
+def add_file_output():
+    tree, passes, _ = compositor(bpy.context.scene)
+    write_files(tree, "//passes/", {"color": passes["Image"]})
+
+
+def add_script():
+    """The farm refuses this driver without Run Scripts."""
+    bpy.context.scene.camera.driver_add("location", 2).driver.expression = "len(str(frame))"
 
 
 def reload_texture():

@@ -407,6 +407,22 @@ class Sitting:
         ):
             self._window = shot, [settings["frame"]]
 
+    def _file_output(self):
+        """Add a File Output node, show an old frame, press Render Frame in vain, and revert. The node must write nothing."""
+        if not self._has_node() or self._ask("panel")["is_following"]:
+            return
+        self._save()
+        self._ask("edit", {"save_first": "off"})
+        for change, operator in (("add_file_output", "show"), ("add_script", "frame")):
+            self._ask(change)
+            self._ask("press", operator, {})
+            _until(
+                "the press to end",
+                lambda: not any(map(self._ask("panel").get, ("is_asking", "is_following"))),
+            )
+        self._desk.counts["file outputs"] += 1
+        self._open(self._blend)
+
     def _busy(self):
         self._start()
         _until("the checkbox Render for the Farm", lambda: self._ask("press", "busy", {}))

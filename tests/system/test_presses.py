@@ -51,6 +51,14 @@ def test_what_the_artist_does_outside_the_panel_is_neither_missed_nor_overwritte
     assert desk.counts["refusals"] == before + 1
 
 
+def test_a_file_output_node_writes_neither_an_old_frame_nor_a_refused_one(desk):
+    before = desk.counts["file outputs"]
+
+    desk.perform(["still", "wait", "file_output"])
+
+    assert desk.counts["file outputs"] == before + 1
+
+
 def test_a_batch_and_another_file_are_queued_and_an_update_finds_them_current(desk):
     before = desk.counts.copy()
 
