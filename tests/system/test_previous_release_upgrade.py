@@ -39,6 +39,18 @@ scene.render.filepath = os.path.abspath("expected/####")
 bpy.ops.render.render(animation=True)
 os._exit(0)
 """
+BEFORE_BATCHES = "1c2a19e7"
+WITH_FILE_OUTPUT = """
+import os, bpy
+scene = bpy.context.scene
+scene.render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 1, False
+scene.render.resolution_x, scene.render.resolution_y, scene.use_nodes = 32, 18, True
+node = scene.node_tree.nodes.new("CompositorNodeOutputFile")
+node.base_path = "//passes/"
+scene.node_tree.links.new(scene.node_tree.nodes["Render Layers"].outputs["Image"], node.inputs[0])
+bpy.ops.wm.save_as_mainfile(filepath=os.path.abspath("shot.blend"))
+os._exit(0)
+"""
 
 
 def decoded(*source):
@@ -106,3 +118,28 @@ def test_everything_that_was_under_way_arrives(blender, tmp_path, release, first
     assert all(same(frames / one.name, one) for one in expected)
     assert all(same(inbox / "out" / one.name, one) for one in expected[:3])
     assert np.abs(decoded("-i", movie) - decoded("-i", frames / "%04d.png")).mean(axis=1).max() < 2
+
+
+@pytest.mark.skipif(not has_history(BEFORE_BATCHES), reason="run `git fetch --unshallow`")
+def test_a_job_with_a_folder_for_file_output_nodes_waits_for_the_upgrade(blender, tmp_path):
+    subprocess.run((blender, "-c", WITH_FILE_OUTPUT), cwd=tmp_path, check=True, capture_output=True)
+    with ExitStack() as stack:
+        farm = Farm(tmp_path, blender, stack)
+        farm.start("ada", NEW, "--create", "--no-render")
+        client = stack.enter_context(farm.nodes["ada"].connect())
+        farm.start("grace", install_previous(BEFORE_BATCHES), code=client.invite(1, 1.0))
+        wait_for_members(farm.nodes["ada"], 2)
+        submit = ("submit", tmp_path / "shot.blend", "--frames", "1", "-o")
+
+        farm.run(
+            "ada", *submit, tmp_path / "a", "--name", "wide", "--file-output-folder", "wide", "--deliver"
+        )
+        farm.run("ada", *submit, tmp_path / "b", "--priority", "1")
+
+        waiting = client.job("wide").status
+        assert (waiting.state, waiting.frames_done, waiting.machines.able) == ("waiting", 0, 0)
+        assert "grace" in waiting.machines.text
+        farm.nodes["grace"].end()
+        farm.start("grace", NEW)
+        wait_for(client, lambda _: client.job("wide").status.verdict == "current")
+    assert len(list(tmp_path.glob("**/wide/**/Image0001.png"))) == 1
