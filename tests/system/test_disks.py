@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import subprocess
+import time
 from collections.abc import Iterator
 from contextlib import ExitStack, suppress
 from pathlib import Path
@@ -65,6 +66,7 @@ def test_a_finished_scene_gives_way_and_an_update_brings_it_back(small_disk, tmp
         """[engines.command.sum]\nrun = ["sh", "-c", 'cksum <"$0" >"$1"', "{scene}", "{output}"]\noutput = ".txt"\n"""
     )
     plate.write_bytes(os.urandom(24_000_000))
+    os.utime(plate, (0, time.time() + 3600))  # it counts as just saved, so its recipe has only a digest
     update = (
         "submit",
         str(plate),
@@ -80,6 +82,7 @@ def test_a_finished_scene_gives_way_and_an_update_brings_it_back(small_disk, tmp
         node = start_node("ada", home, *LOOPBACK)
         stack.callback(node.end)
         client = stack.enter_context(node.connect())
+        wait("the unpacked copy to go", lambda: shutil.disk_usage(home).free > 20_000_000)
 
         # when the disk fills up, then the scene makes room
         (small_disk / "film.mov").write_bytes(bytes(shutil.disk_usage(home).free - 3_000_000))

@@ -55,7 +55,7 @@ def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate, *, defers: b
 
 def _restore_scene(client: ApiClient, recipe: JobRecipe) -> None:
     """Store the files again that a full disk has evicted. If that fails and the farm needs them, the job reports it."""
-    paths = (Path(file.path) for file in recipe.inputs if file.mark)
+    paths = (Path(file.path) for file in recipe.inputs if file.exists)
     with suppress(OSError, MeshError):
         files = [SceneFile(str(number), path, path.stat().st_size) for number, path in enumerate(paths)]
         store_scene(client, files, lambda _size: None, lambda _transfer: None)
