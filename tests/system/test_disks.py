@@ -15,7 +15,7 @@ import pytest
 from mesh.api.bodies.core import JobAction
 from mesh.api.terms import JobChange, JobTerms
 from tests.integration.test_processes import check_every_pixel, submit_naps
-from tests.security.people import does
+from tests.security.people import does, types
 from tests.support.real_nodes import is_done, job_in, wait_for
 from tests.support.renderers import renderers_suspended
 from tools.harness.processes import LOOPBACK, running_mesh, start_node
@@ -85,13 +85,20 @@ def test_a_finished_scene_gives_way_and_an_update_brings_it_back(small_disk, tmp
         wait("the unpacked copy to go", lambda: shutil.disk_usage(home).free > 20_000_000)
 
         # when the disk fills up, then the scene makes room
-        (small_disk / "film.mov").write_bytes(bytes(shutil.disk_usage(home).free - 3_000_000))
-        wait("room", lambda: shutil.disk_usage(home).free > 5_000_000)
-        (small_disk / "film.mov").unlink()
+        with (small_disk / "film.mov").open("wb", buffering=0) as other:
+            while other.tell() < 28_000_000:
+                other.write(bytes(shutil.disk_usage(home).free - 3_000_000))
+                wait("room", lambda: other.tell() >= 28_000_000 or shutil.disk_usage(home).free > 5_000_000)
 
         # and a retake names the command that lets it continue
         frame.unlink()
         does(node, "rerender", "plate", "--frames", "1")
         wait_for(client, lambda status: "again with --update" in status.jobs[0].waiting)
+
+        # which reports a disk that is still full, and succeeds once there is room
+        refused = types(node, *update, "--deliver").stderr
+        assert "could not be stored again" in refused
+        assert "to a larger disk" in refused
+        (small_disk / "film.mov").unlink()
         does(node, *update)
         assert (frame.read_text(), len(client.jobs())) == (first, 1)

@@ -14,7 +14,7 @@ from tests.support.soak import few
 from tests.system.test_blender import same
 from tests.system.test_blender_upgrade import NEW, Farm
 from tools.harness.processes import wait_for_members
-from tools.releases.install import BEFORE_CONTROLS, PREVIOUS, has_history, install_previous
+from tools.releases.install import BEFORE_BATCHES, BEFORE_CONTROLS, PREVIOUS, has_history, install_previous
 
 FRAMES = 26
 """Two segments of a movie."""
@@ -39,7 +39,6 @@ scene.render.filepath = os.path.abspath("expected/####")
 bpy.ops.render.render(animation=True)
 os._exit(0)
 """
-BEFORE_BATCHES = "1c2a19e7"
 WITH_FILE_OUTPUT = """
 import os, bpy
 scene = bpy.context.scene

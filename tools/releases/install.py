@@ -20,7 +20,9 @@ OLDEST_COMPATIBLE = "03456bd"
 """The oldest release that shares a farm with this one."""
 BEFORE_CONTROLS = "079c3411"
 """Release 0.2.0. It announces features, but has none of the job controls, movie options or pools of 0.3.0."""
-PREVIOUS = "1c2a19e7"
+BEFORE_BATCHES = "1c2a19e7"
+"""Release 0.3.0. It has no batches, receipts, queues or eviction."""
+PREVIOUS = BEFORE_BATCHES
 """The latest release before this one."""
 
 
@@ -67,7 +69,7 @@ def install_all() -> None:
     install_lowest()
     if has_history(OLDEST_COMPATIBLE):
         install_release(OLDEST_COMPATIBLE)
-    for commit in filter(has_history, (BEFORE_CONTROLS, PREVIOUS)):
+    for commit in filter(has_history, {BEFORE_CONTROLS, BEFORE_BATCHES, PREVIOUS}):
         install_previous(commit)
 
 

@@ -32,8 +32,8 @@ from mesh.model.traits import Picture
 from mesh.scenes.pack import SceneFile
 
 
-def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate, *, defers: bool) -> None:
-    """Cancel the shot's older versions, and have its identical jobs render and write what is missing.
+def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate, *, defers: bool) -> list[str]:
+    """Cancel the shot's older versions, and have its identical jobs render and write what is missing. Returns notes.
 
     If this update `defers` a part, it takes the place of the one that is waiting, which other shots may wait for.
     """
@@ -41,8 +41,7 @@ def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate, *, defers: b
         with suppress(RefusedByNode):  # it has just ended
             if not defers or client.job(older).status.submitter_node:
                 client.act(older, JobAction.CANCEL)
-    if any(one.frames for one in update.continued):
-        _restore_scene(client, update.recipe)
+    notes = _restore_scene(client, update.recipe) if any(one.frames for one in update.continued) else []
     for status, frames, is_due in update.continued:
         if (status.movie or status).state is JobState.FAILED or status.frames_failed:
             with suppress(RefusedByNode):  # it was cancelled
@@ -51,14 +50,18 @@ def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate, *, defers: b
             assert job.destination is not None
             own = Destination(status.destination, update=True, within=job.destination.within)
             client.deliver(status.job, replace(job.destination, frames=frames) if frames else own)
+    return notes
 
 
-def _restore_scene(client: ApiClient, recipe: JobRecipe) -> None:
-    """Store the files again that a full disk has evicted. If that fails and the farm needs them, the job reports it."""
-    paths = (Path(file.path) for file in recipe.inputs if file.exists)
-    with suppress(OSError, MeshError):
+def _restore_scene(client: ApiClient, recipe: JobRecipe) -> list[str]:
+    """Store the files again that a full disk has evicted. A failure is only a note, because the farm may have the frames."""
+    paths = (Path(file.path) for file in recipe.inputs if file.exists and os.path.isfile(file.path))
+    try:
         files = [SceneFile(str(number), path, path.stat().st_size) for number, path in enumerate(paths)]
         store_scene(client, files, lambda _size: None, lambda _transfer: None)
+    except (OSError, MeshError) as error:
+        return [f"its scene could not be stored again, so its job may have to wait for it. {error}"]
+    return []
 
 
 def awaited_jobs(
