@@ -13,6 +13,8 @@ import pytest
 from mesh.api.bodies.core import JobAction
 from mesh.api.bodies.plans import UpdateAction
 from mesh.api.errors import from_node
+from mesh.jobs import submission
+from mesh.jobs.planning import submitting
 from mesh.jobs.planning.submitting import PlanSubmission
 from tests.week.farm import virtual_farm
 from tests.week.film import Film
@@ -78,6 +80,31 @@ def test_an_update_waits_until_the_node_has_room_for_its_scene(film, monkeypatch
     before_next_upload(monkeypatch, refuse)
 
     assert outcome(film, update).action is UpdateAction.SUBMIT
+
+
+@pytest.mark.parametrize("other", ["hall", "yard"])
+def test_a_shot_without_room_waits_for_it_unless_it_is_alone(film, monkeypatch, other):
+    def submit_if_room(client, prepared, **options):
+        if prepared.name != other:
+            raise from_node("The scene needs more room.", "NoRoomToStore", 1)
+        return submission.submit(client, prepared, **options)
+
+    (large,), shots = {"hall", "yard"} - {other}, ["hall", "yard", "comp"]
+    film.farm.set_rendering(False)
+    with monkeypatch.context() as full:
+        full.setattr(submitting, "submit", submit_if_room)
+        assert submit(film, [large], "--update", "--deliver")[0] == 1
+        for _ in range(2):
+            code, output = submit(film, shots, "--update", "--deliver", "--json")
+            assert (code, shot_reports(output)[large]["reason"]) == (0, "waits for disk space")
+
+    film.farm.set_rendering(True)
+
+    def reasons():
+        plan = json.loads(submit(film, shots, "--update", "--dry-run", "--json")[1])
+        return {shot["reason"] for shot in plan["shots"]}
+
+    until(film, lambda: reasons() == {"up to date"})
 
 
 def test_an_update_that_is_cancelled_during_its_upload_submits_nothing(film, monkeypatch):

@@ -62,7 +62,7 @@ class UpdateAction(StrEnum):
     CONTINUE = "continue"
     """Identical jobs render or write what is missing."""
     WAIT = "wait"
-    """The node updates the shot once other jobs have written their files."""
+    """The node updates the shot once other jobs have written their files, or once it has room for the scene."""
     FAILED = "failed"
     """It has waited, and was then refused."""
 
@@ -78,7 +78,7 @@ class ShotPlan:
     frames: str = ""
     """The frames that are rendered or written, as a frame set."""
     left: tuple[str, ...] = ()
-    """A sentence for each group of files that stay as they are, although they are not current."""
+    """A sentence for each group of files that stay as they are, although they are not current, or that could not be stored."""
     stays_stale: bool = False
     """Whether any of those was requested."""
     jobs: tuple[str, ...] = ()

@@ -34,14 +34,17 @@ class UnknownUpload(MeshError):
 
 
 def is_temporary_failure(error: MeshError) -> bool:
-    """Whether an unattended request should wait and try again. Other jobs free their disk space when they end."""
-    kind = error.details["kind"] if isinstance(error, RefusedByNode) else error.kind
-    return error.exit_code is ExitCode.NO_MESH or kind in (
-        FileChanged.kind,
-        DiskFull.kind,
-        NoRoomToStore.kind,
-        "SceneNotKept",
-    )
+    """Whether an unattended request should wait and try again."""
+    return error.exit_code is ExitCode.NO_MESH or _kind(error) == FileChanged.kind or is_out_of_space(error)
+
+
+def is_out_of_space(error: MeshError) -> bool:
+    """Whether the node has no room for a scene. Other jobs free theirs when they end."""
+    return _kind(error) in (DiskFull.kind, NoRoomToStore.kind, "SceneNotKept")
+
+
+def _kind(error: MeshError) -> object:
+    return error.details["kind"] if isinstance(error, RefusedByNode) else error.kind
 
 
 def is_large(files: Sequence[LocalFile]) -> bool:

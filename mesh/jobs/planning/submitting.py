@@ -14,7 +14,7 @@ from mesh.api.bodies.plans import NoteKind, PlanNote, ShotPlan
 from mesh.api.client import ApiClient
 from mesh.api.convert import to_json
 from mesh.errors import ExitCode, MeshError
-from mesh.jobs.files.sending import Progress
+from mesh.jobs.files.sending import Progress, is_out_of_space
 from mesh.jobs.kinds.movie.sources import job_frames
 from mesh.jobs.kinds.movie.submitting import submit_movie
 from mesh.jobs.planning.plan import PlannedJob, ShotUpdate, shot_plan
@@ -95,7 +95,7 @@ class PlanSubmission:
             for job in new:
                 after = [one for other in job.after for one in ids.get(other, ())]
                 ids[job] = (
-                    self._update(job, job.update, after, ids)
+                    self._update_or_wait(job, after, ids, new)
                     if job.update
                     else [self._submit(job, after).hex()]
                 )
@@ -107,6 +107,25 @@ class PlanSubmission:
             if self.jobs or self.may_exist:
                 self.keep_folders()
         return self.jobs
+
+    def _update_or_wait(
+        self,
+        job: PlannedJob,
+        after: Sequence[str],
+        ids: Mapping[PlannedJob, Sequence[str]],
+        plan: Sequence[PlannedJob],
+    ) -> list[str]:
+        """A film's scenes need not fit on the disk together. A shot without room waits while the others finish."""
+        assert job.update is not None
+        try:
+            return self._update(job, job.update, after, ids)
+        except MeshError as error:
+            has_others = any(other.has_work for other in plan if other is not job)
+            if not (is_out_of_space(error) and has_others and job.scene.can_wait):
+                raise
+            waiting = self._update(job, replace(job.update, is_deferred=True), after, ids)
+            self.shots[job] = replace(self.shots[job], reason="waits for disk space")
+            return waiting
 
     def _update(
         self,
