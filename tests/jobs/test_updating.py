@@ -8,20 +8,24 @@ import secrets
 import shutil
 from contextlib import nullcontext
 from pathlib import Path
+from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
 from mesh.config.paths import Paths
 from mesh.engines.output.writer_client import WriterClient
 from mesh.errors import Mistakes
+from mesh.jobs.planning import update_submitting
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.file_states import Comparison, FileState, State
-from mesh.jobs.planning.plan import shots_of
+from mesh.jobs.planning.plan import Continued, ShotUpdate, shots_of
 from mesh.jobs.planning.planner import Planner
 from mesh.jobs.results.digests import read_digest
 from mesh.jobs.results.freshness import differences
 from mesh.jobs.results.receipts import FileReceipt, look_key
 from mesh.jobs.results.recipes import Input, JobRecipe, Records
+from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.json_specs import spec_from_json
 from tests.support.command_line import TRIANGLE
 
@@ -120,6 +124,21 @@ def test_a_copied_project_is_stale_if_its_copy_of_a_late_file_changes(is_known):
         assert update("copy").reason == "up to date"
     Path("copy/late.png").write_text("new")
     assert update("copy").reason == "late.png changed"
+
+
+def test_a_continued_job_gets_back_its_snapshot_and_its_late_files(home, monkeypatch):
+    for name in ("shot.blend", "unsaved.blend", "late.png"):
+        Path(name).write_text(name)
+    records, status = Records(home), Mock(job="0" * 64, frames_failed=0)
+    inputs = records.inputs([("shot.blend", "shot.blend"), ("", "late.png"), ("", "absent.png")])
+    records.save(status.job, JobRecipe("shot", inputs=inputs))
+    shot = ShotUpdate(JobRecipe("shot", inputs=inputs[:1]), (), continued=(Continued(status, "1", True),))
+    job = SimpleNamespace(spec=JobSpec(snapshot="unsaved.blend"))
+    monkeypatch.setattr(update_submitting, "store_scene", store := Mock())
+
+    update_submitting.take_up(Mock(paths=home), job, shot, defers=False)
+
+    assert [file.local.name for file in store.call_args.args[1]] == ["unsaved.blend", "late.png"]
 
 
 def test_a_movie_is_stale_if_its_tracks_change_places():

@@ -96,9 +96,9 @@ def test_a_finished_scene_gives_way_and_an_update_brings_it_back(small_disk, tmp
         wait_for(client, lambda status: "again with --update" in status.jobs[0].waiting)
 
         # which reports a disk that is still full, and succeeds once there is room
-        refused = types(node, *update, "--deliver").stderr
-        assert "could not be stored again" in refused
-        assert "to a larger disk" in refused
+        refused = types(node, *update, "--deliver")
+        assert refused.returncode != 0
+        assert "to a larger disk" in refused.stderr
         (small_disk / "film.mov").unlink()
         does(node, *update)
         assert (frame.read_text(), len(client.jobs())) == (first, 1)

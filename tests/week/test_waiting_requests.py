@@ -13,8 +13,7 @@ import pytest
 from mesh.api.bodies.core import JobAction
 from mesh.api.bodies.plans import UpdateAction
 from mesh.api.errors import from_node
-from mesh.jobs import submission
-from mesh.jobs.planning import submitting
+from mesh.jobs.files import sending
 from mesh.jobs.planning.submitting import PlanSubmission
 from tests.week.farm import virtual_farm
 from tests.week.film import Film
@@ -82,21 +81,28 @@ def test_an_update_waits_until_the_node_has_room_for_its_scene(film, monkeypatch
     assert outcome(film, update).action is UpdateAction.SUBMIT
 
 
-@pytest.mark.parametrize("other", ["hall", "yard"])
-def test_a_shot_without_room_waits_for_it_unless_it_is_alone(film, monkeypatch, other):
-    def submit_if_room(client, prepared, **options):
-        if prepared.name != other:
-            raise from_node("The scene needs more room.", "NoRoomToStore", 1)
-        return submission.submit(client, prepared, **options)
+@pytest.mark.parametrize(("large", "continues"), [("hall", False), ("yard", False), ("hall", True)])
+def test_a_shot_without_room_waits_for_it_unless_it_is_alone(film, monkeypatch, large, continues):
+    shots, send, waiting = ["hall", "yard", "comp"], sending._send, set()
 
-    (large,), shots = {"hall", "yard"} - {other}, ["hall", "yard", "comp"]
+    def send_if_room(client, files, *callbacks):
+        if any(file.local.name == f"{large}.txt" for file in files):
+            raise from_node("The scene needs more room.", "NoRoomToStore", 1)
+        return send(client, files, *callbacks)
+
+    if continues:
+        submit(film, [large], "--update")
+        min(film.folder.rglob(f"{large}*.png")).unlink()
     film.farm.set_rendering(False)
     with monkeypatch.context() as full:
-        full.setattr(submitting, "submit", submit_if_room)
+        full.setattr(sending, "_send", send_if_room)
+        full.setattr(sending, "_have_read", lambda *_: None)
         assert submit(film, [large], "--update", "--deliver")[0] == 1
         for _ in range(2):
             code, output = submit(film, shots, "--update", "--deliver", "--json")
             assert (code, shot_reports(output)[large]["reason"]) == (0, "waits for disk space")
+            waiting.add(shot_reports(output)[large]["deferred"])
+    assert len(waiting) == 1, "another command may be following the first request"
 
     film.farm.set_rendering(True)
 

@@ -78,7 +78,7 @@ class ShotPlan:
     frames: str = ""
     """The frames that are rendered or written, as a frame set."""
     left: tuple[str, ...] = ()
-    """A sentence for each group of files that stay as they are, although they are not current, or that could not be stored."""
+    """A sentence for each group of files that stay as they are, although they are not current."""
     stays_stale: bool = False
     """Whether any of those was requested."""
     jobs: tuple[str, ...] = ()

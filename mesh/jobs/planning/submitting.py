@@ -146,8 +146,7 @@ class PlanSubmission:
             needs_files = update.encodes_files and bool(shot.frames)
             now = replace(job, movies=()) if needs_files else job
             is_deferred = needs_files and job.scene.can_wait  # its movie is made once they are written
-            notes = take_up(self.client, job, update, defers=is_deferred and self.may_defer)
-            shot = replace(shot, left=(*shot.left, *notes))
+            take_up(self.client, job, update, defers=is_deferred and self.may_defer)
             if job.frames:
                 whole = now if has_all else replace(job, movies=(), package=None)
                 renders.append(self._submit(whole, after).hex())

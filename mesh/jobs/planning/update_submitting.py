@@ -15,14 +15,14 @@ from mesh.api.convert import to_json
 from mesh.api.errors import RefusedByNode
 from mesh.api.terms import JobTerms
 from mesh.engines.movie_options import frame_name
-from mesh.errors import MeshError
 from mesh.jobs.files.sending import store_scene
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.jobs.kinds.movie.wish import MovieWish
 from mesh.jobs.planning.movies import planned_source
 from mesh.jobs.planning.plan import PlannedJob, ShotUpdate
+from mesh.jobs.results.freshness import late_inputs
 from mesh.jobs.results.outputs import DEFAULT_FOLDER
-from mesh.jobs.results.recipes import JobRecipe
+from mesh.jobs.results.recipes import Records
 from mesh.jobs.spec.options import with_absolute_paths
 from mesh.jobs.submission import pending_request
 from mesh.media.settings import ViewTransform
@@ -32,16 +32,24 @@ from mesh.model.traits import Picture
 from mesh.scenes.pack import SceneFile
 
 
-def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate, *, defers: bool) -> list[str]:
-    """Cancel the shot's older versions, and have its identical jobs render and write what is missing. Returns notes.
+def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate, *, defers: bool) -> None:
+    """Cancel the shot's older versions, and have its identical jobs render and write what is missing.
 
     If this update `defers` a part, it takes the place of the one that is waiting, which other shots may wait for.
+    That one also stays if the scene has no room. Raises the errors of `store_scene`.
     """
+    requests = []
     for older in update.superseded:
         with suppress(RefusedByNode):  # it has just ended
-            if not defers or client.job(older).status.submitter_node:
+            if client.job(older).status.submitter_node:
                 client.act(older, JobAction.CANCEL)
-    notes = _restore_scene(client, update.recipe) if any(one.frames for one in update.continued) else []
+            elif not defers:
+                requests.append(older)
+    if any(one.frames for one in update.continued) or (requests and job.frames):
+        _store_inputs(client, job, update)
+    for older in requests:
+        with suppress(RefusedByNode):
+            client.act(older, JobAction.CANCEL)
     for status, frames, is_due in update.continued:
         if (status.movie or status).state is JobState.FAILED or status.frames_failed:
             with suppress(RefusedByNode):  # it was cancelled
@@ -50,18 +58,20 @@ def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate, *, defers: b
             assert job.destination is not None
             own = Destination(status.destination, update=True, within=job.destination.within)
             client.deliver(status.job, replace(job.destination, frames=frames) if frames else own)
-    return notes
 
 
-def _restore_scene(client: ApiClient, recipe: JobRecipe) -> list[str]:
-    """Store the files again that a full disk has evicted. A failure is only a note, because the farm may have the frames."""
-    paths = (Path(file.path) for file in recipe.inputs if file.exists and os.path.isfile(file.path))
-    try:
-        files = [SceneFile(str(number), path, path.stat().st_size) for number, path in enumerate(paths)]
-        store_scene(client, files, lambda _size: None, lambda _transfer: None)
-    except (OSError, MeshError) as error:
-        return [f"its scene could not be stored again, so its job may have to wait for it. {error}"]
-    return []
+def _store_inputs(client: ApiClient, job: PlannedJob, update: ShotUpdate) -> None:
+    """A full disk may have evicted any file of a finished job, including those that were uploaded late."""
+    records, inputs = Records(client.paths), list(update.recipe.inputs)
+    if job.spec.snapshot:
+        inputs[0] = inputs[0]._replace(path=job.spec.snapshot)
+    for old in filter(None, (records.recipe(one.job.job) for one in update.continued if one.frames)):
+        inputs += late_inputs(old, update.recipe)
+    files = []
+    for number, path in enumerate(dict.fromkeys(Path(file.path) for file in inputs if file.exists)):
+        with suppress(OSError):
+            files += [SceneFile(str(number), path, path.stat().st_size)] if path.is_file() else []
+    store_scene(client, files, lambda _size: None, lambda _transfer: None)
 
 
 def awaited_jobs(
