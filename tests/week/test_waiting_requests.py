@@ -113,6 +113,18 @@ def test_a_shot_without_room_waits_for_it_unless_it_is_alone(film, monkeypatch, 
     until(film, lambda: reasons() == {"up to date"})
 
 
+def test_a_repeated_update_keeps_the_version_folder_of_a_waiting_shot(film):
+    film.farm.set_rendering(False)
+    submit(film, ["van"], "--deliver")
+    for _ in range(2):
+        _, output = submit(film, ["hall"], "--update", "--deliver", "--json", "--new-version", "--after=van")
+
+    outcome(film, shot_reports(output)["hall"]["deferred"])
+
+    until(film, lambda: any(film.folder.glob("out/hall/v001/*.png")))
+    assert not (film.folder / "out/hall/v002").exists()
+
+
 def test_an_update_that_is_cancelled_during_its_upload_submits_nothing(film, monkeypatch):
     update, client = defer(film, ["hall", "comp"]), film.client(DESK)
 

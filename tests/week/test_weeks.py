@@ -190,6 +190,11 @@ FILMS = {
         update(only="hall")
         submit_on_other_machine(shot="hall")
         update(only="hall")""",
+    "rerender_of_a_retouched_frame_with_a_pass": """
+        update(only="van")
+        retouch(path="out/van/van.0001.png")
+        rerender(shot="van")
+        update(only="van")""",
     "retouch_in_movie": """
         update(only="yard")
         retouch(path="out/yard/yard.0002.png")

@@ -76,7 +76,7 @@ class _Outputs:
         parts = Path(real, name_key(os.path.relpath(pattern, start))).parts
         if not glob.has_magic(pattern) and (writer := self.writer_of(real)):
             return {writer: real}
-        files = (one for folder in self._below.get(real, ()) for one in self._named(folder).items())
+        files = (one for folder in sorted(self._below.get(real, ())) for one in self._named(folder).items())
         return {writer: file for file, writer in files if _matches(parts, Path(file).parts)}
 
     def _named(self, folder: str) -> Mapping[str, _Writer]:

@@ -21,11 +21,11 @@ from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.receipts import look_key, real_file
 from mesh.jobs.results.recipes import JobRecipe, Records
-from mesh.jobs.results.shortfall import obsolete_frames
 from mesh.jobs.submission import known_builds
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import format_frames, frames_in_words, parse_frames
 from mesh.model.kinds import Kind
+from mesh.model.rerenders import Rerenders
 from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.model.verdict import Verdict
 from mesh.model.words import listed
@@ -48,14 +48,16 @@ class Updater:
         self._at: dict[str, list[JobStatus]] = defaultdict(list)
         """This machine's jobs by their destinations, newest first."""
         self._waiting: dict[str, list[JobStatus]] = defaultdict(list)
-        """The same for the requests that are not jobs yet."""
-        for job in self.jobs.values():
+        """The same for the requests that are not jobs yet, including the one that is being carried out."""
+        for job in self._mesh.jobs if self._mesh else ():
             if job.destination:
                 (self._at if job.submitter_node else self._waiting)[_key(job.destination)].append(job)
 
     def has_shot(self, name: str, pattern: OutputPattern) -> bool:
         """Whether a job of this name has written to a destination, or is going to."""
-        is_known = any(job.name == name for job in self._at.get(_key(pattern), ()))
+        key = _key(pattern)
+        waiting = (job for job in self._waiting.get(key, ()) if job.state not in ENDED)
+        is_known = any(job.name == name for job in (*self._at.get(key, ()), *waiting))
         return is_known or bool(self.records.written_by(os.path.realpath(pattern.folder), name))
 
     def update(self, job: PlannedJob) -> PlannedJob:
@@ -99,7 +101,10 @@ class Updater:
         older = (
             one
             for one in (*here, *self._waiting.get(_key(job.pattern), ()))
-            if one.state not in ENDED and shot.is_version(one.job) and one not in identical
+            if one.job in self.jobs
+            and one.state not in ENDED
+            and shot.is_version(one.job)
+            and one not in identical
         )
         update = ShotUpdate(
             shot.today,
@@ -176,7 +181,7 @@ class Updater:
 
     def _with_rerenders(self, pattern: OutputPattern, states: list[FileState]) -> list[FileState]:
         """A file is stale if its frame has been rendered again since, or was found incorrect."""
-        old: set[tuple[str, int]] = set()
+        epochs: dict[tuple[str, int], int] = {}
         for job in {one.receipt.job for one in states if one.receipt and one.state is State.CURRENT}:
             status = self.jobs.get(job)
             is_here = status in self._at.get(_key(pattern), ())
@@ -190,13 +195,13 @@ class Updater:
             if is_here:
                 written = self._client.delivery(job).written
                 frames.difference_update(parse_frames(written) if written else ())
-            requests = self._client.results(job, 0).rerenders
-            old.update(
-                (job, frame) for frame in obsolete_frames(self.records.receipts, pattern, frames, requests)
-            )
+            rerenders = Rerenders(self._client.results(job, 0).rerenders)
+            epochs |= {(job, frame): rerenders.epoch(frame) for frame in frames}
         return [
             one._replace(state=State.STALE, reason="it was rendered again")
-            if one.receipt and one.state is State.CURRENT and (one.receipt.job, one.frame) in old
+            if one.receipt
+            and one.state is State.CURRENT
+            and one.receipt.epoch < epochs.get((one.receipt.job, one.frame), 0)
             else one
             for one in states
         ]
