@@ -18,12 +18,13 @@ from tests.integration.test_processes import check_every_pixel, submit_naps
 from tests.security.people import does, types
 from tests.support.real_nodes import is_done, job_in, wait_for
 from tests.support.renderers import renderers_suspended
-from tools.harness.processes import LOOPBACK, running_mesh, start_node
+from tools.harness.processes import LOOPBACK, running_mesh, start_node, wait_for_members
 from tools.releases.farm import wait
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount a small disk")
 
 FRAMES = 60
+CHECKSUM = """[engines.command.sum]\nrun = ["sh", "-c", 'cksum <"$0" >"$1"', "{scene}", "{output}"]\noutput = ".txt"\n"""
 
 
 @pytest.fixture
@@ -62,9 +63,7 @@ def test_a_finished_scene_gives_way_and_an_update_brings_it_back(small_disk, tmp
     # given a delivered job whose scene takes half of the disk, and is no longer open in a renderer
     home, plate, frame = small_disk / "ada", tmp_path / "plate.dat", tmp_path / "out" / "1.txt"
     home.mkdir()
-    (home / "mesh.toml").write_text(
-        """[engines.command.sum]\nrun = ["sh", "-c", 'cksum <"$0" >"$1"', "{scene}", "{output}"]\noutput = ".txt"\n"""
-    )
+    (home / "mesh.toml").write_text(CHECKSUM)
     plate.write_bytes(os.urandom(24_000_000))
     os.utime(plate, (0, time.time() + 3600))  # it counts as just saved, so its recipe has only a digest
     update = (
@@ -102,3 +101,58 @@ def test_a_finished_scene_gives_way_and_an_update_brings_it_back(small_disk, tmp
         (small_disk / "film.mov").unlink()
         does(node, *update)
         assert (frame.read_text(), len(client.jobs())) == (first, 1)
+
+
+def start_with_template(stack, home, *options, code=None):
+    home.mkdir()
+    (home / "mesh.toml").write_text(CHECKSUM)
+    node = start_node(home.name, home, *LOOPBACK, *options, code=code)
+    stack.callback(node.end)
+    return node, stack.enter_context(node.connect())
+
+
+def update_shots(node, shots, size, *options):
+    """Give each shot new content, and update them."""
+    for shot in shots:
+        shot.write_bytes(os.urandom(size))
+    output = f"--output={shots[0].parent}/out/"
+    return does(
+        node, "submit", *map(str, shots), "--template=sum", "--resolution=8x8", output, "--update", *options
+    )
+
+
+def are_current(shots):
+    frames = sorted(shots[0].parent.glob("out/*.txt"))
+    return [frame.read_bytes() for frame in frames] == [
+        subprocess.check_output("cksum", input=shot.read_bytes()) for shot in shots
+    ]
+
+
+@pytest.mark.parametrize("small", ["submitter", "worker"])
+def test_a_film_whose_scenes_do_not_fit_together_is_finished(small_disk, tmp_path, small):
+    shots = [tmp_path / f"sh{number}.dat" for number in range(5)]
+    with ExitStack() as stack:
+        if small == "submitter":
+            node, client = start_with_template(stack, small_disk / "ada", "--create")
+        else:
+            node, client = start_with_template(stack, tmp_path / "ada", "--create", "--no-render")
+            start_with_template(stack, small_disk / "grace", code=client.invite(1, 1.0))
+            wait_for_members(node, 2)
+
+        # given scenes that pile up, because no job can start
+        does(node, "machine", "drain", "ada" if small == "submitter" else "grace")
+        report = update_shots(node, shots, 11_000_000, "--deliver")
+        assert ("sh4: waits for disk space" in report) == (small == "submitter")
+
+        does(node, "machine", "resume", "ada" if small == "submitter" else "grace")
+
+        wait("the frames", lambda: are_current(shots))
+
+
+def test_an_idle_renderer_gives_up_the_last_version_of_a_large_scene(small_disk, tmp_path):
+    shots = [tmp_path / "shot.dat"]
+    with ExitStack() as stack:
+        node, _ = start_with_template(stack, small_disk / "ada", "--create")
+        for _ in range(2):
+            update_shots(node, shots, 21_000_000)
+            assert are_current(shots)

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import os
+import shutil
 import time
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 
 from mesh.api.bodies.core import SceneFile
 from mesh.api.bodies.uploads import UploadPurpose, UploadRequest, UploadStatus
@@ -20,6 +22,8 @@ from mesh.scenes.pack import SceneFile as LocalFile
 
 MAX_SENT_FILES, MAX_SENT_BYTES = 32, 32_000_000
 """A scene within both limits is sent file by file. That is fast enough, and release 03456bd can read how it is stored."""
+_CROWDED_BYTES = 2_000_000_000
+"""With more free space than this, such a scene always has room."""
 REPORT_SECONDS = 0.5
 
 Progress = Callable[[TransferStatus], None]
@@ -62,14 +66,23 @@ def store_scene(
 
     `sent` is called with the size of each file. Raises UnreadableSceneFile, FileChanged and the node's errors.
     """
-    # Only if the node reads the files itself can it tell other nodes where they are on a volume.
-    if (is_large(files) or client.has_volumes()) and (
+    # Only if the node reads the files itself can it tell other nodes where they are on a volume, and check their room first.
+    if (is_large(files) or client.has_volumes() or _is_crowded(client)) and (
         scene := _have_read(client, describe(files, purpose), progress)
     ) is not None:
         for file in files:
             sent(file.size)
         return scene
     return _send(client, files, sent, progress)
+
+
+def _is_crowded(client: ApiClient) -> bool:
+    from mesh.config.load import load_config
+
+    with suppress(OSError, MeshError):
+        cache = client.paths.blocks(load_config(client.paths.config_file).cache)
+        return shutil.disk_usage(cache).free < _CROWDED_BYTES
+    return False
 
 
 def describe(files: Sequence[LocalFile], purpose: UploadPurpose | None = None) -> UploadRequest:

@@ -204,11 +204,22 @@ class RenderExecutor:
             if running.started:
                 self.host.shorten(effect.attempt, effect.stop)
 
-    def keep_scenes(self, needed: set[Digest]) -> None:
-        """Remove unpacked scenes, except those in `needed` and those that renderers are using or about to
-        use."""
+    def keep_scenes(self, needed: set[Digest], *, needs_room: bool = False) -> None:
+        """Remove unpacked scenes, except those in `needed` and those that renderers are using or about to use.
+
+        If the disk is full or the node `needs_room`, idle renderers end rather than keep any other scene.
+        """
         roots = needed | {running.scene for running in self._running.values()}
+        for lane in self.host.lanes if needs_room or self._room.fault else ():
+            if self._unpacked.roots_of(lane.folders) - roots:
+                lane.end_unused()
         self._unpacked.keep(roots, self.host.folders | self.live_folders())
+
+    async def close_finished(self, needed: set[Digest]) -> None:
+        """Make the scenes of finished jobs evictable at once."""
+        self.keep_scenes(needed, needs_room=True)
+        await self._unpacked.wait_removed()
+        self._disk.store.weak_pins = self._room.finished_scenes()
 
     def forget_jobs(self, has_ended: Callable[[JobId], bool]) -> None:
         for change in self.counts.forget(has_ended):

@@ -28,10 +28,14 @@ class SceneFolders:
         self._parts: dict[Path, int] = {}
         """The parts of the scene that each folder has."""
         self._numbers = count()
+        self._removals: set[trio.Event] = set()
 
     def has(self, folder: Path, parts: int = ALL_PARTS) -> bool:
         # A user or a cleanup job may delete the folder.
         return folder in self._roots and not parts & ~self._parts[folder] and os.path.exists(folder)
+
+    def roots_of(self, folders: Collection[Path]) -> set[Digest]:
+        return {root for folder, root in self._roots.items() if folder in folders}
 
     async def unpack(self, root: Digest, folder: Path, parts: int = ALL_PARTS) -> None:
         """Unpack the scene `root` with these parts into `folder`. Raises the errors of `BlockStore.materialise`."""
@@ -51,7 +55,20 @@ class SceneFolders:
                 continue
             self._roots.pop(folder, None)
             self._parts.pop(folder, None)
-            self._start(self._remove, folder, lock)
+            self._removals.add(done := trio.Event())
+            self._start(self._remove_and_signal, folder, lock, done)
+
+    async def wait_removed(self) -> None:
+        """Wait for the removals that `keep` has started."""
+        for done in tuple(self._removals):
+            await done.wait()
+
+    async def _remove_and_signal(self, folder: Path, lock: trio.Lock, done: trio.Event) -> None:
+        try:
+            await self._remove(folder, lock)
+        finally:
+            self._removals.remove(done)
+            done.set()
 
     async def _remove(self, folder: Path, lock: trio.Lock) -> None:
         """Rename first, because the scene may be needed again while its files are being deleted."""

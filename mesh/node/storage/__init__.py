@@ -11,6 +11,7 @@ leases            keeps the results that clients are about to read
 delivered_blocks  reads evicted results from their delivered files
 scene_import      stores a scene from files on this machine
 early_transfer    has near nodes fetch those files meanwhile
+scene_room        decides whether a scene may take disk space
 volumes           reads the files of scenes from shared volumes
 transfers         measures storing, fetching and unpacking
 upkeep            syncs and compacts the block store in the background

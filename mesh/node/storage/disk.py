@@ -34,6 +34,7 @@ from mesh.node.storage.blob_writer import AGAIN_SECONDS, BlobNotStored, BlobWrit
 from mesh.node.storage.block_exchange import BlockExchange
 from mesh.node.storage.leases import ReadLeases
 from mesh.node.storage.result_blocks import cut_result
+from mesh.node.storage.scene_room import SceneRoom
 from mesh.node.storage.transfers import Transfers
 from mesh.node.storage.upkeep import Upkeep
 from mesh.node.storage.volumes.reader import VolumeReader
@@ -74,6 +75,7 @@ class NodeDisk:
         self.survived: Callable[[object], AbstractContextManager[object]] = nullcontext
         """The node replaces this with `InternalErrors.survived`."""
         self.upkeep = Upkeep(store, refused)
+        self.scene_room = SceneRoom(store)
         self.store = store
         self.records = records
         self._answer = answer
@@ -192,6 +194,10 @@ class NodeDisk:
         try:
             found = await self.survey(effect.root, effect.selection)
             lacking = found.files if found.missing else ()
+            needed = sum(part.size for part in found.missing) if lacking else 0
+            if effect.selection and not await self.scene_room.admits_fetch(effect.selection, needed):
+                self._answer(blocks.LocalFailed(effect.root, "the disk has no room for it yet"))
+                return
             if lacking and effect.selection and await self.volumes.read(effect.selection, lacking):
                 found = await self.survey(effect.root, effect.selection)
             elif found.missing and await self.delivered.known((effect.root,)):

@@ -105,18 +105,19 @@ class EarlyFetcher:
         await trio.to_thread.run_sync(store.hold, upload, upload.held)
         with upload.scope:
             async with trio.open_nursery() as nursery:
-                if await trio.to_thread.run_sync(self._has_room, first.total):
+                if await self._has_room(first.total):
                     for _ in range(OPEN_BATCHES):
                         nursery.start_soon(self._fetch, sender, upload)
                 await trio.sleep_forever()
         del self._uploads[sender, first.upload]
         await trio.to_thread.run_sync(store.release, upload)
 
-    def _has_room(self, total: int) -> bool:
+    async def _has_room(self, total: int) -> bool:
         """A job that may never exist must not displace most of the cache."""
         try:
-            return 2 * total <= self._disk.room()
-        except OSError:
+            room = await trio.to_thread.run_sync(self._disk.room)
+            return 2 * total <= room and await self._disk.scene_room.fits_ahead(total)
+        except (OSError, DiskFault):
             return False
 
     async def _fetch(self, sender: NodeId, upload: _Upload) -> None:

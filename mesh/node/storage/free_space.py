@@ -34,7 +34,7 @@ _PLENTY = 16 << 30
 """With this much free, it does not matter how much of the cache could be evicted."""
 _RECENT_SECONDS = 300.0
 """The limit alone evicts nothing that was used this recently, unless it has expired. It may belong to an upload or a fetch."""
-_WALK_SHARE = 20
+WALK_SHARE = 20
 """Finding that out reads the whole index, so it may take only this fraction of the time."""
 
 
@@ -80,7 +80,7 @@ class FreeSpaceMonitor:
         store, began = self._store, time.monotonic()
         with suppress(OSError, DiskFault):
             total, _, free = shutil.disk_usage(store.folder)
-            used, free = store.usage().bytes, free - _floor(total)
+            used, free = store.usage().bytes, free - free_floor(total)
             space = max(0, used + free)
             # This is left for the renderers' own files, whose size is unknown until a job has a result.
             on_disk = space - min(MAX_RESERVE, space // 2)
@@ -99,7 +99,7 @@ class FreeSpaceMonitor:
                 freed += store.give_back(used - freed - store.capacity, self._old_use)
             free += freed
             room = free + (store.evictable() if free < _PLENTY else 0)
-            pause = min(_WALK_SHARE * (time.monotonic() - began), _RECENT_SECONDS)  # the disk may have hung
+            pause = min(WALK_SHARE * (time.monotonic() - began), _RECENT_SECONDS)  # the disk may have hung
             self._walked, self._next_walk = state, began + pause
             return max(0, room)
         return None
@@ -142,7 +142,7 @@ class FreeSpaceMonitor:
             try:
                 make_folder(folder)
                 total, _, free = shutil.disk_usage(folder)
-                left = _floor(total) * (1 if self.fault is None else 2)
+                left = free_floor(total) * (1 if self.fault is None else 2)
                 if free < left and folder == self._store.folder:  # the others may be on another disk
                     free += self._store.give_back(left - free)
                 if free < left:
@@ -157,5 +157,5 @@ class FreeSpaceMonitor:
         return None
 
 
-def _floor(total: int) -> int:
+def free_floor(total: int) -> int:
     return min(_LEFT, total // _LEFT_PART)

@@ -6,7 +6,6 @@ Files that are stored already are recognised by their marks and are not read. Th
 
 from __future__ import annotations
 
-import shutil
 from collections import deque
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -24,12 +23,10 @@ from mesh.blocks.tree import TreeEntry, check_limits, check_paths
 from mesh.errors import MeshError
 from mesh.model.ids import Digest
 from mesh.model.transfer import STORING
-from mesh.model.words import size
 from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.early_transfer import Recipients, announce_batches, is_worth_sending
 from mesh.node.storage.upkeep import SYNC_SECONDS
 from mesh.node.storage.volumes.proofs import Proofs
-from mesh.sched.storage.room import reserve_of
 
 READERS = 2
 """Threads for large files. Most of their time is spent outside the interpreter's lock, unlike that of small files."""
@@ -62,9 +59,9 @@ class SceneImport:
         """
         try:
             new = await trio.to_thread.run_sync(self._find_new)
-            with self._disk.transfers.measuring(
-                STORING, sum(self._files[each].size for each in new)
-            ) as self.meter:
+            needed = sum(self._files[each].size for each in new)
+            await self._disk.scene_room.make_for_import(needed)
+            with self._disk.transfers.measuring(STORING, needed) as self.meter:
                 await self._read(new, self.meter)
                 return await trio.to_thread.run_sync(self._put_tree)
         except (NoRoomToStore, DiskFault):
@@ -86,20 +83,7 @@ class SceneImport:
         unproven = self._proofs.find(files, self._stored)
         new = [at for at, stored in enumerate(self._stored) if stored is None or files[at] in unproven]
         store.forget_marks([keys[at] for at in new if known[at]])
-        self._make_room(sum(files[number].size for number in new))
         return new
-
-    def _make_room(self, needed: int) -> None:
-        """A large scene leaves the reserve to the other jobs, which free their space only by delivering their frames."""
-        store = self._store
-        used, free = store.usage().bytes, shutil.disk_usage(store.folder).free
-        reserve = min(reserve_of(used + free), needed)
-        if needed + reserve > free:
-            evictable = store.evictable()
-            room = max(0, free + evictable - min(reserve, used - evictable))
-            if needed > room:
-                raise NoRoomToStore(needed=size(needed), folder=store.folder, room=size(room))
-            store.give_back_weak(needed - free)
 
     def _to_send_early(self, new: Sequence[int]) -> list[SourceFile]:
         """Return the new files that every rendering node will fetch, if there are enough of them."""

@@ -1,6 +1,6 @@
 """Having a job's scene where it is needed: to render, and so that a submission outlives its submitter.
 
-Every node that may render a job fetches its scene as soon as it knows the job, so that nobody sits on
+Every node that may render a job fetches its scene as soon as it knows the job and has room, so that nobody sits on
 claimed work while downloading. The submitter also asks a few nodes to copy it, able to render or not. Of a scene
 that is split, both concern only the common files; `parts.py` and `part_copies.py` handle the rest.
 

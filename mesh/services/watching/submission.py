@@ -244,7 +244,7 @@ class WatchedSubmission:
                 jobs.append(WatchedJob(shot.name, "", WatchState.FAILED, 0, 0, 0, "; ".join(shot.left), ""))
             if job in submission.held:
                 self._held[self._entries[job.spec.ticket]] = (
-                    f"{shot.name} is updated once other frames are written."
+                    f"{shot.name} is updated once other frames are written, and its scene has room."
                 )
         return jobs
 
