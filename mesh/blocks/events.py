@@ -63,6 +63,8 @@ class LocalFailed:
 
     root: Digest
     reason: str
+    is_postponed: bool = False
+    """As in `BlobFailed`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -111,8 +111,12 @@ class Fetcher:
                     self._swarm.forget(root)
             case LocalAnswer():
                 effects += self._looked(event)
-            case LocalFailed(root, reason):
-                effects += self._fail([root], reason)
+            case LocalFailed(root, reason, is_postponed):
+                blob = self._swarm.blobs.get(root)
+                if is_postponed and blob is not None and blob.selection is None:
+                    effects.append(AskLocal(root))  # a client has asked for the whole scene meanwhile
+                else:
+                    effects += self._fail([root], reason, is_postponed=is_postponed)
             case BlockStored(digest, missing):
                 effects += self._stored(digest, missing, now)
             case BlockRejected(digest, sender):
@@ -210,14 +214,19 @@ class Fetcher:
                 self._swarm.add(blob, part)
 
     def _fail(
-        self, roots: Iterable[Digest], reason: str, lacking: tuple[NodeId, ...] = ()
+        self,
+        roots: Iterable[Digest],
+        reason: str,
+        lacking: tuple[NodeId, ...] = (),
+        *,
+        is_postponed: bool = False,
     ) -> Iterator[FetcherEffect]:
         for root in list(roots):
             blob = self._swarm.blobs.get(root)
             if blob is not None:
                 yield from self._pull_through.refuse([self._swarm.wants[digest] for digest in blob.open])
                 if blob.wanted:
-                    yield Notify(BlobFailed(root, reason, lacking))
+                    yield Notify(BlobFailed(root, reason, lacking, is_postponed))
                 self._swarm.forget(root)
 
     def _give_up(self) -> Iterator[FetcherEffect]:

@@ -247,7 +247,7 @@ class NodeParts(ABC):
             earlier=EarlierResults(self.me, self.disk, self.blob_waiters, self.core.scheduler.reuse_advice),
         )
         room, views = self.disk.scene_room, self.core.scheduler.views
-        room.is_needed, room.is_fetching = views.needs_scene, self.core.fetcher.wants
+        room.need_for, room.is_fetching = views.need_for, self.core.fetcher.wants
         room.close_finished = lambda: self.rendering.close_finished(views.open_scenes())
         self.rendering.counts.fixed = self.config.frames_at_once
         traffic = RelayTraffic(self._rate_with_other_sites, lambda: self._transport.flows)

@@ -50,9 +50,10 @@ class Answers:
     def on_blob(self, event: BlobReady | BlobFailed) -> None:
         root, here = event.root, isinstance(event, BlobReady)
         parts = event.parts if isinstance(event, BlobReady) else None
-        if self._components.scenes.on_blob(root, here=here, parts=parts):
+        is_postponed = isinstance(event, BlobFailed) and event.is_postponed
+        if self._components.scenes.on_blob(root, here=here, parts=parts, is_postponed=is_postponed):
             self._components.thief.look_again()
-        for job in self._components.parts.on_blob(root, here=here):
+        for job in self._components.parts.on_blob(root, here=here, is_postponed=is_postponed):
             self._components.scenes.confirm_copies(job)
         lacking = event.lacking if isinstance(event, BlobFailed) else ()
         self._components.availability.on_blob(root, lacking)

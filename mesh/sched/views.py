@@ -18,7 +18,7 @@ from mesh.sched.events import PeerInfo
 from mesh.sched.fairness.blockers import Blockers
 from mesh.sched.fairness.forecast import frames_left
 from mesh.sched.fairness.lending import LiveShare, live_share
-from mesh.sched.fairness.needed_scenes import needed_scenes
+from mesh.sched.fairness.needed_scenes import Need, need_for
 from mesh.sched.frame_ledger import FrameLedger
 from mesh.sched.frame_views import frame_views
 from mesh.sched.graph import JobGraph
@@ -66,8 +66,8 @@ class Views:
         """Those of jobs that have not ended."""
         return {job.scene_root for job in self._core.jobs.values() if not job.ended}
 
-    def needs_scene(self, root: Digest) -> bool:
-        return any(job.scene_root == root for job in needed_scenes(self._core))
+    def need_for(self, scene: Digest) -> Need:
+        return need_for(self._core, scene)
 
     def scene_roots(self) -> set[Digest]:
         """The current trees of all jobs."""

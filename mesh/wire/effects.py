@@ -175,6 +175,8 @@ class BlobFailed:
     reason: str
     lacking: tuple[NodeId, ...] = field(default=(), compare=False)
     """This node, and those that have answered that they lack a block of it. Empty if this node's disk is the cause."""
+    is_postponed: bool = False
+    """These files of a scene are not needed yet, and the disk is too crowded to fetch them ahead."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,7 @@ import pytest
 
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.errors import NoRoomToUnpack
-from mesh.blocks.events import AskLocal, LocalAnswer
+from mesh.blocks.events import AskLocal, LocalAnswer, LocalFailed
 from mesh.blocks.fetcher import Fetcher
 from mesh.blocks.split import FRAMES_FILE, encode_frame_list, is_placeholder, split_scene
 from mesh.blocks.store import BlockStore
@@ -91,6 +91,7 @@ def test_a_caller_that_wants_the_whole_scene_is_not_answered_with_its_common_fil
     fetcher.handle(Fetch(root, (), selection=FileSelection(root, ADA)), 0.0)
     fetcher.handle(Fetch(root, ()), 0.0)
 
+    assert fetcher.handle(LocalFailed(root, "no room", is_postponed=True), 0.0) == [AskLocal(root)]
     (again,) = fetcher.handle(LocalAnswer(root, (), SceneParts(((1, 1),), here=0)), 0.0)
 
     assert (again, again.selection) == (AskLocal(root), None)

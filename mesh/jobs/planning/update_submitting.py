@@ -15,7 +15,8 @@ from mesh.api.convert import to_json
 from mesh.api.errors import RefusedByNode
 from mesh.api.terms import JobTerms
 from mesh.engines.movie_options import frame_name
-from mesh.jobs.files.sending import store_scene
+from mesh.errors import MeshError
+from mesh.jobs.files.sending import is_out_of_space, store_scene
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.jobs.kinds.movie.wish import MovieWish
 from mesh.jobs.planning.movies import planned_source
@@ -27,7 +28,7 @@ from mesh.jobs.spec.options import with_absolute_paths
 from mesh.jobs.submission import pending_request
 from mesh.media.settings import ViewTransform
 from mesh.model.delivery import Destination
-from mesh.model.status import JobState
+from mesh.model.status import ENDED, JobState
 from mesh.model.traits import Picture
 from mesh.scenes.pack import SceneFile
 
@@ -36,7 +37,7 @@ def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate, *, defers: b
     """Cancel the shot's older versions, and have its identical jobs render and write what is missing.
 
     If this update `defers` a part, it takes the place of the one that is waiting, which other shots may wait for.
-    That one also stays if the scene has no room. Raises the errors of `store_scene`.
+    That one also stays if the scene has no room, which raises one of the errors of `is_out_of_space`.
     """
     requests = []
     for older in update.superseded:
@@ -45,8 +46,14 @@ def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate, *, defers: b
                 client.act(older, JobAction.CANCEL)
             elif not defers:
                 requests.append(older)
-    if any(one.frames for one in update.continued) or (requests and job.frames):
-        _store_inputs(client, job, update)
+    continued = [one.job for one in update.continued if one.frames]
+    if continued or (requests and job.frames):
+        try:
+            _store_inputs(client, job, update)
+        except MeshError as error:  # a job that then lacks its scene reports that
+            has_scene = continued and all(one.state not in ENDED and not one.waiting for one in continued)
+            if is_out_of_space(error) and not has_scene:
+                raise
     for older in requests:
         with suppress(RefusedByNode):
             client.act(older, JobAction.CANCEL)

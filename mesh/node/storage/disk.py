@@ -196,7 +196,9 @@ class NodeDisk:
             lacking = found.files if found.missing else ()
             needed = sum(part.size for part in found.missing) if lacking else 0
             if effect.selection and not await self.scene_room.admits_fetch(effect.selection, needed):
-                self._answer(blocks.LocalFailed(effect.root, "the disk has no room for it yet"))
+                self._answer(
+                    blocks.LocalFailed(effect.root, "the disk has no room for it yet", is_postponed=True)
+                )
                 return
             if lacking and effect.selection and await self.volumes.read(effect.selection, lacking):
                 found = await self.survey(effect.root, effect.selection)

@@ -14,6 +14,7 @@ from mesh.model.ids import Digest
 from mesh.model.scene_parts import FileSelection
 from mesh.model.words import size
 from mesh.node.storage.free_space import WALK_SHARE, free_floor
+from mesh.sched.fairness.needed_scenes import Need
 from mesh.sched.storage.room import reserve_of
 
 _MAX_RESERVE_FACTOR = 32
@@ -23,8 +24,7 @@ _MAX_RESERVE_FACTOR = 32
 class SceneRoom:
     def __init__(self, store: BlockStore) -> None:
         self._store = store
-        self.is_needed: Callable[[Digest], bool] = lambda _scene: True
-        """Whether this node is rendering a scene, or has nothing else to render."""
+        self.need_for: Callable[[Digest], Need] = lambda _scene: Need.NOW
         self.is_fetching: Callable[[Digest], bool] = lambda _key: False
         self.close_finished: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint
         """Has idle renderers release the files of finished scenes."""
@@ -47,7 +47,7 @@ class SceneRoom:
         """A scene leaves the reserve to the other jobs, which free their space only by delivering their frames."""
         store = self._store
         used, usage = store.usage().bytes, shutil.disk_usage(store.folder)
-        to_unpack = min(needed + 2 * free_floor(usage.total), _MAX_RESERVE_FACTOR * needed)
+        to_unpack = min(needed + free_floor(usage.total), _MAX_RESERVE_FACTOR * needed)
         reserve = min(reserve_of(used + usage.free), to_unpack)
         if needed + reserve > usage.free:
             evictable = store.evictable()
@@ -63,25 +63,34 @@ class SceneRoom:
             if not needed:
                 self._fetches.pop(files.key, None)
             elif files.key not in self._fetches:
-                if not await self.fits_ahead(needed):
-                    if not self.is_needed(files.scene):
-                        return False
-                    await self.close_finished()
+                if not (await self.fits_ahead(needed) or await self._make_way(files.scene, needed)):
+                    return False
                 self._fetches[files.key] = needed
                 self._taken += needed
             return True
 
-    async def fits_ahead(self, needed: int) -> bool:
-        """Whether files that are not needed yet leave half of the space to the job that is. Raises DiskFault."""
+    async def _make_way(self, scene: Digest, needed: int) -> bool:
+        """Returns whether a scene is fetched although the disk is crowded."""
+        need = self.need_for(scene)
+        if need is Need.NOW:
+            await self.close_finished()
+            return True
+        if need is Need.INSTEAD and not self._fetches:
+            await self.close_finished()
+            return await self.fits_ahead(needed, reserve_of)
+        return False
+
+    async def fits_ahead(self, needed: int, kept: Callable[[int], int] = lambda space: space // 2) -> bool:
+        """Whether files that are not needed yet leave the `kept` part of the space to other jobs. Raises DiskFault."""
         try:
-            return await trio.to_thread.run_sync(self._fits_ahead, needed, sum(self._fetches.values()))
+            return await trio.to_thread.run_sync(self._fits_ahead, needed, sum(self._fetches.values()), kept)
         except OSError:  # `FreeSpaceMonitor` reports it
             return False
 
-    def _fits_ahead(self, needed: int, coming: int) -> bool:
+    def _fits_ahead(self, needed: int, coming: int, kept: Callable[[int], int]) -> bool:
         store, began = self._store, time.monotonic()
         used, free = store.usage().bytes, shutil.disk_usage(store.folder).free
-        reserve = min((used + free) // 2, _MAX_RESERVE_FACTOR * needed)
+        reserve = min(kept(used + free), _MAX_RESERVE_FACTOR * needed)
         if coming + needed + reserve <= free:
             return True
         if began >= self._next_walk:

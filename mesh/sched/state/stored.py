@@ -94,6 +94,8 @@ class Stored:
     durable_on: dict[NodeId, None] = field(default_factory=dict)
     """Other nodes that said they keep manifest and scene; known to the submitter."""
     asked_to_copy: dict[NodeId, None] = field(default_factory=dict)
+    crowded: set[NodeId] = field(default_factory=set)
+    """The nodes that have postponed a copy of the scene, or of a part of it."""
     copies: dict[Digest, Copy] = field(default_factory=dict)
     """Pixels on this node's disk."""
     pinned_bytes: int = 0

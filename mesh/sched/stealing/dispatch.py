@@ -192,7 +192,7 @@ class InputDispatch:
         queues = self._ranking.queues
         chains = [one for one in chains if queues.place(one) < 2 or one.is_in_progress]
         for earlier in filter(self._can_use_more, queues.ahead(job)):
-            taken = set(self._allowed(earlier))
+            taken = set(self._allowed(earlier)).intersection(earlier.facts.scene_holders)
             if not (nodes := [node for node in nodes if node not in taken]):
                 break
         return [node for node in nodes if not any(self._has_work(chain, node) for chain in chains)]

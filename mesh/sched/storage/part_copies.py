@@ -115,6 +115,7 @@ class PartCopies:
         core = self._core
         infos = (core.peers.get(node) for node in core.possible_holders(job))
         able = [one for one in infos if one and one.features & Feature.SCENE_PARTS and not one.full]
+        able = [one for one in able if one.node not in job.stored.crowded] or able
         near = [one for one in able if one.site == core.capacity.site] or able
         nodes = [one.node for one in near if core.can_render(job, one)] or [one.node for one in near]
         return nodes if job.submitter == core.me else [core.me, *nodes]

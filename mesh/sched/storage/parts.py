@@ -17,6 +17,7 @@ from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.stored import SceneState
 from mesh.sched.sync.recorder import Recorder
+from mesh.wire.copies import SceneCopied
 from mesh.wire.effects import Fetch
 from mesh.wire.ledger import Entry, SceneFact
 
@@ -26,6 +27,24 @@ _COPIES_AT_ONCE = 4
 """Safety copies are fetched a few at a time, so that they do not delay the files that a renderer waits for."""
 _MAX_HOLDERS = 16
 _RETRY_SECONDS = 3.0
+_MAX_POSTPONED_SECONDS = 60.0
+
+
+def postpone(core: Core, job: Job, alarm: Alarm) -> None:
+    """The disk has no room for the job's files yet. The submitter asks other nodes for copies, and earlier jobs try again sooner."""
+
+    def place(one: Job) -> tuple[int, int]:
+        return -core.priority(one), one.manifest.submitted_ms
+
+    own = place(job)
+    ahead = sum(
+        place(one) < own
+        for one in (core.jobs if job.replica.is_dormant else core.awake).values()
+        if not one.ended
+    )
+    core.wake((alarm, job.id), core.now + min(_MAX_POSTPONED_SECONDS, _RETRY_SECONDS * (1 + ahead)))
+    if job.submitter in core.peers and (job.stored.scene_askers or job.stored.parts.asked):
+        core.send(job.submitter, SceneCopied(job.id, copied=False))
 
 
 class PartFetcher:
@@ -83,7 +102,7 @@ class PartFetcher:
         if not job.ended:
             self.keep(job)
 
-    def on_blob(self, root: Digest, *, here: bool) -> list[Job]:
+    def on_blob(self, root: Digest, *, here: bool, is_postponed: bool) -> list[Job]:
         """Handle the end of any fetch. Returns the jobs that have gained a part."""
         core, selection = self._core, self._fetches.pop(root, None)
         if selection is None or selection.part is None:
@@ -98,6 +117,11 @@ class PartFetcher:
                 state.scene = replace(state.scene, here=state.scene.here | part)
                 if job.stored.scene is SceneState.HERE:
                     self._recorder.append(job, Entry(scene=SceneFact(held=True, parts=state.announced())))
+            elif is_postponed:
+                state.failed |= part
+                postpone(core, job, Alarm.PARTS)
+                core.touch(job)
+                continue
             else:
                 state.failed |= part
                 self._watch(job)  # only the ledger names the holders other than the submitter

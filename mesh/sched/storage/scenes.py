@@ -25,7 +25,7 @@ from mesh.sched.state.job import Job
 from mesh.sched.state.peers import rendezvous
 from mesh.sched.state.stored import SceneState
 from mesh.sched.storage.part_copies import uncopied_parts
-from mesh.sched.storage.parts import PartFetcher
+from mesh.sched.storage.parts import PartFetcher, postpone
 from mesh.sched.sync.recorder import Recorder
 from mesh.wire.copies import CopyScene, SceneCopied
 from mesh.wire.effects import DropBlob, Fetch, Pin, RenderEnded, Unpin
@@ -169,7 +169,7 @@ class Scenes:
         jobs = self._core.jobs.values()
         return [job for job in jobs if job.stored.scene is SceneState.FETCHING and job.scene_root == root]
 
-    def on_blob(self, root: Digest, here: bool, parts: SceneParts | None = None) -> list[Job]:
+    def on_blob(self, root: Digest, here: bool, parts: SceneParts | None, *, is_postponed: bool) -> list[Job]:
         """Returns the jobs whose scene has just come."""
         core = self._core
         ready = []
@@ -179,8 +179,11 @@ class Scenes:
                 job.stored.scene = SceneState.ABSENT
                 if core.me in job.facts.scene_holders:  # as an earlier life said, whose disk has lost it
                     self._recorder.append(job, Entry(scene=SceneFact(held=False)))
-                self._watch(job)  # only the ledger names the holders other than the submitter
-                core.wake((Alarm.SCENE, job.id), core.now + _AGAIN_SECONDS)
+                if is_postponed:
+                    postpone(core, job, Alarm.SCENE)
+                else:
+                    self._watch(job)  # only the ledger names the holders other than the submitter
+                    core.wake((Alarm.SCENE, job.id), core.now + _AGAIN_SECONDS)
                 continue
             self.have(job, parts, transfer=min(core.now - job.stored.fetch_began, MAX_SECONDS))
             self._parts.keep(job)
@@ -238,7 +241,7 @@ class Scenes:
         waiting = [
             node
             for node in job.stored.asked_to_copy
-            if node in core.peers and node not in job.stored.durable_on
+            if node in core.peers and node not in job.stored.durable_on and node not in job.stored.crowded
         ]
         able = [node for node in core.other_able(job) if not core.peers.is_pooled(node)]
         fresh = [node for node in able or peers if node not in job.stored.asked_to_copy]
@@ -282,7 +285,9 @@ class Scenes:
         return peer is not None and bool(peer.features & Feature.SCENE_PARTS)
 
     def on_copied(self, job: Job, sender: NodeId, copied: bool) -> None:
-        if copied and not self._core.peers.is_pooled(sender):
+        if not copied:
+            job.stored.crowded.add(sender)
+        elif not self._core.peers.is_pooled(sender):
             job.stored.durable_on[sender] = None
         self.make_durable(job)
 

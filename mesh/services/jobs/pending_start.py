@@ -19,7 +19,7 @@ from mesh.api.bodies.uploads import UploadPurpose
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
 from mesh.errors import MeshError
-from mesh.jobs.files.sending import StoredScene
+from mesh.jobs.files.sending import StoredScene, is_out_of_space
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.ids import JobId, short
@@ -97,6 +97,7 @@ class PendingStarter:
         self._store, self._host, self._pauses = store, host, pauses
         self._readers = trio.CapacityLimiter(_MAX_READERS)
         self._updaters = trio.CapacityLimiter(_MAX_UPDATERS)
+        self._awaiting_room, self._started = trio.Lock(), trio.Event()
         self._finished: set[str] = set()
         """The awaited jobs that have written their frames, and may be deleted without harm."""
 
@@ -118,7 +119,7 @@ class PendingStarter:
             task_status.started()
             task_status = trio.TASK_STATUS_IGNORED
         while True:
-            pause = self._pauses.look
+            pause, lacks_room = self._pauses.look, False
             try:
                 lacking = await self._look(job, arrival)
                 reason = f"it starts when {lacking}" if lacking else ""
@@ -143,7 +144,11 @@ class PendingStarter:
                 pause = self._pauses.again
             except (MeshError, OSError) as error:
                 reason = f"it cannot start yet: {str(error).rstrip('.')}"
-                pause = self._pauses.again
+                pause, lacks_room = (
+                    self._pauses.again,
+                    isinstance(error, MeshError) and is_out_of_space(error),
+                )
+                reason += ". It also starts once other jobs have freed enough" * lacks_room
             except Exception as error:  # whatever a file of this scene makes of us, other jobs go on
                 logger.exception("%s cannot start", wish.name)
                 reason = f"it cannot start: {type(error).__name__}: {error}"
@@ -151,9 +156,20 @@ class PendingStarter:
             task_status.started()
             task_status = trio.TASK_STATUS_IGNORED
             if not self._store.waits(job):
+                self._started.set()
+                self._started = trio.Event()
                 return
             self._store.explain(job, reason)
-            await trio.sleep(pause)
+            if lacks_room:
+                await self._wait_for_room()
+            else:
+                await trio.sleep(pause)
+
+    async def _wait_for_room(self) -> None:
+        """Each attempt scans its scene, so the requests take turns. If one has started, the next tries at once."""
+        async with self._awaiting_room:
+            with trio.move_on_after(self._pauses.again):
+                await self._started.wait()
 
     async def _look(self, job: JobId, arrival: Arrival) -> str:
         """Begins where all files are there; else, what is lacking. Raises what is wrong with them."""
