@@ -1,7 +1,7 @@
 """What a node fetches before a job exists, and when it stops."""
 
 from types import SimpleNamespace
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 import trio
@@ -25,11 +25,12 @@ def play(monkeypatch):
         await trio.lowlevel.checkpoint()
         return function(*arguments)
 
-    async def main(steps, sender):
+    async def main(steps, sender, fits):
         fed, store = [], Mock()
         waiters = BlobWaiters(fed.append)
         async with trio.open_nursery() as nursery:
             disk = SimpleNamespace(start=nursery.start_soon, store=store, room=lambda: ROOM)
+            disk.scene_room = Mock(fits_ahead=AsyncMock(return_value=fits))
             fetcher = EarlyFetcher(disk, waiters, lambda node: node == ADA)
             for step in steps:
                 if isinstance(step, float):
@@ -44,7 +45,9 @@ def play(monkeypatch):
             return *roots, store.hold.call_count - store.release.call_count
 
     monkeypatch.setattr(early_transfer.trio.to_thread, "run_sync", in_place)
-    return lambda *steps, sender=ADA: trio.run(main, steps, sender, clock=MockClock(autojump_threshold=0))
+    return lambda *steps, sender=ADA, fits=True: trio.run(
+        main, steps, sender, fits, clock=MockClock(autojump_threshold=0)
+    )
 
 
 def test_a_few_batches_are_fetched_at_a_time(play) -> None:
@@ -67,6 +70,10 @@ def test_nothing_is_fetched_for_a_member_that_may_not_submit(play) -> None:
 
 def test_a_scene_that_would_displace_most_of_the_cache_waits_for_its_job(play) -> None:
     assert play(FilesStored(7, 0, ROOM // 2 + 1, ()), SILENT_SECONDS) == ([], [], 0)
+
+
+def test_nothing_is_fetched_onto_a_crowded_disk(play) -> None:
+    assert play(*FIVE, SILENT_SECONDS, fits=False) == ([], [], 0)
 
 
 def test_the_number_of_uploads_is_limited(play) -> None:
