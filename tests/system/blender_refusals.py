@@ -180,6 +180,7 @@ def read(scene):
     cube().modifiers.new("Cut", "BOOLEAN").object = cutter
     cube(collection=(cutters := excluded()))
     displaced(cutters.objects[0], picture("cutters"))
+    cube(material(picture("hidden_cutter")), cutters, hidden=True)
     cut = cube().modifiers.new("Cut", "BOOLEAN")
     cut.operand_type, cut.collection = "COLLECTION", cutters
     scene.background_set = bpy.data.scenes.new("Set")

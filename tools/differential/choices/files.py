@@ -61,8 +61,9 @@ def missing_in_asset(shot: Shot) -> None:
     _backdrop(shot)
 
 
-@choice(Slot.FILES, avoids="code composited_plate")
+@choice(Slot.FILES, avoids="code composited_plate scene_strip")
 def missing_in_later_frames(shot: Shot) -> None:
+    """A strip can show any frame of its scene, so the manual requires the files of all of them."""
     key(_backdrop(shot), "hide_render", {1: True, 3: False, 4: True})
 
 

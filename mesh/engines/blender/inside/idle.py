@@ -16,17 +16,21 @@ from .pieces import scenes_of
 
 def turn_off_idle(scene: Any, frames: Sequence[int]) -> None:
     """Nothing is turned off if the scene may be evaluated at other times than its frames."""
-    render, strips = scene.render, all_strips(scene)
+    scenes = scenes_of(scene)
+    if not any(map(_changes_time, scenes)):
+        _hide_objects(scenes, frames)
+        _mute_strips(all_strips(scene), min(frames), max(frames))
+
+
+def _changes_time(scene: Any) -> bool:
+    render = scene.render
     is_remapped = render.frame_map_old != render.frame_map_new or is_animated(render, "use_motion_blur")
-    if is_remapped or len(scenes_of(scene)) > 1 or any(one.type in ("SPEED", "SCENE") for one in strips):
-        return
-    _hide_objects(scene, frames)
-    _mute_strips(strips, min(frames), max(frames))
+    return is_remapped or any(strip.type in ("SPEED", "SCENE") for strip in all_strips(scene))
 
 
-def _hide_objects(scene: Any, frames: Sequence[int]) -> None:
-    """The graph has every object whose visibility is keyed."""
-    settings = (scene.render, scene.eevee)
+def _hide_objects(scenes: Sequence[Any], frames: Sequence[int]) -> None:
+    """The graph has every object whose visibility is keyed, even in a disabled collection. So the keys become one value."""
+    settings = (one for scene in scenes for one in (scene.render, scene.eevee))
     shutters = (one.motion_blur_shutter for one in settings if getattr(one, "use_motion_blur", False))
     reach = 2 * math.ceil(max(shutters, default=0))
     times = [half / 2 for half in range(-reach, reach + 1)]
@@ -36,15 +40,30 @@ def _hide_objects(scene: Any, frames: Sequence[int]) -> None:
             "FACES",
         )  # even while it is hidden
         curve = None if is_instanced else _visibility_keys(thing)
-        if curve and all(curve.evaluate(frame + time) >= 1 for frame in frames for time in times):
+        if curve:
+            is_hidden = all(curve.evaluate(frame + time) >= 1 for frame in frames for time in times)
             with suppress(AttributeError, RuntimeError):  # what stays counts as read
-                thing.hide_render, curve.data_path = True, ""
+                if original := _original_with_same_action(thing):
+                    original.hide_render = False
+                thing.hide_render, curve.data_path = is_hidden, ""
+
+
+def _original_with_same_action(thing: Any) -> Any:
+    """A library override shares the action of the linked object, unless it has been given another action or slot."""
+    original = thing.override_library and thing.override_library.reference
+    theirs, own = original and original.animation_data, thing.animation_data
+    is_same = theirs and all(
+        getattr(theirs, key, None) == getattr(own, key, None) for key in ("action", "action_slot")
+    )
+    return original if is_same else None
 
 
 def _visibility_keys(thing: Any) -> Any:
     """Return the F-curve that alone decides whether an object is rendered, if there is one."""
     data = thing.animation_data
-    if not (data and data.action) or data.nla_tracks or data.action.users - data.action.use_fake_user > 1:
+    if not (data and data.action) or data.nla_tracks:
+        return None
+    if data.action.users - data.action.use_fake_user - bool(_original_with_same_action(thing)) > 1:
         return None
     found = [curve for curve in curves(thing) if curve.data_path == "hide_render"]
     is_plain = data.action_influence == 1 and data.action_blend_type == "REPLACE"

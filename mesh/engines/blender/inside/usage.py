@@ -102,7 +102,10 @@ class RenderUsage:
                 present |= evaluated_in(scene, objects - present)
             except RuntimeError:
                 return self._possible
-        return self._read_by(present)
+        # The graph has all of an instanced collection, but only nodes, particles and the like can show its hidden objects.
+        users = (block for block in self._possible if not _only_lists(block))
+        used = reachable([one for user in users for one in self._references.get(user, ())], self._references)
+        return self._read_by(thing for thing in present if thing in used or not _is_hidden_prop(thing))
 
     def _read_by(self, objects: Iterable[Any]) -> set[Any]:
         """Scenes and collections list all their objects, so only a camera counts for being listed: strips and markers choose one."""
@@ -113,6 +116,21 @@ class RenderUsage:
             for user, blocks in self._references.items()
         }
         return reachable([self._scene, *objects], edges)
+
+
+def _only_lists(block: Any) -> bool:
+    if isinstance(block, bpy.types.Object):
+        return bool(block.type == "EMPTY" and not block.modifiers)
+    return isinstance(block, (bpy.types.Scene, bpy.types.Collection))
+
+
+def _is_hidden_prop(thing: Any) -> bool:
+    """Whether it is a mesh that is never rendered, and takes no part in physics or instancing."""
+    if not (isinstance(thing, bpy.types.Object) and thing.type == "MESH" and thing.hide_render):
+        return False
+    has_physics = thing.modifiers or thing.rigid_body or (thing.field and thing.field.type != "NONE")
+    instances = any(one and one.instance_type != "NONE" for one in (thing, thing.parent))
+    return not (has_physics or instances or is_animated(thing, "hide_render"))
 
 
 def _is_untextured(scene: Any) -> bool:
