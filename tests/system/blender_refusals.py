@@ -183,6 +183,9 @@ def read(scene):
     cube(material(picture("hidden_cutter")), cutters, hidden=True)
     cut = cube().modifiers.new("Cut", "BOOLEAN")
     cut.operand_type, cut.collection = "COLLECTION", cutters
+    cube(material(picture("glyph")), group, hidden=True).name = "font_T"
+    bpy.ops.object.text_add()
+    bpy.context.object.data.family, bpy.context.object.instance_type = "font_", "VERTS"
     scene.background_set = bpy.data.scenes.new("Set")
     cube(material(picture("set")), scene.background_set.collection)
     cube(material(picture("later_layer")), excluded())

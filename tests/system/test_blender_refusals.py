@@ -77,7 +77,7 @@ def test_what_no_render_reads_gets_one_note(scene, version):
 def test_a_file_that_any_frame_can_read_is_required(scene, version):
     assert missing(planned(blender_or_skip(version), scene("read", version), frames=(1, 2))) == {
         *("also_a_reference", "keyed", "driven", "instanced", "cutter", "cutters", "set"),
-        *("later_layer", "override", "aov", "library", "plate", "smoke_0001", "hidden_cutter"),
+        *("later_layer", "override", "aov", "library", "plate", "smoke_0001", "hidden_cutter", "glyph"),
     }
 
 

@@ -94,6 +94,11 @@ def references(counts: Callable[[Any, Any], bool] = lambda _user, _block: True) 
         for user in users:
             if counts(user, block):
                 found.setdefault(user, []).append(block)
+    for text in bpy.data.curves:  # an object font finds its glyphs by their names
+        if family := getattr(text, "family", ""):
+            found.setdefault(text, []).extend(
+                thing for thing in bpy.data.objects if thing.name.startswith(family)
+            )
     return found
 
 
