@@ -37,7 +37,7 @@ def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate, *, defers: b
     """Cancel the shot's older versions, and have its identical jobs render and write what is missing.
 
     If this update `defers` a part, it takes the place of the one that is waiting, which other shots may wait for.
-    That one also stays if the scene has no room, which raises one of the errors of `is_out_of_space`.
+    That one also stays if the scene cannot be stored, which raises the errors of `store_scene`.
     """
     requests = []
     for older in update.superseded:
@@ -51,8 +51,8 @@ def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate, *, defers: b
         try:
             _store_inputs(client, job, update)
         except MeshError as error:  # a job that then lacks its scene reports that
-            has_scene = continued and all(one.state not in ENDED and not one.waiting for one in continued)
-            if is_out_of_space(error) and not has_scene:
+            has_scene = all(one.state not in ENDED and not one.waiting for one in continued)
+            if not continued or (is_out_of_space(error) and not has_scene):
                 raise
     for older in requests:
         with suppress(RefusedByNode):

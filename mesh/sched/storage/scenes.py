@@ -289,6 +289,7 @@ class Scenes:
             job.stored.crowded.add(sender)
         elif not self._core.peers.is_pooled(sender):
             job.stored.durable_on[sender] = None
+            job.stored.crowded.discard(sender)
         self.make_durable(job)
 
     def on_request_failed(self, job: Job, to: NodeId) -> None:
