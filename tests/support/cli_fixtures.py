@@ -39,7 +39,8 @@ def service() -> FakeService:
 
 
 @pytest.fixture
-def node(service: FakeService, home: Paths) -> Iterator[FakeService]:
+def node(service: FakeService, home: Paths, monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeService]:
+    monkeypatch.setattr("mesh.jobs.files.sending._CROWDED_BYTES", 0)  # the fake reads no files
     with serving(service, home):
         yield service
 
