@@ -43,6 +43,7 @@ SAMPLE = {
         "image_sequence linked every_second_frame reused two_nodes",
         "volume_sequence appears_in_renders every_second_frame other_size",
         "mesh_cache missing_in_later_frames overridden",
+        "driver missing_in_later_frames past_the_end",
         "driver missing_in_later_frames instanced past_the_end",
         "missing_in_later_frames composited_scene past_the_end",
         "missing_in_later_frames overridden past_the_end",

@@ -64,9 +64,7 @@ def _check(function: Check) -> Check:
 @_check
 def jobs_keep_their_controls_builds_and_relations(farm: OpenedFarm) -> None:
     then = {
-        job["job"]: {key: job[key] for key in _LASTING}
-        for job in farm.facts["jobs"]
-        if job["name"] not in ("late", "graded")
+        job["job"]: {key: job[key] for key in _LASTING} for job in farm.facts["jobs"] if job["name"] != "late"
     }
     now = {job["job"]: job for job in farm.ask("jobs")}
 
