@@ -10,7 +10,7 @@ from mesh.model.features import SUPPORTED
 from mesh.model.ids import Boot, Digest, NodeId
 from mesh.model.policy import JobPolicy
 from mesh.model.scene_parts import SceneParts
-from mesh.sched.events import PeerInfo, PeerUp, SubmitJob
+from mesh.sched.events import ActOnJob, PeerInfo, PeerUp, SubmitJob
 from mesh.sched.fairness.needed_scenes import Need
 from mesh.wire.copies import CopyParts, CopyScene, SceneCopied
 from mesh.wire.effects import BlobFailed, BlobReady, Fetch
@@ -41,7 +41,7 @@ def needs(bench):
 
 
 @pytest.mark.parametrize(("priority", "last"), [(0, Need.LATER), (1, Need.INSTEAD)])
-def test_other_scenes_can_wait_only_while_the_node_has_work_that_is_as_urgent(priority, last):
+def test_other_scenes_can_wait_only_while_the_node_has_work_that_goes_first(priority, last):
     bench = worker(priority)
     assert needs(bench).index(Need.NOW) == 2 * priority
 
@@ -50,7 +50,13 @@ def test_other_scenes_can_wait_only_while_the_node_has_work_that_is_as_urgent(pr
 
     bench.hear(A, WorkReturned(job_id(SECOND), (0, 2)))
     bench.wait(2.0)
-    assert needs(bench) == [Need.LATER, Need.NOW, last]
+    assert needs(bench) == [Need.INSTEAD, Need.NOW, last]
+
+
+def test_the_scene_of_a_job_that_is_moved_to_the_front_is_needed_first():
+    bench = worker()
+    bench.tell(ActOnJob(job_id(THIRD), EditName.FIRST))
+    assert needs(bench) == [Need.INSTEAD, Need.INSTEAD, Need.NOW]
 
 
 def test_postponed_scenes_are_reported_and_tried_again_in_their_order():

@@ -8,6 +8,7 @@ from itertools import groupby
 import pytest
 
 from mesh.model.controls import JobControls, QueueStatus
+from mesh.model.ids import Digest
 from mesh.model.inputs import Inputs
 from mesh.model.lineage import STATE_BYTES
 from mesh.model.policy import JobPolicy
@@ -208,6 +209,16 @@ def test_a_shot_that_reads_a_bake_gets_the_nodes_of_the_jobs_behind_it():
     night.edit("a", EditName.PAUSED, number=0)
     night.wait(30)
     assert night.frames()[-12:] == "a" * 12
+
+
+def test_a_node_without_room_for_the_first_scene_renders_a_later_shot_that_reads_a_bake():
+    night = Night(2)
+    large = Digest(b"a" * 32)
+    night.farm.world.postpones = lambda _host, root: root == large
+    night.submit("a", 100, request="r", scene_root=large)
+    night.submit_with_bake("b", 3, request="r")
+    night.wait(60)
+    assert night.frames(1) == "BBBbbb"
 
 
 def test_a_shot_whose_bake_is_broken_holds_up_no_other_while_its_submitter_is_off():

@@ -80,6 +80,8 @@ class FarmWorld:
     """Seconds that all hosts have spent on opening scenes."""
     lies: Callable[[int, Unit], bool] = lambda _host, _unit: False
     """Whether a host makes false pixels of a unit."""
+    postpones: Callable[[int, Digest], bool] = lambda _host, _root: False
+    """Whether a host has no room for a scene yet."""
     last_step_seconds: float = 0.5
     """Where frames have one."""
     steps: int = 10
@@ -198,6 +200,8 @@ class FarmWorld:
             elif not any(self.disk(other).serves(effect.root) for other in asked):
                 lacking = tuple(other.place.node for other in (host, *asked))
                 simulation.deliver(host, BlobFailed(effect.root, "nobody has it", lacking))
+            elif self.postpones(host.place.index, effect.root):
+                simulation.deliver(host, BlobFailed(effect.root, "no room yet", is_postponed=True))
             elif self._store(disk, effect.root):
                 simulation.deliver(host, BlobReady(effect.root, self.parts(host, effect.root)))
             else:

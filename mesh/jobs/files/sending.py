@@ -21,7 +21,7 @@ from mesh.model.transfer import STORING, TransferStatus
 from mesh.scenes.pack import SceneFile as LocalFile
 
 MAX_SENT_FILES, MAX_SENT_BYTES = 32, 32_000_000
-"""A scene within both limits is sent file by file. That is fast enough, and release 03456bd can read how it is stored."""
+"""A scene within both limits is sent file by file. That is fast enough."""
 _CROWDED_BYTES = 2_000_000_000
 """With more free space than this, such a scene always has room."""
 REPORT_SECONDS = 0.5

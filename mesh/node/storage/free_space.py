@@ -34,7 +34,7 @@ _PLENTY = 16 << 30
 """With this much free, it does not matter how much of the cache could be evicted."""
 _RECENT_SECONDS = 300.0
 """The limit alone evicts nothing that was used this recently, unless it has expired. It may belong to an upload or a fetch."""
-WALK_SHARE = 20
+_WALK_SHARE = 20
 """Finding that out reads the whole index, so it may take only this fraction of the time."""
 
 
@@ -99,8 +99,7 @@ class FreeSpaceMonitor:
                 freed += store.give_back(used - freed - store.capacity, self._old_use)
             free += freed
             room = free + (store.evictable() if free < _PLENTY else 0)
-            pause = min(WALK_SHARE * (time.monotonic() - began), _RECENT_SECONDS)  # the disk may have hung
-            self._walked, self._next_walk = state, began + pause
+            self._walked, self._next_walk = state, next_walk(began)
             return max(0, room)
         return None
 
@@ -155,6 +154,11 @@ class FreeSpaceMonitor:
             if refusal is not None:
                 return fault(folder, refusal)
         return None
+
+
+def next_walk(began: float) -> float:
+    """When the index may be read again, after a walk that has just ended."""
+    return began + min(_WALK_SHARE * (time.monotonic() - began), _RECENT_SECONDS)  # the disk may have hung
 
 
 def free_floor(total: int) -> int:

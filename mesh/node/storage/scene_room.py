@@ -13,7 +13,7 @@ from mesh.blocks.store import BlockStore
 from mesh.model.ids import Digest
 from mesh.model.scene_parts import FileSelection
 from mesh.model.words import size
-from mesh.node.storage.free_space import WALK_SHARE, free_floor
+from mesh.node.storage.free_space import free_floor, next_walk
 from mesh.sched.fairness.needed_scenes import Need
 from mesh.sched.storage.room import reserve_of
 
@@ -95,5 +95,5 @@ class SceneRoom:
             return True
         if began >= self._next_walk:
             self._taken = used - store.evictable() + coming
-            self._next_walk = began + WALK_SHARE * (time.monotonic() - began)
+            self._next_walk = next_walk(began)
         return self._taken + needed + min(reserve, self._taken) <= used + free

@@ -15,7 +15,7 @@ class Need(Enum):
     NOW = auto()
     """Its job has work here, or is the one that can start soonest."""
     INSTEAD = auto()
-    """That other job leaves this node idle, or has a lower priority."""
+    """That other job leaves this node idle, or should come after this one."""
     LATER = auto()
 
 
@@ -24,27 +24,19 @@ def need_for(core: Core, scene: Digest) -> Need:
     own = [job for job in jobs if job.scene_root == scene]
     if not own:
         return Need.LATER
-    if any(job.work.runs or job.work.owned or job.work.last_steps or not _is_shot(job) for job in own):
+    if any(job.work.runs or job.work.owned or job.work.last_steps or not job.is_shot for job in own):
         return Need.NOW
     first = min(
-        filter(_is_shot, jobs),
-        key=lambda job: (
-            job.stored.scene is not SceneState.HERE,
-            -core.priority(job),
-            job.manifest.submitted_ms,
-        ),
+        (job for job in jobs if job.is_shot),
+        key=lambda job: (job.stored.scene is not SceneState.HERE, core.start_order(job)),
     )
     if first.scene_root == scene:
         return Need.NOW
     is_idle = not any(job.work.runs for job in jobs)
-    return Need.INSTEAD if is_idle or max(map(core.priority, own)) > core.priority(first) else Need.LATER
+    goes_before = min(map(core.start_order, own)) < core.start_order(first)
+    return Need.INSTEAD if is_idle or goes_before else Need.LATER
 
 
 def _can_run(core: Core, job: Job) -> bool:
     is_held_back = job.ended or job.paused or waits_for(core, job)
     return not is_held_back and bool(job.open_work()) and core.i_can_render(job)
-
-
-def _is_shot(job: Job) -> bool:
-    """A movie or a package waits for its shot, so it must not take that one's place."""
-    return job.manifest.inputs is None or job.manifest.inputs.dedicated

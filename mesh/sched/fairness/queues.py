@@ -27,7 +27,7 @@ class Queues:
             key = user_of(job.manifest), core.priority(job), core.category(job)
             groups.setdefault(key, []).append(job)
             if inputs := job.manifest.inputs:
-                self._needed[inputs.job] = min(own := _own_order(job), self._needed.get(inputs.job, own))
+                self._needed[inputs.job] = min(own := job.queue_order, self._needed.get(inputs.job, own))
         for group in groups.values():
             if any(job.edits.get(EditName.QUEUE) for job in group):
                 group.sort(key=self._order)
@@ -35,7 +35,7 @@ class Queues:
                 self._gather(group)
 
     def _order(self, job: Job) -> tuple[tuple[int, int], bool, JobId]:
-        own = _own_order(job)
+        own = job.queue_order
         return min(own, self._needed.get(job.id, own)), job.layout.has_inputs, job.id
 
     def _link(self, jobs: list[Job]) -> None:
@@ -113,11 +113,6 @@ class Queues:
                 ahead = (one for one in self.ahead(job, seen) if one.id in ranks)
                 ordered += (*sorted(ahead, key=lambda one: (self.place(one), ranks[one.id])), job)
         return ordered
-
-
-def _own_order(job: Job) -> tuple[int, int]:
-    moved = job.edits.get(EditName.FIRST)
-    return -moved.counter if moved else 0, job.manifest.submitted_ms
 
 
 def _has_overtaken(job: Job, other: Job) -> bool:

@@ -49,7 +49,7 @@ def is_readable(core: Core, job_id: JobId) -> bool:
 
 def queueable(core: Core, jobs: Iterable[Job]) -> list[Job]:
     """Those that can run now. A user waits for scout frames, and movies and packages follow their shots."""
-    shots = (job for job in jobs if job.manifest.inputs is None or job.manifest.inputs.dedicated)
+    shots = (job for job in jobs if job.is_shot)
     return [
         job
         for job in shots

@@ -301,6 +301,10 @@ class Core:
     def priority(self, job: Job) -> int:
         return max(1, job.edits.number(EditName.PRIORITY, job.policy.priority))
 
+    def start_order(self, job: Job) -> tuple[int, int, int]:
+        """Sorts by priority, and then as in a queue."""
+        return -self.priority(job), *job.queue_order
+
     def category(self, job: Job) -> str:
         edit = job.edits.get(EditName.CATEGORY)
         return job.policy.category if edit is None or not edit.words else edit.words[0]

@@ -90,6 +90,17 @@ class Job:
         return self.manifest if root == self.manifest.scene_root else replace(self.manifest, scene_root=root)
 
     @property
+    def is_shot(self) -> bool:
+        """False for a movie or a package, which follows its shot and takes no place in a queue."""
+        return self.manifest.inputs is None or self.manifest.inputs.dedicated
+
+    @property
+    def queue_order(self) -> tuple[int, int]:
+        """Sorts the job that was last moved to the front first, and then the oldest."""
+        moved = self.edits.get(EditName.FIRST)
+        return -moved.counter if moved else 0, self.manifest.submitted_ms
+
+    @property
     def has_added_files(self) -> bool:
         return self.edits.number(EditName.SCENE) == 1
 

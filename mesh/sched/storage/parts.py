@@ -32,13 +32,9 @@ _MAX_POSTPONED_SECONDS = 60.0
 
 def postpone(core: Core, job: Job, alarm: Alarm) -> None:
     """The disk has no room for the job's files yet. The submitter asks other nodes for copies, and earlier jobs try again sooner."""
-
-    def place(one: Job) -> tuple[int, int]:
-        return -core.priority(one), one.manifest.submitted_ms
-
-    own = place(job)
+    own = core.start_order(job)
     ahead = sum(
-        place(one) < own
+        core.start_order(one) < own
         for one in (core.jobs if job.replica.is_dormant else core.awake).values()
         if not one.ended
     )
