@@ -18,6 +18,7 @@ from mesh.wire.jobs import Edit, EditName, JobOffer
 from mesh.wire.stealing import WorkReturned
 from tests.support.sched_bench import ME, A, B, Bench, sent
 from tools.sim.farm import job_id, manifest
+from tools.sim.scenarios import play
 
 SHOTS = FIRST, SECOND, THIRD = [
     replace(manifest(frames=2, buckets=1), scene_root=Digest(bytes([number]) * 32), submitted_ms=number)
@@ -57,6 +58,10 @@ def test_the_scene_of_a_job_that_is_moved_to_the_front_is_needed_first():
     bench = worker()
     bench.tell(ActOnJob(job_id(THIRD), EditName.FIRST))
     assert needs(bench) == [Need.INSTEAD, Need.INSTEAD, Need.NOW]
+
+
+def test_a_restarted_keeper_does_not_fetch_the_scenes_of_all_jobs_whose_frames_it_owns():
+    assert play("farm-crowded", 12, check_every=0)["scenes"] == 1
 
 
 def test_postponed_scenes_are_reported_and_tried_again_in_their_order():

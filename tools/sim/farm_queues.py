@@ -10,6 +10,7 @@ from mesh.model.features import SUPPORTED, Feature
 from mesh.model.ids import JobId
 from mesh.model.manifest import Manifest
 from mesh.sched.events import ActOnJob
+from mesh.sched.fairness.needed_scenes import Need
 from mesh.wire.jobs import EditName
 from tools.sim.farm import Farm, begin, farm, manifest
 from tools.sim.farm_shares import Figures, measured_shares
@@ -94,8 +95,35 @@ def turns(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     return {"loading": loading}
 
 
+def crowded(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
+    """Workers without room to fetch ahead still share a queue, and no scenes pile up, while shots are moved and workers restart."""
+    made, manifests = night_farm(seed, nodes, log, check_every, load=0.4), shots(8, 3 * nodes)
+    scenes = [of.scene_root for of in manifests]
+    made.world.postpones = lambda host, root: (
+        root in scenes and made.scheduler(host).views.need_for(root) is not Need.NOW
+    )
+    begin(made)
+    jobs, most = submit_queue(made, manifests), 0
+    while unfinished := {
+        scene for job, scene in zip(jobs, scenes, strict=True) if (0, job) not in made.finished
+    }:
+        assert made.simulation.now < 300.0, f"{len(unfinished)} shots have not ended"
+        most = max(most, *(len(unfinished & made.world.disk(host).blobs.keys()) for host in made.hosts[1:]))
+        if (chance := made.rng.random()) < 0.03:
+            made.simulation.deliver(made.hosts[0], ActOnJob(made.rng.choice(jobs), EditName.FIRST))
+        elif chance < 0.05:
+            made.kill(worker := made.rng.randrange(1, nodes))
+            made.boot(worker)
+        made.simulation.run(made.simulation.now + 1.0)
+    share = sum(host > 0 for _, host, _ in made.world.started) / len(made.world.started)
+    assert most <= 2, f"a worker had the scenes of {most} unfinished shots"
+    assert share >= 0.3, f"the workers started {share:.0%} of the frames"
+    return {"seconds": made.simulation.now, "scenes": most, "workers_share": share}
+
+
 STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] = {
     "farm-queue": (5, queue),
+    "farm-crowded": (3, crowded),
     "farm-turns": (2, turns),
 }
 """By name: the number of nodes by default, and the story."""

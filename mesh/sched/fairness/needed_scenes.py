@@ -24,7 +24,7 @@ def need_for(core: Core, scene: Digest) -> Need:
     own = [job for job in jobs if job.scene_root == scene]
     if not own:
         return Need.LATER
-    if any(job.work.runs or job.work.owned or job.work.last_steps or not job.is_shot for job in own):
+    if any(_has_work_here(job) or not job.is_shot for job in own):
         return Need.NOW
     first = min(
         (job for job in jobs if job.is_shot),
@@ -35,6 +35,12 @@ def need_for(core: Core, scene: Digest) -> Need:
     is_idle = not any(job.work.runs for job in jobs)
     goes_before = min(map(core.start_order, own)) < core.start_order(first)
     return Need.INSTEAD if is_idle or goes_before else Need.LATER
+
+
+def _has_work_here(job: Job) -> bool:
+    """After a restart, a keeper owns frames of many waiting jobs. Other nodes can steal those."""
+    work = job.work
+    return bool(work.runs or work.last_steps or (work.owned and job.stored.scene is SceneState.HERE))
 
 
 def _can_run(core: Core, job: Job) -> bool:
