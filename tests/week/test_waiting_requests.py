@@ -98,8 +98,8 @@ def test_a_shot_without_room_waits_for_it_unless_it_is_alone(film, monkeypatch, 
         full.setattr(sending, "_send", send_if_room)
         full.setattr(sending, "_have_read", lambda *_: None)
         assert submit(film, [large], "--update", "--deliver")[0] == 1
-        for _ in range(2):
-            code, output = submit(film, shots, "--update", "--deliver", "--json")
+        for names in (shots, shots, [large]):
+            code, output = submit(film, names, "--update", "--deliver", "--json")
             assert (code, shot_reports(output)[large]["reason"]) == (0, "waits for disk space")
             waiting.add(shot_reports(output)[large]["deferred"])
     assert len(waiting) == 1, "another command may be following the first request"
@@ -111,6 +111,22 @@ def test_a_shot_without_room_waits_for_it_unless_it_is_alone(film, monkeypatch, 
         return {shot["reason"] for shot in plan["shots"]}
 
     until(film, lambda: reasons() == {"up to date"})
+
+
+def test_a_repeated_update_that_fails_leaves_the_shots_that_were_waiting(film, monkeypatch):
+    shots, kinds = ["hall", "yard", "comp"], {"hall.txt": "NoRoomToStore", "yard.txt": "NoRoomToStore"}
+
+    def refuse(_client, files, *_callbacks):
+        raise from_node("It was not stored.", max(kinds.get(file.local.name, "") for file in files), 1)
+
+    with monkeypatch.context() as full:
+        full.setattr(sending, "_send", refuse)
+        full.setattr(sending, "_have_read", lambda *_: None)
+        waiting = shot_reports(submit(film, shots, "--update", "--deliver", "--json")[1])
+        kinds["yard.txt"] = "FileChanged"
+        assert submit(film, shots, "--update", "--deliver")[0] == 1
+
+    assert {outcome(film, waiting[name]["deferred"]).action for name in shots} == {UpdateAction.SUBMIT}
 
 
 def test_a_repeated_update_keeps_the_version_folder_of_a_waiting_shot(film):
