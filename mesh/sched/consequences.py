@@ -15,6 +15,7 @@ from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.storage.availability import Availability
 from mesh.sched.storage.copies import Copies
+from mesh.sched.storage.postponed import retry_first
 from mesh.sched.trust.audits import Audits
 from mesh.sched.trust.blocked import reconsider_blocked
 from mesh.wire.effects import Fetch, Pin
@@ -91,6 +92,7 @@ class Consequences:
     def edited(self, job: Job, *, retry: bool) -> None:
         """People, or nodes for them, have written registers of the job; `retry`: they want that now."""
         reconsider_blocked(self._core, job)
+        retry_first(self._core, (job,))
         if retry:
             self._availability.insist(job)
         if job.stored.absence is not None or job.end.unix_ms is not None:  # other frames may be delivered now

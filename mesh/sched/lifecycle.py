@@ -24,6 +24,7 @@ from mesh.sched.state.end import TRANSITIONS, EndState, JobCondition
 from mesh.sched.state.job import Job
 from mesh.sched.storage.availability import Availability
 from mesh.sched.storage.copies import Copies
+from mesh.sched.storage.postponed import retry_first
 from mesh.sched.sync.dissemination import Dissemination
 from mesh.sched.sync.replication import Replication
 from mesh.sched.sync.tombstones import tombstone_of
@@ -105,6 +106,7 @@ class Lifecycle:
         core = self._core
         job.trade.over()
         if job.end.unix_ms is None or job.end.forgotten:
+            retry_first(core, core.awake.values())
             since = core.unix_ms() if job.end.unix_ms is None else job.end.unix_ms
             job.end.unix_ms = since
             core.persist(job.id, ("ended",), EndedRecord(since, job.end.forgotten))

@@ -117,7 +117,7 @@ def crowded(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures
         made.simulation.run(made.simulation.now + 1.0)
     share = sum(host > 0 for _, host, _ in made.world.started) / len(made.world.started)
     assert most <= 2, f"a worker had the scenes of {most} unfinished shots"
-    assert share >= 0.3, f"the workers started {share:.0%} of the frames"
+    assert share >= 0.45, f"the workers started {share:.0%} of the frames"
     return {"seconds": made.simulation.now, "scenes": most, "workers_share": share}
 
 

@@ -8,6 +8,7 @@ from enum import Enum
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, JobId, NodeId
+from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.parts import PartState
 from mesh.wire.records import CopyRecord, EndedRecord, StoredRecord
 
@@ -94,6 +95,8 @@ class Stored:
     durable_on: dict[NodeId, None] = field(default_factory=dict)
     """Other nodes that said they keep manifest and scene; known to the submitter."""
     asked_to_copy: dict[NodeId, None] = field(default_factory=dict)
+    postponed: Alarm | None = None
+    """The alarm of the last fetch for which this node's disk had no room."""
     crowded: set[NodeId] = field(default_factory=set)
     """The nodes that have postponed a copy of the scene, or of a part of it."""
     copies: dict[Digest, Copy] = field(default_factory=dict)

@@ -148,6 +148,7 @@ class LastSteps:
         ]
         tried = job.facts.failures.tried_by(position, position + 1)
         able = [node for node in able if node not in tried] or able
+        able = [node for node in able if node in job.facts.scene_holders] or able
         return min(able, key=lambda node: self._done_in(job, node, pieces), default=None)
 
     def _able(self, job: Job) -> Iterable[NodeId]:

@@ -16,8 +16,8 @@ from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.stored import SceneState
+from mesh.sched.storage.postponed import postpone
 from mesh.sched.sync.recorder import Recorder
-from mesh.wire.copies import SceneCopied
 from mesh.wire.effects import Fetch
 from mesh.wire.ledger import Entry, SceneFact
 
@@ -27,20 +27,6 @@ _COPIES_AT_ONCE = 4
 """Safety copies are fetched a few at a time, so that they do not delay the files that a renderer waits for."""
 _MAX_HOLDERS = 16
 _RETRY_SECONDS = 3.0
-_MAX_POSTPONED_SECONDS = 60.0
-
-
-def postpone(core: Core, job: Job, alarm: Alarm) -> None:
-    """The disk has no room for the job's files yet. The submitter asks other nodes for copies, and earlier jobs try again sooner."""
-    own = core.start_order(job)
-    ahead = sum(
-        core.start_order(one) < own
-        for one in (core.jobs if job.replica.is_dormant else core.awake).values()
-        if not one.ended
-    )
-    core.wake((alarm, job.id), core.now + min(_MAX_POSTPONED_SECONDS, _RETRY_SECONDS * (1 + ahead)))
-    if job.submitter in core.peers and (job.stored.scene_askers or job.stored.parts.asked):
-        core.send(job.submitter, SceneCopied(job.id, copied=False))
 
 
 class PartFetcher:
