@@ -17,7 +17,7 @@ from mesh.wire.effects import BlobFailed, BlobReady, Fetch
 from mesh.wire.jobs import Edit, EditName, JobOffer
 from mesh.wire.stealing import WorkReturned
 from tests.support.sched_bench import ME, A, B, Bench, sent
-from tools.sim.farm import begin, farm, job_id, manifest
+from tools.sim.farm import job_id, manifest
 from tools.sim.scenarios import play
 
 SHOTS = FIRST, SECOND, THIRD = [
@@ -103,16 +103,3 @@ def test_a_postponed_copy_is_asked_of_another_node(kind, parts):
     bench.hear(min(before), SceneCopied(job_id(FIRST), copied=False))
 
     assert len(asked()) == len(before) + 1
-
-
-def test_a_last_step_is_not_given_to_an_idle_node_without_room_for_the_scene():
-    made = farm(1, 3, bucket_seconds=lambda *_: 2.0)
-    made.world.postpones = lambda host, _root: host == 2
-    begin(made)
-    still = made.submit(0, manifest(frames=1, buckets=16, has_last_step=True))
-    made.simulation.run(made.simulation.now + 10.0)
-    made.submit(0, manifest("keeps the others busy", frames=50, buckets=4))
-
-    made.run_until_done(still, 300.0)
-
-    assert made.simulation.now < 45.0

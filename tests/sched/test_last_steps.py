@@ -9,7 +9,16 @@ from mesh.model.status import JobState
 from mesh.model.units import Unit
 from mesh.sched.events import PeerDown, SetCapacity
 from mesh.wire.effects import Effect, RenderDone, SendFailed
-from mesh.wire.ledger import Activity, ClaimSet, Entry, FailureFact, HolderFact, LedgerDelta, ResultFact
+from mesh.wire.ledger import (
+    Activity,
+    ClaimSet,
+    Entry,
+    FailureFact,
+    HolderFact,
+    LedgerDelta,
+    ResultFact,
+    SceneFact,
+)
 from mesh.wire.stealing import FinishFrame, GrantTaken, StealGrant, WorkReturned
 from tests.support.audit_bench import Auditor
 from tests.support.audit_bench import renders as audits
@@ -94,6 +103,12 @@ def test_where_it_is_not_done_somebody_else_is_told(how: str) -> None:
             assert sent(effects, FinishFrame, to=A), "it may not have heard"
             return
     assert sent(effects, FinishFrame, to=B)
+
+
+def test_a_node_that_has_the_scene_is_told_before_one_that_would_have_to_fetch_it() -> None:
+    keeper = Keeper()
+    keeper.says(B, Entry(scene=SceneFact(held=True)))
+    assert sent(keeper.rendered(), FinishFrame, to=B) == [FinishFrame(keeper.job, 4, PIECES)]
 
 
 def test_a_piece_that_only_a_dead_node_has_is_waited_for() -> None:
