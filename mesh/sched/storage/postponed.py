@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from mesh.sched.state.alarm import Alarm
+from mesh.sched.state.alarm import Alarm, AlarmKey
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.wire.copies import SceneCopied
@@ -29,7 +29,7 @@ def postpone(core: Core, job: Job, alarm: Alarm) -> None:
 
 def retry_first(core: Core, jobs: Iterable[Job]) -> None:
     """A job has ended or has been edited, so the first of these that is postponed may be needed now."""
-    alarms = {
+    alarms: dict[AlarmKey, tuple[int, ...]] = {
         (alarm, job.id): core.start_order(job)
         for job in jobs
         if (alarm := job.stored.postponed)
