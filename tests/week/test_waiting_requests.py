@@ -129,6 +129,16 @@ def test_a_repeated_update_that_fails_leaves_the_shots_that_were_waiting(film, m
     assert {outcome(film, waiting[name]["deferred"]).action for name in shots} == {UpdateAction.SUBMIT}
 
 
+def test_a_pattern_names_the_waiting_shot_that_it_cannot_resume_and_a_repeated_update_resumes_it(film):
+    film.farm.set_rendering(False)
+    submit(film, ["hall", "comp"], "--update", "--deliver", "--paused")
+
+    assert "keep any --paused: comp." in run(film, DESK, "resume", "*")[1]
+
+    (job,) = outcome(film, defer(film, ["hall", "comp"])).jobs
+    until(film, lambda: film.client(DESK).job(job).status.frames_done)
+
+
 def test_a_repeated_update_keeps_the_version_folder_of_a_waiting_shot(film):
     film.farm.set_rendering(False)
     submit(film, ["van"], "--deliver")

@@ -326,6 +326,11 @@ def _matching(client: Client, text: str, action: JobAction) -> list[str]:
     """
     if "*" not in text or any(job.name == text for job in client.jobs()):
         return [text]
+    if action is JobAction.RESUME:
+        waiting = client.jobs(JobChoice((JobState.WAITING,), this_user()))
+        if names := [job.name for job in waiting if not job.submitter_node and fnmatchcase(job.name, text)]:
+            note = f"Note: these have not started, and keep any --paused: {listed(names[::-1])}. Resume them later."
+            click.echo(harmless(note), err=True)
     own = (
         job
         for job in client.jobs(JobChoice(_states_for(action), this_user()))

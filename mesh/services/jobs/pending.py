@@ -33,7 +33,7 @@ from mesh.services.jobs.pending_start import Host, Pauses, PendingStarter
 
 
 class NotBegun(MeshError):
-    """{name} is waiting for its files and has not started. Until then you can only inspect, collect or cancel it."""
+    """{name} is waiting for its files or for disk space, and has not started. Until then you can only inspect, collect or cancel it."""
 
     kind = "NotBegun"
 

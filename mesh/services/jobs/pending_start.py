@@ -31,6 +31,7 @@ from mesh.node.journal.writer import unix_ms
 from mesh.node.loading import load_module
 from mesh.scenes.arrival import SETTLE_SECONDS, Arrival
 from mesh.scenes.pack import SceneFile
+from mesh.services.jobs.pending_room import RoomQueue
 from mesh.services.jobs.pending_shelf import PendingStore
 from mesh.system.staging import staging_folder
 
@@ -97,7 +98,7 @@ class PendingStarter:
         self._store, self._host, self._pauses = store, host, pauses
         self._readers = trio.CapacityLimiter(_MAX_READERS)
         self._updaters = trio.CapacityLimiter(_MAX_UPDATERS)
-        self._awaiting_room, self._started = trio.Lock(), trio.Event()
+        self._room = RoomQueue(store, pauses.again)
         self._finished: set[str] = set()
         """The awaited jobs that have written their frames, and may be deleted without harm."""
 
@@ -155,21 +156,14 @@ class PendingStarter:
                 pause = self._pauses.again
             task_status.started()
             task_status = trio.TASK_STATUS_IGNORED
-            if not self._store.waits(job):
-                self._started.set()
-                self._started = trio.Event()
-                return
             self._store.explain(job, reason)
-            if lacks_room:
-                await self._wait_for_room()
-            else:
-                await trio.sleep(pause)
-
-    async def _wait_for_room(self) -> None:
-        """Each attempt scans its scene, so the requests take turns. If one has started, the next tries at once."""
-        async with self._awaiting_room:
-            with trio.move_on_after(self._pauses.again):
-                await self._started.wait()
+            if lacks_room and self._store.waits(job):
+                await self._room.wait(job)
+                continue
+            self._room.leave(job)
+            if not self._store.waits(job):
+                return
+            await trio.sleep(pause)
 
     async def _look(self, job: JobId, arrival: Arrival) -> str:
         """Begins where all files are there; else, what is lacking. Raises what is wrong with them."""
