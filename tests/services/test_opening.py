@@ -41,7 +41,7 @@ def test_a_scene_that_pushes_itself_out_of_the_cache_is_refused_by_size(tmp_path
     fed: list[object] = []
 
     async def submit() -> None:
-        with RecordStore(tmp_path / "records.sqlite") as records:
+        with store, RecordStore(tmp_path / "records.sqlite") as records:
             disk = NodeDisk(store, records, fed.append, lambda _sentence: None)
             node = SimpleNamespace(disk=disk, me=ME, feed=fed.append)
             opening = Opening(
@@ -73,7 +73,7 @@ def test_who_has_submitted_all_that_others_remember_is_told_so(tmp_path: Path) -
 
     async def submit() -> None:
         store = BlockStore(tmp_path / "blocks", 1 << 20)
-        with RecordStore(tmp_path / "records.sqlite") as records:
+        with store, RecordStore(tmp_path / "records.sqlite") as records:
             disk = NodeDisk(store, records, fed.append, lambda _sentence: None)
             views = SimpleNamespace(takes=lambda _manifest: False)
             config = SimpleNamespace(jobs=JobsConfig())
