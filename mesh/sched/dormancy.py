@@ -13,6 +13,7 @@ from mesh.sched.state.constraints import after_of
 from mesh.sched.state.core import Core
 from mesh.sched.state.dependencies import lineage_of
 from mesh.sched.state.job import Job
+from mesh.sched.storage.postponed import retry_first
 from mesh.wire.jobs import EditName
 
 
@@ -29,6 +30,8 @@ class Dormancy:
         if is_dormant != job.replica.is_dormant:
             job.replica.set_dormant(core.now, is_dormant=is_dormant)
             core.notify(JobChanged(job.id))
+            if not is_dormant:
+                retry_first(core, (job,))
         if is_dormant or (is_idle and job.ended):
             core.awake.pop(job.id, None)
         else:

@@ -88,6 +88,16 @@ def test_a_postponed_scene_is_fetched_as_soon_as_it_is_next(edited, register, fe
     assert [one.root for one in effects + bench.wait(0.1) if isinstance(one, Fetch)] == [fetched.scene_root]
 
 
+def test_a_postponed_scene_is_fetched_when_its_job_stops_waiting_for_another():
+    bench = worker()
+    bench.tell(ActOnJob(job_id(THIRD), EditName.AFTER, words=(job_id(FIRST).hex(),)))
+    bench.tell(BlobFailed(THIRD.scene_root, "no room", is_postponed=True))
+
+    effects = bench.tell(ActOnJob(job_id(FIRST), EditName.CANCELLED, number=1)) + bench.wait(0.1)
+
+    assert [one.root for one in effects if isinstance(one, Fetch)] == [THIRD.scene_root]
+
+
 @pytest.mark.parametrize(("kind", "parts"), [(CopyScene, None), (CopyParts, SceneParts(((1, 2),), 1))])
 def test_a_postponed_copy_is_asked_of_another_node(kind, parts):
     bench = Bench()

@@ -28,7 +28,7 @@ def postpone(core: Core, job: Job, alarm: Alarm) -> None:
 
 
 def retry_first(core: Core, jobs: Iterable[Job]) -> None:
-    """A job has ended or has been edited, so the first of these that is postponed may be needed now."""
+    """A job has ended, was edited or may start, so the first of these that is postponed may be needed now."""
     alarms: dict[AlarmKey, tuple[int, ...]] = {
         (alarm, job.id): core.start_order(job)
         for job in jobs
