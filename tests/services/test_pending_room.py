@@ -15,12 +15,19 @@ from mesh.services.jobs.pending_shelf import PendingRecord, PendingStore
 
 @pytest.mark.parametrize("interval", [7, 47, 101])
 @pytest.mark.parametrize(
-    ("urgent", "too_large", "cancelled", "expected"),
-    [("", "", "", "abcde"), ("d", "", "", "dabce"), ("", "", "a", "bcde"), ("", "abcd", "", "e")],
+    ("kind", "names", "expected"),
+    [
+        ("", "", "abcde"),
+        ("urgent", "d", "dabce"),
+        ("cancelled", "a", "bcde"),
+        ("hung", "a", "bcde"),
+        ("too large", "abcd", "e"),
+    ],
 )
-def test_the_first_request_that_fits_gets_the_room(
-    tmp_path, interval, urgent, too_large, cancelled, expected
-):
+def test_the_first_request_that_fits_gets_the_room(tmp_path, interval, kind, names, expected):
+    urgent, cancelled, hung, too_large = (
+        names * (kind == one) for one in ("urgent", "cancelled", "hung", "too large")
+    )
     store = PendingStore(tmp_path, 7, print, lambda: None)
     queue, started = RoomQueue(store, 30), []
 
@@ -29,6 +36,8 @@ def test_the_first_request_that_fits_gets_the_room(
         store.records[name] = PendingRecord(name, ord(name), SimpleNamespace(terms=terms))
         while store.waits(name):
             await queue.wait(name)
+            if name in hung:
+                await trio.sleep_forever()
             if store.waits(name) and name not in too_large and len(started) < trio.current_time() // interval:
                 started.append(name)
                 del store.records[name]

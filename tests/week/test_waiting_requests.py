@@ -113,20 +113,26 @@ def test_a_shot_without_room_waits_for_it_unless_it_is_alone(film, monkeypatch, 
     until(film, lambda: reasons() == {"up to date"})
 
 
-def test_a_repeated_update_that_fails_leaves_the_shots_that_were_waiting(film, monkeypatch):
+@pytest.mark.parametrize("fits", [False, True])
+def test_a_repeated_update_that_fails_leaves_the_shots_that_were_waiting(film, monkeypatch, fits):
+    send = sending._send
     shots, kinds = ["hall", "yard", "comp"], {"hall.txt": "NoRoomToStore", "yard.txt": "NoRoomToStore"}
 
-    def refuse(_client, files, *_callbacks):
-        raise from_node("It was not stored.", max(kinds.get(file.local.name, "") for file in files), 1)
+    def refuse(client, files, *callbacks):
+        if kind := max(kinds.get(file.local.name, "") for file in files):
+            raise from_node("It was not stored.", kind, 1)
+        return send(client, files, *callbacks)
 
     with monkeypatch.context() as full:
         full.setattr(sending, "_send", refuse)
         full.setattr(sending, "_have_read", lambda *_: None)
         waiting = shot_reports(submit(film, shots, "--update", "--deliver", "--json")[1])
         kinds["yard.txt"] = "FileChanged"
+        if fits:
+            del kinds["hall.txt"]
         assert submit(film, shots, "--update", "--deliver")[0] == 1
 
-    assert {outcome(film, waiting[name]["deferred"]).action for name in shots} == {UpdateAction.SUBMIT}
+    assert {outcome(film, waiting[name]["deferred"]).action for name in shots[fits:]} == {UpdateAction.SUBMIT}
 
 
 def test_a_pattern_names_the_waiting_shot_that_it_cannot_resume_and_a_repeated_update_resumes_it(film):

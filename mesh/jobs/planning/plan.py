@@ -155,6 +155,8 @@ class ShotUpdate:
     """Whether its new movies are made from the files, and not from the results of a job."""
     replaces_part: bool = False
     """Whether a movie or a package with other options or tracks takes the place of an existing one."""
+    is_waiting: bool = False
+    """Whether the node still holds an earlier request for this shot."""
     waits_for: tuple[PlannedJob, ...] = ()
     waits_on_farm: tuple[JobStatus, ...] = ()
     is_deferred: bool = False

@@ -121,7 +121,7 @@ class PlanSubmission:
             return self._update(job, job.update, after, ids)
         except MeshError as error:
             has_others = any(other.has_work for other in plan if other is not job)
-            may_get_room = has_others or bool(job.update.superseded)
+            may_get_room = has_others or job.update.is_waiting
             if not (is_out_of_space(error) and may_get_room and job.scene.can_wait):
                 raise
             waiting = self._update(job, replace(job.update, is_deferred=True), after, ids)
@@ -226,13 +226,13 @@ class PlanSubmission:
         self.may_exist = True
 
     def _withdraw(self) -> None:
-        """If the node cannot be reached, the jobs stay in `jobs`. Shots that were waiting before this request stay too."""
+        """If the node cannot be reached, the jobs stay in `jobs`. They also stay once they have replaced a waiting shot."""
+        if any(job.update and job.update.is_waiting for job in self.shots):
+            return
         made: list[JobId] = []
         for one in self.jobs:
             made += [*one.shown, *(movie.segments for movie in one.movies)]
-        for job, shot in self.shots.items():
-            if shot.deferred and job.update and shot.deferred not in job.update.superseded:
-                made.append(_job_id(shot.deferred))
+        made += [_job_id(shot.deferred) for shot in self.shots.values() if shot.deferred]
         if made:
             with suppress(MeshError):
                 self.client.delete_jobs(*(job.hex() for job in made))

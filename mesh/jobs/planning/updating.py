@@ -98,14 +98,14 @@ class Updater:
             if (files := work.retouches(output)) and not work.shown_retouches(output)
         ]
         left += [f"it stays outdated, because it depends on {stuck}. Update that job too"] if stuck else []
-        older = (
+        older = [
             one
             for one in (*here, *self._waiting.get(_key(job.pattern), ()))
             if one.job in self.jobs
             and one.state not in ENDED
             and shot.is_version(one.job)
             and one not in identical
-        )
+        ]
         update = ShotUpdate(
             shot.today,
             tuple(job.parts),
@@ -125,6 +125,7 @@ class Updater:
             is_retouched=any(file.state is State.RETOUCHED for file in states),
             encodes_files=encodes_files,
             replaces_part=work.replaces_part,
+            is_waiting=any(not one.submitter_node for one in older),
         )
         written = work.needed - work.blocked
         destination = job.destination and replace(
