@@ -279,7 +279,8 @@ class Planner:
         job = self._place(scene, version)
         assert job is not None, "the scene is valid"
         if scene.is_late:
-            return replace(job, update=ShotUpdate(JobRecipe(job.name), tuple(job.parts)))
+            waits = self._updater.is_waiting(job)
+            return replace(job, update=ShotUpdate(JobRecipe(job.name), tuple(job.parts), is_waiting=waits))
         is_known = scene.known is not None and not has_new_files(job, self.records, scene.known)
         if is_known or scene.known is None:
             job = self._updater.update(job)

@@ -60,6 +60,12 @@ class Updater:
         is_known = any(job.name == name for job in (*self._at.get(key, ()), *waiting))
         return is_known or bool(self.records.written_by(os.path.realpath(pattern.folder), name))
 
+    def is_waiting(self, job: PlannedJob) -> bool:
+        waiting = self._waiting.get(_key(job.pattern), ())
+        return any(
+            one.name == job.name and one.job in self.jobs and one.state not in ENDED for one in waiting
+        )
+
     def update(self, job: PlannedJob) -> PlannedJob:
         """Return the job with only the frames, movies and package that have to be submitted."""
         look = "" if job.scene.files else look_key(job.scene.look)
@@ -98,14 +104,14 @@ class Updater:
             if (files := work.retouches(output)) and not work.shown_retouches(output)
         ]
         left += [f"it stays outdated, because it depends on {stuck}. Update that job too"] if stuck else []
-        older = [
+        older = (
             one
             for one in (*here, *self._waiting.get(_key(job.pattern), ()))
             if one.job in self.jobs
             and one.state not in ENDED
             and shot.is_version(one.job)
             and one not in identical
-        ]
+        )
         update = ShotUpdate(
             shot.today,
             tuple(job.parts),
@@ -125,7 +131,7 @@ class Updater:
             is_retouched=any(file.state is State.RETOUCHED for file in states),
             encodes_files=encodes_files,
             replaces_part=work.replaces_part,
-            is_waiting=any(not one.submitter_node for one in older),
+            is_waiting=self.is_waiting(job),
         )
         written = work.needed - work.blocked
         destination = job.destination and replace(
