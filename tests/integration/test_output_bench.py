@@ -15,14 +15,15 @@ from tools.bench import output
 def test_the_output_benchmark_measures_its_cases(tmp_path) -> None:
     parser = argparse.ArgumentParser()
     output.add_options(parser)
-    words = "--alone --runs 1 --sizes 0.05 --frame-mb 1 --busy 0 --idle-seconds 0.2 --cases processor"
+    # With smaller frames, the caches of `flow` would be below the lowest limit that a node accepts.
+    words = "--alone --runs 1 --sizes 0.05 --frame-mb 6 --busy 0 --idle-seconds 0.2 --cases processor"
     more = scaled([], ["flow", "behind", "idle", "job-file"])
 
     cases = output.run(parser.parse_args([*words.split(), *more, f"--folder={tmp_path}"]))
 
     assert [case.case for case in cases[:2]] == [
-        "0.001 GB of results: the submitter's node",
-        "0.001 GB of results: the renderer's node",
+        "0.006 GB of results: the submitter's node",
+        "0.006 GB of results: the renderer's node",
     ]
     assert all(case.ours > 0 for case in cases[:2])
     assert not list(tmp_path.iterdir())
