@@ -170,7 +170,9 @@ def test_a_job_that_waits_for_its_files_outlives_its_node_and_starts_when_they_a
                 JobState.WAITING,
                 f"it starts when a file is there: {scene}",
             )
-            with pytest.raises(RefusedByNode, match=r"shot is waiting for its files .* has not started"):
+            with pytest.raises(
+                RefusedByNode, match="shot is waiting for its files or for disk space, and has not started"
+            ):
                 client.act(waiting, JobAction.PAUSE)
             with pytest.raises(RefusedByNode, match="no job can be scheduled after it"):
                 submit_naps(client, tmp_path, frames=1, milliseconds=1, terms=JobTerms(after=("shot",)))
