@@ -18,9 +18,11 @@ from mesh.config.paths import Paths
 from mesh.node.monitoring.internal_errors import STRICT
 from mesh.render.cachekey import kernel_environment
 from mesh.system import locks
-from tests.support.soak import examples, scaled
+from tests.support.soak import IS_SOAK, examples, scaled
 from tools.harness import dataclass_cache, fork_server
 from tools.sim.host import dealt_out
+
+pytest_plugins = ["tests.support.seeds"]
 
 # Without this numba would go on running kernels compiled before an edit of a file they inline.
 os.environ.update(kernel_environment(Paths.locate({}).kernels))
@@ -36,7 +38,13 @@ if scaled(quick=True, soak=False):  # forked nodes share a hash seed, so the soa
 gc.set_threshold(100_000, 20, 20)
 
 settings.register_profile(
-    "patient", max_examples=examples(100), deadline=None, suppress_health_check=[HealthCheck.too_slow]
+    "patient",
+    max_examples=examples(100),
+    deadline=None,
+    suppress_health_check=[HealthCheck.too_slow],
+    derandomize=not IS_SOAK,
+    database=None,
+    print_blob=IS_SOAK,
 )
 settings.load_profile("patient")
 
