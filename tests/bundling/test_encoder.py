@@ -8,7 +8,7 @@ import pytest
 from mesh.bundling import pip
 from mesh.bundling.addon_files import write_zip
 from mesh.bundling.encoder import EncoderNotInstalled, install_encoder
-from tests.support.fake_service import free_port
+from tools.harness.ports import free_port
 
 
 @pytest.fixture

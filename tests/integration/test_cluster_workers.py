@@ -3,7 +3,6 @@
 import http.client
 import os
 import signal
-import socket
 from contextlib import ExitStack, closing, suppress
 
 import psutil
@@ -14,15 +13,11 @@ from mesh.model.status import NodeState
 from tests.integration.test_commands import mesh_command
 from tests.integration.test_processes import check_every_pixel, submit_naps
 from tests.support.real_nodes import PATIENCE, is_done, job_in, wait_for
+from tools.harness.ports import free_port
 from tools.harness.processes import LOOPBACK, start_node
 
 FRAMES = 12
 CODE = str(new_code(bytes(32)))
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return probe.getsockname()[1]
 
 
 def status_of(port, path):

@@ -28,11 +28,11 @@ from mesh.model.look import Look, OcioView
 from mesh.packages.reading.package import read_package
 from mesh.packages.verifying import verify
 from mesh.packages.writing.original import Original
-from tests.support.fake_service import free_port
 from tests.support.gltf_builder import little_room
 from tests.support.manual_pages import page
 from tests.support.real_nodes import wait_for
 from tests.support.web_requests import WebUser, zipped
+from tools.harness.ports import free_port
 from tools.harness.processes import running_mesh
 
 MANUAL = page("docs/exports.md")

@@ -24,6 +24,7 @@ from mesh.node.monitoring.internal_errors import STRICT
 from mesh.wire.roster import Deed
 from tests.support.real_nodes import PATIENCE, is_done, wait_for
 from tools.harness.fork_server import run_mesh
+from tools.harness.ports import free_port
 from tools.harness.processes import LOOPBACK, start_node
 
 CONTROL = "the control API"
@@ -50,11 +51,6 @@ def reported(client, severity):
 def fetch(url):
     with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url) as answer:
         return answer.read()
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
 
 
 def test_every_service_fails_is_reported_and_works_again(tmp_path):

@@ -49,9 +49,9 @@ from mesh.services.watching.status import WatchState
 from mesh.services.watching.submission import submit_watched
 from mesh.ui.delivered import delivered_cell
 from tests.integration.test_commands import mesh_command
-from tests.support.fake_service import free_port
 from tests.support.real_nodes import job_in, wait_for
 from tests.support.web_requests import WebUser, zipped
+from tools.harness.ports import free_port
 from tools.harness.processes import running_mesh
 
 SCRIPT = "import os, shutil, sys; s, o = sys.argv[1:]; shutil.copy(os.path.join(os.path.dirname(s), open(s).read()), o)"

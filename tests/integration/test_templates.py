@@ -22,9 +22,9 @@ from mesh.services.watching.status import WatchState
 from mesh.services.watching.submission import submit_watched
 from mesh.system import sandbox
 from tests.integration.test_commands import mesh_command
-from tests.support.fake_service import free_port
 from tests.support.real_nodes import job_in, wait_for
 from tests.support.web_requests import WebUser, zipped
+from tools.harness.ports import free_port
 from tools.harness.processes import running_mesh
 
 pytestmark = pytest.mark.skipif(

@@ -19,6 +19,7 @@ from mesh.model.status import NodeState
 from tests.journeys.computers import computers, wait_until
 from tests.support.inboxes import mail_server, webhook
 from tests.support.real_nodes import wait_for
+from tools.harness.ports import free_port
 
 SECRET = "s3cr3t-t0ken"
 NAME = "=2+2 $(touch hacked) <b>*x* @all"
@@ -42,11 +43,6 @@ def edit_settings(computer, old, new):
     file = computer.home / "mesh.toml"
     assert old in file.read_text()
     file.write_text(file.read_text().replace(old, new))
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return probe.getsockname()[1]
 
 
 def get(port, path):

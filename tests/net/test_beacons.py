@@ -38,14 +38,13 @@ from mesh.wire.effects import Address
 from tests.support.net_nodes import make_mesh, network, run
 from tests.support.wire_strategies import instances
 from tools.harness.office import Office
+from tools.harness.ports import free_port
 
 
 @pytest.fixture
 def config() -> DiscoveryConfig:
     """Discovery on loopback, on a port nobody else uses."""
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
-        probe.bind(("127.0.0.1", 0))
-        return DiscoveryConfig(loopback_only=True, port=probe.getsockname()[1])
+    return DiscoveryConfig(loopback_only=True, port=free_port())
 
 
 def a_beacon(name: str, mesh: bytes = b"studio 1", port: int = 7401) -> Beacon:

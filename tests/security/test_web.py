@@ -24,10 +24,10 @@ from mesh.server.routes.table import ROUTES
 from mesh.services.web.certificates import GeneratedCertificate
 from mesh.services.web.sharing import SharingChoice
 from tests.integration.test_commands import mesh_command
-from tests.support.fake_service import free_port
 from tests.support.gltf_builder import little_room
 from tests.support.real_nodes import wait_for
 from tests.support.web_requests import WebUser, zipped
+from tools.harness.ports import free_port
 from tools.harness.processes import LOOPBACK, running_mesh, start_node
 
 PAUSED = {"paused": True}

@@ -33,10 +33,11 @@ from mesh.errors import ExitCode
 from mesh.identity.roles import Role
 from mesh.model.ids import Digest, short
 from mesh.server.control_socket import _Impatient
-from tests.support.fake_service import FakeService, ask, free_port, serving
+from tests.support.fake_service import FakeService, ask, serving
 from tests.support.platforms import posix_only
 from tests.support.statuses import mesh_status, node_status
 from tools.harness.jobs import traced_parts
+from tools.harness.ports import free_port
 
 
 @pytest.fixture

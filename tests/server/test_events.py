@@ -18,8 +18,9 @@ from mesh.api.convert import from_json
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.model.status import EventStatus
-from tests.support.fake_service import FakeService, free_port, serving
+from tests.support.fake_service import FakeService, serving
 from tests.support.statuses import event, mesh_status
+from tools.harness.ports import free_port
 
 
 @pytest.fixture

@@ -6,7 +6,6 @@ import hashlib
 import http.client
 import json
 import queue
-import socket
 import threading
 from collections.abc import AsyncIterator, Iterator
 from contextlib import closing, contextmanager
@@ -66,6 +65,7 @@ from mesh.server.control_socket import serve_control
 from mesh.services.plain_pixels import plain
 from tests.support.fake_deliveries import FakeDeliveries
 from tests.support.statuses import job_status, mesh_status
+from tools.harness.ports import free_port  # noqa: F401 - tests/week/farm.py imports it from here
 
 
 class FakeAdministration:
@@ -401,12 +401,6 @@ def ask(
         connection.request(method, target, body, headers or {})
         response = connection.getresponse()
         return response.status, json.loads(response.read())
-
-
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as free:
-        port = free.getsockname()[1]
-    return int(port)
 
 
 @contextmanager

@@ -19,7 +19,6 @@ from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.node.storage.folder_lock import occupant
 from tests.integration.test_commands import mesh_command
-from tests.support.fake_service import free_port
 from tests.support.soak import few, soak_repeats
 from tests.support.web_requests import WebUser
 from tests.system.conftest import blender_or_skip
@@ -28,6 +27,7 @@ from tests.system.movies import Decoded, write_click
 from tests.system.test_addon import HERE, press
 from tools import wheelhouse
 from tools.harness import windowed_blender
+from tools.harness.ports import free_port
 from tools.harness.processes import running_mesh
 from tools.harness.system_blender import NEWEST, USUAL, share_probes
 

@@ -17,10 +17,10 @@ import pytest
 import yaml  # type: ignore[import-untyped]
 
 from tests.security.people import address_of, does
-from tests.support.fake_service import free_port
 from tests.support.manual_pages import page
 from tools.harness import container, kubernetes
 from tools.harness.netns_mesh import wait_until
+from tools.harness.ports import free_port
 from tools.harness.processes import NodeProcess
 from tools.harness.system_blender import blender_mesh, wait_for_blender
 

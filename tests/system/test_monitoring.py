@@ -14,9 +14,10 @@ import pytest
 
 from mesh.model.doctor import Severity
 from tests.journeys.computers import wait_until
-from tests.journeys.test_monitoring import free_port, get
+from tests.journeys.test_monitoring import get
 from tests.support.manual_pages import page
 from tools.harness.namespaces import Network
+from tools.harness.ports import free_port
 from tools.harness.processes import LOOPBACK, running_mesh, start_node, wait_for_members
 
 FIREWALL = """

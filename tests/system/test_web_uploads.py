@@ -16,11 +16,11 @@ from PIL import Image
 from mesh.control.client import JobIncomplete
 from mesh.errors import BadOption
 from tests.integration.test_commands import mesh_command
-from tests.support.fake_service import free_port
 from tests.support.gltf_builder import little_room
 from tests.support.manual_pages import page
 from tests.support.web_requests import WebUser
 from tests.system.test_addon import addon, press
+from tools.harness.ports import free_port
 from tools.harness.processes import running_mesh
 
 SCRIPTING = page("docs/scripting.md")

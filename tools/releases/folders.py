@@ -30,6 +30,7 @@ from pathlib import Path
 from typing import Any
 
 from tools.harness import system_blender
+from tools.harness.ports import free_port
 from tools.releases import film, pipeline, studio
 from tools.releases.farm import NODES, PICTURE, SITECUSTOMIZE, Farm, digests, wait
 from tools.releases.pipeline_checks import CHECKS, Check, OpenedFarm
@@ -86,11 +87,6 @@ def _triangle() -> str:
     )
 
 
-def _free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        return int(server.getsockname()[1])
-
-
 def _play(farm: Farm) -> dict[str, Any]:
     """Runs the farm, and returns what the tests compare with."""
     founder, member1, member2 = NODES
@@ -108,7 +104,7 @@ def _play(farm: Farm) -> dict[str, Any]:
             pipeline.set_up(farm)
         if has_film:
             film.set_up(farm)
-        port = _free_port()
+        port = free_port()
         nodes.enter_context(farm.running(founder, port, "--found"))
         invite = farm.ask(founder, "invite", "--uses", "3", "--hours", "87600")["code"]
         for member in (member1, member2):
@@ -182,7 +178,7 @@ def _pack(farm: Farm, target: Path) -> None:
 def _check(commit: str, farm: Farm) -> None:
     """Start the release on a copy of its record. Raises if the record lacks something that the checks need."""
     founder, *members = NODES
-    facts, port = unpack(commit, farm.folder), _free_port()
+    facts, port = unpack(commit, farm.folder), free_port()
     at = ("--at", f"127.0.0.1:{port}")
     (farm.folder / "sitecustomize.py").write_text(SITECUSTOMIZE)
     studio.link_blender(farm.folder / founder, system_blender.set_up())

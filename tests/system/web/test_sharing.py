@@ -12,10 +12,10 @@ from playwright.sync_api import expect
 
 from mesh.api.bodies.web import WebLinkRequest, WebRole
 from mesh.services.web.certificates import GeneratedCertificate
-from tests.support.fake_service import free_port
 from tests.support.manual_pages import page as manual_page
 from tests.support.real_nodes import wait_for
 from tests.support.web_pages import PHONE, check_accessibility, go
+from tools.harness.ports import free_port
 from tools.harness.processes import running_mesh
 
 PROXY = manual_page("docs/web-access.md").section("Behind a reverse proxy")
