@@ -18,7 +18,7 @@ from mesh.config.paths import Paths
 from mesh.node.monitoring.internal_errors import STRICT
 from mesh.render.cachekey import kernel_environment
 from mesh.system import locks
-from tests.support.soak import IS_SOAK, examples, scaled
+from tests.support.soak import examples, scaled
 from tools.harness import dataclass_cache, fork_server
 from tools.sim.host import dealt_out
 
@@ -42,9 +42,9 @@ settings.register_profile(
     max_examples=examples(100),
     deadline=None,
     suppress_health_check=[HealthCheck.too_slow],
-    derandomize=not IS_SOAK,
+    derandomize=scaled(quick=True, soak=False),
     database=None,
-    print_blob=IS_SOAK,
+    print_blob=True,
 )
 settings.load_profile("patient")
 

@@ -10,11 +10,13 @@ import pytest
 from hypothesis.internal.conjecture import providers
 from trio._core import _run as trio_scheduler
 
-from tests.support.soak import IS_SOAK
+from tests.support.soak import scaled
+
+_IS_SEEDED = scaled(quick=True, soak=False)
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    if IS_SOAK:
+    if not _IS_SEEDED:
         return
     # Hypothesis also draws literals from our loaded modules, so its examples would depend on the earlier tests.
     pytest.MonkeyPatch().setattr(providers, "_get_local_constants", providers.Constants)
@@ -26,7 +28,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
-    if not IS_SOAK:
+    if _IS_SEEDED:
         random.seed(item.nodeid)
         trio_scheduler._r.seed(item.nodeid)
     return (yield)
