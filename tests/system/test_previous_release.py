@@ -1,4 +1,4 @@
-"""A real node of the previous release works with this one's nodes and commands."""
+"""A real node of release 0.3.0, which has no receipts or queues, works with this one's nodes and commands."""
 
 import base64
 import io
@@ -15,9 +15,9 @@ from tests.support.real_nodes import is_done, wait_for
 from tests.system.test_lowest_versions import run
 from tools.harness.fork_server import run_mesh
 from tools.harness.processes import LOOPBACK, start_node, wait_for_members
-from tools.releases.install import PREVIOUS, has_history, install_previous
+from tools.releases.install import BEFORE_BATCHES, has_history, install_previous
 
-pytestmark = pytest.mark.skipif(not has_history(PREVIOUS), reason="run `git fetch --unshallow`")
+pytestmark = pytest.mark.skipif(not has_history(BEFORE_BATCHES), reason="run `git fetch --unshallow`")
 
 TEMPLATE = '[engines.command.paint]\nrun = ["sh", "{scene}", "{output}"]\noutput = ".png"\n'
 PAINT = ("--engine", "command", "--template", "paint", "--resolution", "8x8", "--frames", "1")
@@ -31,7 +31,9 @@ def nodes(tmp_path_factory):
         (folder / name).mkdir()
         (folder / name / "mesh.toml").write_text(("frames_at_once = 2\n" if name == "new" else "") + TEMPLATE)
     with ExitStack() as stack:
-        old = start_node("old", folder / "old", "--create", *LOOPBACK, python=install_previous())
+        old = start_node(
+            "old", folder / "old", "--create", *LOOPBACK, python=install_previous(BEFORE_BATCHES)
+        )
         stack.callback(old.end)
         old.connect().close()
         new = start_node("new", folder / "new", *LOOPBACK, "--threads=2", code=does(old, "invite").strip())
@@ -66,7 +68,7 @@ def colour_of(file):
 
 
 def on_old(nodes, *words):
-    return run(install_previous(), nodes["old"], *words)
+    return run(install_previous(BEFORE_BATCHES), nodes["old"], *words)
 
 
 def test_the_old_node_renders_an_update_and_shows_the_comp_of_the_replaced_plate_as_outdated(nodes, tmp_path):

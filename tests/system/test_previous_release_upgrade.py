@@ -58,9 +58,9 @@ def decoded(*source):
 
 
 @pytest.mark.needs("ffmpeg")
-@pytest.mark.skipif(not has_history(PREVIOUS), reason="run `git fetch --unshallow`")
+@pytest.mark.skipif(not has_history(BEFORE_CONTROLS), reason="run `git fetch --unshallow`")
 @pytest.mark.parametrize(("first", "second"), few([("ada", "grace"), ("grace", "ada")], 1))
-@pytest.mark.parametrize("release", few([PREVIOUS, BEFORE_CONTROLS], 1))
+@pytest.mark.parametrize("release", few([PREVIOUS, BEFORE_BATCHES, BEFORE_CONTROLS], 2))
 def test_everything_that_was_under_way_arrives(blender, tmp_path, release, first, second):
     inbox, frames, movie = tmp_path / "inbox", tmp_path / "frames", tmp_path / "shot.mov"
     inbox.mkdir()

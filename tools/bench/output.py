@@ -19,7 +19,7 @@ from pathlib import Path
 
 from tools.bench.drivers.output_farm import JOB, OutputFarm, output_farm
 from tools.bench.report import Case, cost, rate
-from tools.releases.install import PREVIOUS, install_previous
+from tools.releases.install import BEFORE_BATCHES, install_previous
 
 FRAMES, FRAME_MB = 20, 50
 DISK_FRAMES, CACHE_FRAMES = 20, 12
@@ -182,7 +182,9 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--cases", nargs="+", choices=CASES, default=list(CASES), help="the cases to measure")
     parser.add_argument("--sizes", nargs="+", type=float, default=[1, 10], help="multiples of the usual size")
     parser.add_argument("--runs", type=int, default=3, help="report the median of this many runs")
-    parser.add_argument("--alone", action="store_true", help=f"do not run release {PREVIOUS} beside this one")
+    parser.add_argument(
+        "--alone", action="store_true", help=f"do not run release {BEFORE_BATCHES} beside this one"
+    )
     parser.add_argument("--folder", type=Path, help="where to put the nodes and the frames")
     parser.add_argument("--frame-mb", type=float, default=FRAME_MB, help="the size of a large frame")
     parser.add_argument("--busy", type=int, default=BUSY_PROGRAMS, help="programs on the submitter's core")
@@ -190,7 +192,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def run(options: argparse.Namespace) -> list[Case]:
-    pythons = [Path(sys.executable), *(() if options.alone else (install_previous(),))]
+    pythons = [Path(sys.executable), *(() if options.alone else (install_previous(BEFORE_BATCHES),))]
     cases: list[Case] = []
     for name in options.cases:
         for size in options.sizes:
@@ -208,5 +210,5 @@ def _cases(title: str, runs: Sequence[Sequence[Figures]]) -> list[Case]:
     figure = runs[0][0][title]
     ours, *release = (statistics.median(one[title].value for one in results) for results in runs)
     peers = [] if figure.target is None else [(figure.target, "target")]
-    peers += ((figure.share * theirs, f"{figure.share:g} x {PREVIOUS}") for theirs in release)
+    peers += ((figure.share * theirs, f"{figure.share:g} x {BEFORE_BATCHES}") for theirs in release)
     return [figure.compare(title, ours, theirs, peer, figure.unit) for theirs, peer in peers]

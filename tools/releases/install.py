@@ -22,7 +22,7 @@ BEFORE_CONTROLS = "079c3411"
 """Release 0.2.0. It announces features, but has none of the job controls, movie options or pools of 0.3.0."""
 BEFORE_BATCHES = "1c2a19e7"
 """Release 0.3.0. It has no batches, receipts, queues or eviction."""
-PREVIOUS = BEFORE_BATCHES
+PREVIOUS = "81516d17"
 """The latest release before this one."""
 
 
