@@ -4,12 +4,13 @@ PYTHON  := $(VENV)/bin/python
 READY   := $(VENV)/.ready
 WEB     := node_modules/.ready
 SERIES  ?= 1
+RESUME  := 0
 # RUN ends with a table of what the run has cost, and each STEP is one of its rows.
 COSTS   := $(shell command -v python3.11 || echo python3) -m tools.costs
 RUN     := $(COSTS) run
 STEP    := $(COSTS) step
 
-.PHONY: help setup demo gallery reference screenshots windowed-blender check test test-system lint run-test-system lint-ruff lint-linux lint-win32 lint-darwin lint-web format soak soak-newest soak-arm soak-tests soak-simulated soak-real soak-week soak-scenes soak-presses soak-film extension bench clean
+.PHONY: help setup demo gallery reference screenshots windowed-blender check test test-system lint lint-ruff lint-linux lint-win32 lint-darwin lint-web format soak soak-newest soak-arm soak-tests soak-simulated soak-real soak-week soak-scenes soak-presses soak-film extension bench clean
 help:            ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
 
@@ -48,12 +49,9 @@ check: $(READY)  ## lint, and the tests of what the working copy changes: make c
 test: $(READY)   ## the test suite, with a sample of its seeds
 	@$(RUN) "make test" $(PYTHON) -m tools.tests
 
-test-system: $(READY)  ## end-to-end tests, and those that need root or Debian packages, which it installs
-	@$(RUN) "make test-system" $(MAKE) -s run-test-system
-run-test-system: $(READY)
-	$(STEP) "install Debian's packages" sh tools/system_packages.sh
+test-system: $(READY)  ## end-to-end tests, and those that need root or Debian packages, which it installs; RESUME=1 continues the last run
 	-@$(MAKE) -s $(WEB)  # without npm, the browser tests are skipped
-	$(PYTHON) -m tools.tests system
+	@$(RUN) "make test-system" $(PYTHON) -m tools.tests system $(if $(filter 1,$(RESUME)),--resume)
 
 lint: $(READY) $(WEB) ## ruff, mypy for Linux, Windows and macOS, and Biome and TypeScript for the web page
 	@$(RUN) "make lint" $(MAKE) -s -j4 lint-ruff lint-linux lint-win32 lint-darwin lint-web

@@ -12,7 +12,6 @@ from collections.abc import Generator
 
 import pytest
 from hypothesis import HealthCheck, settings
-from xdist.scheduler import LoadFileScheduling
 
 from mesh.config.paths import Paths
 from mesh.node.monitoring.internal_errors import STRICT
@@ -61,18 +60,6 @@ def _visible_temporary_folder(tmp_path_factory: pytest.TempPathFactory) -> None:
         pytest.exit(
             f"{folder} is in a hidden folder. Set TMPDIR to another one.", pytest.ExitCode.USAGE_ERROR
         )
-
-
-class ByFile(LoadFileScheduling):
-    """Keeps each file on one worker, and all browser tests too, because they share a farm and a browser."""
-
-    def _split_scope(self, nodeid: str) -> str:
-        return "web" if nodeid.startswith("tests/system/web/") else super()._split_scope(nodeid)
-
-
-@pytest.hookimpl(optionalhook=True)
-def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> ByFile | None:
-    return ByFile(config, log) if config.getoption("dist") == "loadfile" else None
 
 
 @pytest.hookimpl(wrapper=True)

@@ -1,16 +1,17 @@
-"""Chooses the tests for `make check`: those of the packages that a change touches."""
+"""Chooses the tests for `make check`: those that can reach a changed file, and those of its package."""
 
 from __future__ import annotations
 
-import re
 import subprocess
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable
 from pathlib import Path, PurePosixPath
 
-ROOT = Path(__file__).parents[1]
-_SLOW = ("system", "journeys", "integration", "security")
+from tools.testing.imports import ImportGraph
+from tools.testing.suites import END_TO_END, ROOT, folder_of
+
+_SLOW = ("system", *END_TO_END)
 """A file in these folders of tests/ runs only if it has changed itself."""
-_RENAMED = {"system": "system_layer"}
+_RENAMED = {"system": "system_layer", "web": "server"}
 """The packages of mesh/ whose tests are in a folder of another name."""
 
 
@@ -31,43 +32,52 @@ def changed_files(since: str, root: Path = ROOT) -> list[str]:
 
 
 def choose_tests(changed: Iterable[str], root: Path = ROOT) -> list[str]:
-    """Paths are relative to `root`."""
-    sources = {
-        PurePosixPath(file.relative_to(root).as_posix()): file.read_text("utf-8")
-        for folder in ("tests", "tools")
-        for file in (root / folder).rglob("*.py")
-    }
-    tests = {path for path in sources if path.parts[0] == "tests" and path.name.startswith("test_")}
-    quick = {test for test in tests if test.parts[1] not in _SLOW}
-    paths = set(map(PurePosixPath, changed))
-    chosen, helpers = paths & tests, []
-    for path in paths - tests:
-        folders = {test for test in quick if test.parts[1] in _folders_for(path)}
-        chosen |= folders
-        if path.name == "conftest.py":
-            chosen |= {test for test in quick if test.is_relative_to(path.parent)}
-        elif path.suffix == ".py" and not (folders and path.parts[0] == "mesh"):
-            helpers.append(path)
-        if path.suffix == ".py" and path.parts[0] == "mesh":
-            chosen |= {test for test in quick if len(test.parts) == 2}  # the rules for all packages
-    # Other code has no folder of tests, so its tests are those that import it, directly or through a helper.
-    for helper in helpers:  # the list grows
-        importers = set(_importers(helper, sources))
-        chosen |= importers & quick
-        helpers += importers - tests - set(helpers)
-    return sorted(map(str, chosen))
+    """Return the affected test files, those nearest to the change first. Paths are relative to `root`."""
+    changed = set(changed)
+    deleted = [file for file in changed if file.endswith(".py") and not (root / file).exists()]
+    graph = ImportGraph(root, deleted)
+    modules = {module for file in changed for module in _modules_for(file, graph)}
+    distances: dict[str, int] = {}
+    for test in filter(_is_test, graph.files):
+        if test in changed:
+            distances[test] = 0
+        elif folder_of(test) in _SLOW:
+            continue
+        elif any(_belongs_to(test, PurePosixPath(file)) for file in changed if not _is_test(file)):
+            distances[test] = 1
+        elif modules:
+            reached = graph.distances(test)
+            if found := modules & reached.keys():
+                distances[test] = min(reached[module] for module in found)
+    return sorted(distances, key=lambda test: distances[test])
 
 
-def _folders_for(path: PurePosixPath) -> list[str]:
-    if path.suffix == ".md":
-        return ["docs"]
-    if path.parts[0] == "mesh":
-        return [_RENAMED.get(name, name) for name in path.parts[1:-1]]
-    return list(path.parts[1:2]) if path.parts[0] == "tests" and len(path.parts) > 2 else []
+def _is_test(file: str) -> bool:
+    return file.startswith("tests/") and PurePosixPath(file).match("test_*.py")
 
 
-def _importers(path: PurePosixPath, sources: Mapping[PurePosixPath, str]) -> Iterator[PurePosixPath]:
-    module = (path.parent if path.stem == "__init__" else path.with_suffix("")).parts
-    whole, package, name = (re.escape(".".join(parts)) for parts in (module, module[:-1], module[-1:]))
-    pattern = re.compile(rf"(from|import) {whole}\s|from {package} import (\([^)]*|.*)\b{name}\b")
-    return (file for file, source in sources.items() if module[-1] in source and pattern.search(source))
+def _modules_for(file: str, graph: ImportGraph) -> list[str]:
+    """A data file of the product, such as a template, stands for the modules beside it."""
+    if file.endswith(".py"):
+        return [file]
+    if file.startswith("mesh/"):
+        folder = PurePosixPath(file).parent
+        return [module for module in graph.files if PurePosixPath(module).parent == folder]
+    return []
+
+
+def _belongs_to(test: str, changed: PurePosixPath) -> bool:
+    """Whether a test's location ties it to a changed file, which it need not import."""
+    top, *folders = changed.parent.parts or ("",)
+    if changed.name in ("conftest.py", "pyproject.toml", "constraints.txt"):
+        return PurePosixPath(test).is_relative_to(changed.parent)
+    if changed.suffix == ".md":
+        return folder_of(test) == "docs"
+    if top == "tests":
+        return folder_of(test) in folders[:1]
+    if top == "mesh":
+        checks_all_packages = test.count("/") == 1
+        if checks_all_packages:
+            return changed.suffix == ".py"
+        return folder_of(test) in (_RENAMED.get(folder, folder) for folder in folders)
+    return False

@@ -2,6 +2,7 @@
 
     python3 -m tools.costs step NAME COMMAND...    run a command, and record it if a run is being measured
     python3 -m tools.costs run NAME COMMAND...     the same, but print the table unless an outer run will
+    python3 -m tools.costs fail MESSAGE            exit with 1, and print the message below the table
 
 `tools/harness/file_costs.py` records the test files. This module needs only the standard library, because it times the set-up too.
 """
@@ -60,10 +61,8 @@ class Meter:
     def record(self, name: str, *, is_test: bool = False) -> None:
         """Record what was spent since the last call."""
         before, self._last = self._last, self._read()
-        if path := os.environ.get(LOG):
-            cost = Cost(name, self._last[0] - before[0], self._last[1] - before[1], is_test)
-            with open(path, "a", encoding="utf-8") as log:
-                log.write(f"{json.dumps(cost)}\n")
+        if os.environ.get(LOG):
+            _log(Cost(name, self._last[0] - before[0], self._last[1] - before[1], is_test))
 
     def close(self) -> None:
         if self._clock >= 0:
@@ -78,6 +77,19 @@ def step(name: str) -> Iterator[None]:
     finally:
         meter.record(name)
         meter.close()
+
+
+def print_at_end(text: str) -> None:
+    """Print below the table of the outermost run, or at once if no run is being measured."""
+    if os.environ.get(LOG):
+        _log(text)
+    else:
+        print(text)
+
+
+def _log(entry: Cost | str) -> None:
+    with open(os.environ[LOG], "a", encoding="utf-8") as log:
+        log.write(f"{json.dumps(entry)}\n")
 
 
 def table(costs: Iterable[Cost]) -> str:
@@ -114,10 +126,16 @@ def measured_run() -> Iterator[None]:
         try:
             yield
         finally:
-            print(table(Cost(*json.loads(line)) for line in log), flush=True)
+            entries = [json.loads(line) for line in log]
+            costs = [Cost(*entry) for entry in entries if isinstance(entry, list)]
+            texts = [entry for entry in entries if isinstance(entry, str)]
+            print(table(costs), *texts, sep="\n", flush=True)
 
 
 def main(kind: str, name: str, *command: str) -> int:
+    if kind == "fail":
+        print_at_end(name)
+        return 1
     with measured_run() if kind == "run" else nullcontext(), step(name):
         return subprocess.run(command, close_fds=False, check=False).returncode  # make's job server is a pipe
 

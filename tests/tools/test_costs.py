@@ -59,6 +59,15 @@ def test_the_outermost_run_prints_one_table_with_its_test_files_and_keeps_a_fail
     assert (names[:2], set(names[3:])) == (["inner", "outer"], {"collecting the tests", "test_one.py"})
 
 
+def test_a_summary_comes_below_the_table(monkeypatch):
+    monkeypatch.delenv(costs.LOG, raising=False)
+    inner = (sys.executable, "-c", "from tools import costs; costs.print_at_end('Not run:\\n  a')")
+
+    printed = subprocess.check_output((*COSTS, "run", "outer", *inner), text=True)
+
+    assert printed.endswith("  outer\nNot run:\n  a\n")
+
+
 def test_the_processor_time_of_a_child_counts(tmp_path, monkeypatch):
     monkeypatch.setenv(costs.LOG, str(tmp_path / "log"))
 

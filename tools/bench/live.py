@@ -32,7 +32,7 @@ from tools.harness.processes import START_SECONDS, NodeProcess
 from tools.harness.system_blender import blender_mesh, configure_blender, set_up, wait_for_blender
 from tools.sites.network import Inbound, Site, Sites
 from tools.sites.nodes import joined, unseen
-from tools.tests import compile_kernels
+from tools.testing.installing import compile_kernels
 
 CASES = ("delay", "million", "link", "speed", "stills")
 TARGETS_MS = {"builtin": 150.0, "cycles": 250.0}

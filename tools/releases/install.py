@@ -1,7 +1,7 @@
 """Other installations of the program for system tests: past releases, and this checkout with its oldest libraries.
 
 Each is installed once into the user's cache folder, which needs a package index. System tests have no network, so
-`tools/tests.py` calls `install_all` before it starts them. `python -m tools.releases.install` does the same.
+`tools/testing/installing.py` calls `install_all` before it starts them. `python -m tools.releases.install` does the same.
 """
 
 from __future__ import annotations

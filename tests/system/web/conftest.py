@@ -1,4 +1,4 @@
-"""One farm and one browser for all tests in this folder. `tests/conftest.py` keeps them on one worker."""
+"""One farm and one browser for all tests in this folder. `tools/testing/workers.py` keeps them on one worker."""
 
 from __future__ import annotations
 
