@@ -10,6 +10,7 @@ from typing import Annotated, Any
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.bounds import Range
 from mesh.model.extensible import Extensible
+from mesh.model.queues import QueueStatus as QueueStatus  # noqa: PLC0414 - released under this name
 from mesh.model.start_time import start_text
 from mesh.model.words import plural, size
 
@@ -84,33 +85,6 @@ class ScoutStatus:
     """Once finished: the estimated size of all frames."""
     summary: str = ""
     """Once finished: the outcome and the estimate in words."""
-
-
-@dataclass(frozen=True, slots=True)
-class QueueStatus:
-    """A job's place in its queue (docs/design/queues.md)."""
-
-    place: int
-    """1 for the first of the queue's jobs that can run now."""
-    length: int
-    waits: bool
-    """Other jobs go first, and no machine is working on this one."""
-    first: str
-    """The ID of the queue's first job, which also tells queues apart."""
-    seconds_left: float | None = None
-    """The estimated time until this job ends. Null until a frame of the queue is done, and while no machine works on it."""
-    queue_seconds_left: float | None = None
-    """The same for the last job."""
-
-    DERIVED_FIELDS = ("label",)
-
-    @property
-    def label(self) -> str:
-        """Such as `queued, 3rd`. Empty unless the job waits."""
-        suffix = (
-            "th" if 10 < self.place % 100 < 14 else {1: "st", 2: "nd", 3: "rd"}.get(self.place % 10, "th")
-        )
-        return f"queued, {self.place}{suffix}" if self.waits else ""
 
 
 def scout_frames(frames: Sequence[int], count: int) -> tuple[int, ...]:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from enum import IntEnum, StrEnum
 
 from mesh.lazy.dataclasses import dataclass
-from mesh.model.controls import QueueStatus, ScoutStatus
+from mesh.model.controls import ScoutStatus
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import parse_ranges
 from mesh.model.job_machines import BuildFrames, JobMachines
@@ -18,6 +18,7 @@ from mesh.model.live_status import LiveStatus
 from mesh.model.previews import LatestFrame
 from mesh.model.progressive import ProgressiveStatus
 from mesh.model.provenance import SourceRevision
+from mesh.model.queues import QueueStatus
 from mesh.model.transfer import TransferStatus
 from mesh.model.verdict import Verdict, judge
 from mesh.model.words import duration, plural

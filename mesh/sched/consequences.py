@@ -15,7 +15,7 @@ from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.storage.availability import Availability
 from mesh.sched.storage.copies import Copies
-from mesh.sched.storage.parts import retry_first
+from mesh.sched.storage.postponed import retry_first
 from mesh.sched.trust.audits import Audits
 from mesh.sched.trust.blocked import reconsider_blocked
 from mesh.wire.effects import Fetch, Pin

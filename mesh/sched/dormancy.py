@@ -13,7 +13,7 @@ from mesh.sched.state.constraints import after_of
 from mesh.sched.state.core import Core
 from mesh.sched.state.dependencies import lineage_of
 from mesh.sched.state.job import Job
-from mesh.sched.storage.parts import retry_first
+from mesh.sched.storage.postponed import retry_first
 from mesh.wire.jobs import EditName
 
 

@@ -24,7 +24,7 @@ from mesh.sched.state.end import TRANSITIONS, EndState, JobCondition
 from mesh.sched.state.job import Job
 from mesh.sched.storage.availability import Availability
 from mesh.sched.storage.copies import Copies
-from mesh.sched.storage.parts import retry_first
+from mesh.sched.storage.postponed import retry_first
 from mesh.sched.sync.dissemination import Dissemination
 from mesh.sched.sync.replication import Replication
 from mesh.sched.sync.tombstones import tombstone_of

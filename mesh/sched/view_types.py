@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import Enum
 
 from mesh.lazy.dataclasses import dataclass
-from mesh.model.controls import NO_CONTROLS, JobControls, QueueStatus, ScoutStatus
+from mesh.model.controls import NO_CONTROLS, JobControls, ScoutStatus
 from mesh.model.delivery import Delivery
 from mesh.model.frames import FrameSet
 from mesh.model.ids import Digest, JobId, NodeId
@@ -13,6 +13,7 @@ from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
 from mesh.model.progressive import Progressive, StillStage, StopReason
 from mesh.model.provenance import SourceRevision
+from mesh.model.queues import QueueStatus
 from mesh.model.reuse import ReuseSummary
 from mesh.model.status import JobState
 from mesh.model.units import Unit

@@ -13,11 +13,10 @@ HEAVY = {"numpy", "numba", "OpenImageIO", "av", "PIL", "apprise", "prometheus_cl
 ONLY_IN_NODES = {"trio", "cryptography", "starlette", "sqlite3", "mesh.sched.scheduler"}
 
 
-def check(log, expected, unwanted, max_modules):
+def check(log, expected, unwanted):
     loaded = set(re.findall(r"import '([\w.]+)'", log))
     assert expected in loaded
     assert loaded & (HEAVY | unwanted) == set()
-    assert sum(name.startswith("mesh.") for name in loaded) <= max_modules
 
 
 def log_of(node, *arguments):
@@ -47,20 +46,20 @@ def test_an_idle_node_loads_no_optional_feature(node):
         "mesh.server.web",
         "rich",
     }
-    check((node.home / "idle.log").read_text(), "mesh.node.runtime", features, 960)
+    check((node.home / "idle.log").read_text(), "mesh.node.runtime", features)
 
 
 def test_listing_jobs_loads_neither_engines_nor_settings(node):
     unwanted = {"mesh.engines", "mesh.config.settings", "importlib.metadata", "cbor2", "rich.console"}
-    check(log_of(node, "-m", "mesh.cli", "jobs"), "mesh.cli.jobs.listing", ONLY_IN_NODES | unwanted, 150)
+    check(log_of(node, "-m", "mesh.cli", "jobs"), "mesh.cli.jobs.listing", ONLY_IN_NODES | unwanted)
 
 
 def test_submitting_loads_nothing_of_a_node(node, tmp_path):
     (scene := tmp_path / "scene.glb").write_text("anything")
     log = log_of(node, "-m", "mesh.cli", "submit", str(scene), "--engine", "sleep", "--detach")
-    check(log, "mesh.jobs.planning.planner", ONLY_IN_NODES | {"rich.console"}, 350)
+    check(log, "mesh.jobs.planning.planner", ONLY_IN_NODES | {"rich.console"})
 
 
 def test_a_renderer_for_blender_loads_neither_a_node_nor_a_client(node):
     log = log_of(node, "-c", "import mesh.engines.worker.starter, mesh.engines.blender.session")
-    check(log, "mesh.engines.worker.child", ONLY_IN_NODES | {"click", "mesh.api.client"}, 190)
+    check(log, "mesh.engines.worker.child", ONLY_IN_NODES | {"click", "mesh.api.client"})

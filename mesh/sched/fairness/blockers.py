@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections import Counter
 from itertools import chain
 
-from mesh.model.controls import QueueStatus
 from mesh.model.ids import JobId, NodeId
+from mesh.model.queues import QueueStatus
 from mesh.model.status import JobState
 from mesh.sched.events import PeerInfo
 from mesh.sched.fairness.forecast import queue_statuses

@@ -6,8 +6,8 @@ from collections.abc import Collection, Iterator, Sequence
 from itertools import accumulate, zip_longest
 from statistics import fmean
 
-from mesh.model.controls import QueueStatus
 from mesh.model.ids import JobId
+from mesh.model.queues import QueueStatus
 from mesh.sched.fairness.queues import Queues
 from mesh.sched.fairness.quotas import user_of
 from mesh.sched.state.job import Job

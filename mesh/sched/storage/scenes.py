@@ -25,7 +25,8 @@ from mesh.sched.state.job import Job
 from mesh.sched.state.peers import rendezvous
 from mesh.sched.state.stored import SceneState
 from mesh.sched.storage.part_copies import uncopied_parts
-from mesh.sched.storage.parts import PartFetcher, postpone
+from mesh.sched.storage.parts import PartFetcher
+from mesh.sched.storage.postponed import postpone
 from mesh.sched.sync.recorder import Recorder
 from mesh.wire.copies import CopyScene, SceneCopied
 from mesh.wire.effects import DropBlob, Fetch, Pin, RenderEnded, Unpin
