@@ -23,7 +23,7 @@ from mesh.model.manifest import RenderSettings
 from mesh.server.openapi import document
 from tools.releases.comparison import AnyOf, api_record, broken_promises
 from tools.releases.interfaces import RECORDS, error_classes
-from tools.releases.python_names import describe, exported_names
+from tools.releases.python_names import PUBLIC, describe, python_names, unlisted_names
 
 RELEASES = sorted(file.parent.name for file in RECORDS.glob("*/interfaces.json"))
 
@@ -143,14 +143,33 @@ def test_the_records_have_the_names_in_the_manual_and_in_their_signatures(name):
     assert today()["python"][module][member]
 
 
-def test_a_name_that_has_moved_is_recorded_where_it_is_exported_again(tmp_path, monkeypatch):
-    (tmp_path / "adapter.py").write_text(
-        "from mesh.model.ids import Boot as Boot, Digest, JobId, short\n"
-        "__all__ = ['Digest']\nlabel = short(Digest(bytes(Boot(4))))\n"
-    )
-    monkeypatch.syspath_prepend(tmp_path)
+def full_names(modules):
+    return {f"{path}.{name}" for path, names in modules.items() for name in names}
 
-    assert set(exported_names(importlib.import_module("adapter"))) == {"Boot", "Digest", "JobId", "label"}
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_a_released_name_stays_listed(release):
+    assert full_names(recorded(release, "interfaces")["python"]) - full_names(PUBLIC) == set()
+
+
+def test_the_next_release_records_exactly_the_listed_names():
+    assert full_names(today()["python"]) == full_names(PUBLIC)
+
+
+def test_a_new_name_is_private_until_it_is_listed(monkeypatch):
+    monkeypatch.setattr("mesh.model.ids.NEW", 1, raising=False)
+    assert "NEW" not in python_names()["mesh.model.ids"]
+
+    monkeypatch.setitem(PUBLIC, "mesh.model.ids", ["NEW"])
+    assert "NEW" in python_names()["mesh.model.ids"]
+
+
+def test_the_manual_and_public_signatures_use_only_listed_names(monkeypatch):
+    assert unlisted_names() == set(), "stop exposing these, or add them to tools/releases/public_names.toml"
+
+    monkeypatch.delitem(PUBLIC, "mesh")
+    monkeypatch.delitem(PUBLIC, "mesh.model.controls")
+    assert {"mesh.Client", "mesh.model.queues.QueueStatus"} <= unlisted_names()
 
 
 def test_a_parameter_may_accept_more_types_but_a_result_keeps_its_type():

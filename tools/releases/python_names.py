@@ -1,14 +1,14 @@
-"""Describes the public Python names: their members and signatures, and every class of ours that those mention."""
+"""Describes the members and signatures of the public Python names, which `public_names.toml` lists."""
 
 from __future__ import annotations
 
 import ast
 import dataclasses
-import importlib
 import inspect
 import pkgutil
 import re
 import sys
+import tomllib
 from collections.abc import Iterator
 from enum import Enum
 from functools import cache
@@ -16,54 +16,38 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, get_args
 
-import mesh.model
+import mesh
 
-_RESOURCES = (
-    "consent",
-    "delivery",
-    "extension",
-    "jobs",
-    "live",
-    "machines",
-    "missing",
-    "movies",
-    "previews",
-    "uploads",
-    "web",
-)
-PUBLIC = (
-    "mesh",
-    "mesh.errors",
-    "mesh.engines.contract",
-    "mesh.engines.options",
-    "mesh.engines.sampling",
-    "mesh.sums.sums",
-    "mesh.control.client",
-    "mesh.control.bodies",
-    "mesh.control.choosing",
-    "mesh.control.terms",
-    *(f"mesh.control.{resource}.bodies" for resource in _RESOURCES),
-    "mesh.control.packages",
-    "mesh.control.submission",
-    *(f"mesh.model.{module.name}" for module in pkgutil.iter_modules(mesh.model.__path__)),
-)
-_ENGINE_LOOKUP = [("mesh.engines.registry", name) for name in ("engine", "engine_for", "engines")]
-"""A program needs these to get the engine of a `JobWish`."""
+PUBLIC: dict[str, list[str]] = tomllib.loads(Path(__file__).with_name("public_names.toml").read_text("utf-8"))
 _MISSING = object()
 
 
 def python_names() -> dict[str, Any]:
     """Describe the public names of the imported `mesh`, by module."""
-    modules = [module for module in map(_look_up, PUBLIC) if module is not _MISSING]
-    wanted = [(module.__name__, name) for module in modules for name in exported_names(module)]
-    wanted += [*_ENGINE_LOOKUP, *_documented_names()]
     found: dict[str, dict[str, Any]] = {}
-    for path, name in wanted:  # the list grows
+    for path, name, value in _public_values():
+        found.setdefault(path, {})[name] = describe(value)
+    return found
+
+
+def unlisted_names() -> set[str]:
+    """Return the private names that the manual or a public signature would lead a program to use."""
+    values = [value for _, _, value in _public_values()]
+    classes = {value for value in values if inspect.isclass(value)}
+    mentioned = {cls for value in values for cls in _mentioned_classes(value)}
+    unlisted = {f"{cls.__module__}.{cls.__name__}" for cls in mentioned - classes}
+    for path, name in _documented_names():
         value = _look_up(f"{path}:{name}")
-        if value is not _MISSING and not inspect.ismodule(value) and name not in found.setdefault(path, {}):
-            found[path][name] = describe(value)
-            wanted += [(one.__module__, one.__name__) for one in _mentioned_classes(value)]
-    return dict(sorted(found.items()))
+        if value is not _MISSING and not inspect.ismodule(value) and name not in PUBLIC.get(path, ()):
+            unlisted.add(f"{path}.{name}")
+    return unlisted
+
+
+def _public_values() -> Iterator[tuple[str, str, Any]]:
+    for path, names in PUBLIC.items():
+        for name in names:
+            if (value := _look_up(f"{path}:{name}")) is not _MISSING:
+                yield path, name, value
 
 
 def _look_up(name: str) -> Any:
@@ -86,33 +70,6 @@ def _documented_names() -> Iterator[tuple[str, str]]:
         yield from re.findall(r"`(mesh(?:\.\w+)*)\.(\w+)`", text)
         for path, names in re.findall(r"from (mesh[\w.]*) import (\([^)]*\)|.*)", text):
             yield from ((path, name) for name in re.findall(r"\w+", names))
-
-
-@cache
-def _source(module: ModuleType) -> ast.Module:
-    return ast.parse(inspect.getsource(module))
-
-
-def exported_names(module: ModuleType) -> list[str]:
-    """Return the public names that a module defines or re-exports. An import that it does not use is a re-export."""
-    used = {node.id for node in ast.walk(_source(module)) if isinstance(node, ast.Name)}
-    names = list(getattr(module, "__all__", ()))
-    for statement in _source(module).body:
-        match statement:
-            case (
-                ast.ClassDef(name=name)
-                | ast.FunctionDef(name=name)
-                | ast.AsyncFunctionDef(name=name)
-                | ast.Assign(targets=[ast.Name(id=name)])
-                | ast.AnnAssign(target=ast.Name(id=name))
-            ):
-                names.append(name)
-            case ast.ImportFrom(module=str() as origin, names=[ast.alias(name="*")]):
-                names += exported_names(importlib.import_module(origin))
-            case ast.ImportFrom(module=origin, names=aliases) if origin != "__future__":
-                bound = {one.asname or one.name: one.asname == one.name for one in aliases}
-                names += [name for name, is_explicit in bound.items() if is_explicit or name not in used]
-    return [name for name in dict.fromkeys(names) if not name.startswith("_") and name != "TYPE_CHECKING"]
 
 
 def _mentioned_classes(value: Any) -> Iterator[type]:
@@ -139,7 +96,8 @@ def _named_in(module: ModuleType, word: str) -> Any:
 
 @cache
 def _imports(module: ModuleType) -> dict[str, str]:
-    imports = (node for node in ast.walk(_source(module)) if isinstance(node, ast.ImportFrom))
+    source = ast.parse(inspect.getsource(module))
+    imports = (node for node in ast.walk(source) if isinstance(node, ast.ImportFrom))
     return {one.asname or one.name: f"{node.module}:{one.name}" for node in imports for one in node.names}
 
 
