@@ -220,6 +220,59 @@ def test_a_value_that_is_no_path_is_not_a_missing_file(value):
     assert (copied(prepared())["resource"] or "") == value
 
 
+@pytest.mark.parametrize(
+    "line",
+    [
+        '[producer_xml] failed to load producer "a.mp4"',
+        '[producer_xml] failed to load chain "a.mp4"',
+        "[producer_xml] a complaint of a later release",
+        "[mov,mp4,m4a,3gp,3g2,mj2 @ 0x1] moov atom not found",
+        "Could not find codec parameters for stream 0 (Video: none (zzzz / 0x7A), none, 96x54): unknown codec",
+        "Error loading input file",
+        "[filter avfilter.lut3d] Cannot init scale filter: Invalid data found when processing input",
+        "Cannot configure the filter graph",
+        "[filter vidstab] Can not read results file: a.trf",
+        "failed to create filter: [ ref=2, filter=frei0r.unknown ]",
+        "[filter ladspa.1] failed to load plugin 1",
+        "The MLT Qt module requires a X11 environment.",
+        "The MLT Qt module requires a X11 or Wayland environment.",
+        "open_video: Unable to encode video - disabling video output.",
+    ],
+)
+def test_melt_fails_if_it_renders_without_a_clip_or_an_effect(line):
+    assert re.search(known_templates({})["mlt"].fails_on, line)
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "mlt_repository_init: failed to dlopen /usr/lib/mlt-7/libmltsox.so",
+        "libGL error: failed to load driver: swrast",
+        'Gtk-Message: Failed to load module "canberra-gtk-module"',
+        "No LADSPA plugins were found!",
+        "[producer_xml] parse warning: Unsupported version '1.1'",
+        "Could not find codec parameters for stream 2 (Audio: none (apac / 0x63), 48000 Hz): unknown codec",
+        "[filter avfilter.lut3d] Cannot init scale filter: No such file or directory",
+    ],
+)
+def test_melt_continues_after_a_harmless_message(line):
+    assert not re.search(known_templates({})["mlt"].fails_on, line)
+
+
+@pytest.mark.parametrize(("text", "disable"), [("", "1"), ("damaged", None)])
+def test_empty_subtitles_are_not_taken_for_damaged_ones(text, disable):
+    Path("words.srt").write_text(text)
+    edit({"mlt_service": "color"}, {"mlt_service": "avfilter.subtitles", "av.filename": "words.srt"})
+
+    assert copied(prepared()).get("disable") == disable
+
+
+def test_a_stabiliser_is_left_out_if_its_file_may_be_missing():
+    edit({"mlt_service": "color"}, {"mlt_service": "vidstab", "filename": "gone.trf", "results": "gone.trf"})
+
+    assert copied(prepared(allow_missing=True))["disable"] == "1"
+
+
 @pytest.mark.parametrize(("code", "fails"), [(-22, True), (-541478725, False)])
 def test_the_end_of_a_stream_is_no_error_of_melt(code, fails):
     line = f"[consumer avformat] error with audio encode: {code} (frame 40)"

@@ -178,6 +178,27 @@ def test_melt_renders_edits_whole_with_their_sound(farm, film, tmp_path):
     assert 'failed to load filter "frei0r.unknown"' in " ".join((failed.stdout + failed.stderr).split())
 
 
+@pytest.mark.parametrize(
+    ("clip", "effect", "message"),
+    [
+        ("damaged.mkv", "", "failed to load"),
+        ("clips/a.mp4", '<filter mlt_service="avfilter.lut3d" av.file="damaged.cube"/>', "Cannot init"),
+    ],
+    ids=["clip", "lut"],
+)
+def test_melt_delivers_no_movie_if_a_file_is_damaged(farm, film, tmp_path, clip, effect, message):
+    for name in ("damaged.mkv", "damaged.cube"):
+        (film / name).write_text("damaged")
+    chain = f'<chain out="4" mlt_service="avformat-novalidate" resource="{clip}">{effect}</chain>'
+    (film / "damaged.mlt").write_text(f'<mlt><profile width="96" height="54"/>{chain}</mlt>')
+    farm("ada", "engines", "add", "mlt")
+
+    failed = farm("ada", "submit", film / "damaged.mlt", "--on", "ada", "-o", tmp_path, succeeds=False)
+
+    assert message in " ".join((failed.stdout + failed.stderr).split())
+    assert not list(tmp_path.glob("*.mp4"))
+
+
 def test_ffmpeg_joins_a_list_of_clips_and_converts_a_movie(farm, film, tmp_path):
     joined, quoted = film / "joined.ffconcat", str(film).replace("'", r"'\''")
     joined.write_text(f"ffconcat version 1.0\nfile clips/a.mp4\nfile '{quoted}/clips/a.mp4'\n")

@@ -154,6 +154,8 @@ def _relocate(service: Element, scan: SceneScan, file: str, root: str, originals
         if place := scan.add(path, file, root, read_project if is_document else None):
             before = _DECIMAL_COMMA.sub(".", parts["before"])
             _set(service, key, before + place + _DECIMAL_COMMA.sub(".", parts["after"] or ""))
+            if kind == "avfilter.subtitles" and scan.is_empty(path, file, root):
+                _set(service, "disable", "1")  # melt would report the file as damaged
         elif is_clip:  # the job is refused, unless the user allows missing files
             _set(service, "mlt_service", "color")
             _set(service, "resource", "#00000000")
@@ -161,6 +163,8 @@ def _relocate(service: Element, scan: SceneScan, file: str, root: str, originals
             return
         else:
             _set(service, key, "")
+            if kind == "vidstab":  # melt would report that it cannot read its `results`
+                _set(service, "disable", "1")
 
 
 def _forget_proxy(clip: Element, values: dict[str, str], original: str) -> None:

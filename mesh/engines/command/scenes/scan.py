@@ -122,6 +122,13 @@ class SceneScan:
             self._may_read(one) and os.path.isfile(one) for one in self.places(written, document, root)
         )
 
+    def is_empty(self, written: str, document: str, root: str = "") -> bool:
+        """Return whether a path leads to a file of no bytes that the scene may read."""
+        for place in filter(self._may_read, self.places(written, document, root)):
+            with suppress(OSError):
+                return os.path.getsize(place) == 0
+        return False
+
     def places(self, written: str, document: str, root: str = "") -> list[str]:
         """Return where a path may lead, best first."""
         folder, volumes = os.path.dirname(document), self._wish.volumes
