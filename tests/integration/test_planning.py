@@ -418,6 +418,15 @@ def test_stems_and_overrides_reach_both_the_movie_and_the_package_of_a_shot(node
         assert next(picture.decode(video=0)).to_ndarray(format="rgb24")[16, 4, 0] > 200  # it has no bars
 
 
+def test_an_update_leaves_the_package_of_a_scene_with_the_same_file_name(node, client):
+    Path("other").mkdir()
+    Path("other/bg.txt").write_text(Path("bg.txt").read_text())
+    for job in client.submit_spec(IMF | {"update": True, "output": "bg/"}).shots[0].jobs:
+        delivered(client, job)
+    with pytest.raises(MeshError, match="another destination with --imf"):
+        client.submit_spec(IMF | {"update": True, "output": "other/bg/", "files": ["other/bg.txt"]})
+
+
 def test_an_update_gives_a_package_its_new_mix_and_reports_that_it_lacks_a_retouch(node, client):
     spec = IMF | {"update": True, "output": "bg/", "sound": "mix.wav"}
     for sample, level in ((b"\0\x20", 0.25), (b"\0\x10", 0.125)):

@@ -96,6 +96,8 @@ class PendingRequest:
     """The `JobSpec` that it was planned from, with absolute paths. The node takes the look and the movie from it."""
     environment: dict[str, str] | None = None
     """The submitter's variables that the renderer needs to inspect the scene, such as OCIO. They do not become part of the job."""
+    scene_digest: str = ""
+    """The SHA-256 of the scene file, if it exists. An update recognises a moved scene by it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -238,6 +240,10 @@ class JobDetail:
     """The movies of its frames, oldest first."""
     single_copy: str = ""
     """The frames that are not delivered and that only one machine has, as a frame set."""
+    scene_path: str = ""
+    """For a request that has not become a job, the path of its scene on the node's machine."""
+    scene_digest: str = ""
+    """For such a request, the SHA-256 that its scene had, if that is known."""
 
 
 @dataclass(frozen=True, slots=True)

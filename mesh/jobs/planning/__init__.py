@@ -16,6 +16,7 @@ shot_recipes   today's recipes of a shot, its movies and its package
 file_states    compares the files in a destination with those
 recognising    gives receipts to files whose content proves their origin
 updating       `--update`: decides what one shot needs
+namesakes      refuses it if another scene has the same name and destination
 left_files     names the files that it leaves
 update_order   has shots wait for those whose files they read
 update_submitting   continues identical jobs, and defers shots

@@ -250,7 +250,7 @@ class _Batch:
             dcp=spec.dcp and apart(spec.dcp),
             imf=spec.imf and apart(spec.imf),
         )
-        return member, replace(target, name=name)
+        return member, replace(target, name=name, prefix=target.name or target.file.stem)
 
 
 def _resolve(texts: Sequence[str], offered: Iterable[str], where: str, kind: str) -> list[str]:

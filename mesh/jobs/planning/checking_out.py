@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from mesh.api.bodies.plans import NoteKind, PlanNote
@@ -49,6 +50,7 @@ def check_out(spec: JobSpec, copies: WorkingCopies, caller: Caller) -> tuple[lis
             found.append(_locate(Path(file), folder, own, checkout))
     mistakes.tell()
     caller.say(f"Checked out revision {checkout.source.revision} of {repository.url}.")
+    checkout = replace(checkout, user_root=own.root if own else None)
     return found, checkout.root / (_within(folder, own) or Path()), checkout
 
 

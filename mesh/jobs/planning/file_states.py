@@ -170,6 +170,8 @@ class Comparison:
                 if any(one.job == job and one.frame not in frames for one in files):
                     continue  # a request for some of a shot's frames does not take over the others
                 inputs = (*self._records.with_digests(self.today.inputs), *late_inputs(old, self.today))
+                if is_renamed or not old.scene_paths:
+                    old = replace(old, scene_paths=self.today.scene_paths, copied_from="")
                 self._records.save(
                     job, replace(old, name=self.today.name, inputs=inputs, scan=self.today.scan)
                 )

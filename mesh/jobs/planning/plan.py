@@ -20,6 +20,7 @@ from mesh.jobs.kinds.movie.wish import MovieWish
 from mesh.jobs.planning.targets import SceneTarget
 from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.recipes import JobRecipe
+from mesh.jobs.results.shots import paths_of_file
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.submission import JobWish, Prepared
 from mesh.lazy.dataclasses import dataclass
@@ -58,6 +59,18 @@ class InspectedScene:
     """`Engine.movie_name` of a scene that `is_late`."""
     late_originals: tuple[Path, ...] = ()
     """`Plan.originals` of such a movie, as far as they exist already."""
+    stands_for: tuple[str, ...] = ()
+    """The `scene_paths` of an upload or a checkout."""
+
+    @property
+    def scene_paths(self) -> tuple[str, ...]:
+        """This and the next are as in `ShotIdentity`."""
+        return self.stands_for or paths_of_file(self.target.file)
+
+    @property
+    def is_copy(self) -> bool:
+        is_archive = self.wish is None
+        return is_archive or not any(map(os.path.isabs, self.scene_paths))
 
     @property
     def plan(self) -> Plan[Any] | None:
@@ -161,6 +174,8 @@ class ShotUpdate:
     waits_on_farm: tuple[JobStatus, ...] = ()
     is_deferred: bool = False
     """Nothing else applies then. The node decides again later."""
+    adopted: tuple[str, ...] = ()
+    """The shot's earlier jobs. They get the path of today's scene, which may have been moved or saved under another name."""
 
     @property
     def stays_stale(self) -> bool:

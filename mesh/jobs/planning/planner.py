@@ -35,7 +35,7 @@ from mesh.jobs.planning.expecting import announce
 from mesh.jobs.planning.kept_frames import bypassed_file_notes, clock_notes, kept_frame_notes
 from mesh.jobs.planning.movies import known_movies, plan_movie
 from mesh.jobs.planning.packages import checked_package, with_package
-from mesh.jobs.planning.plan import InspectedScene, PlannedJob, ShotUpdate, scene_notes
+from mesh.jobs.planning.plan import InspectedScene, PlannedJob, scene_notes
 from mesh.jobs.planning.shot_recipes import has_new_files, unchanged_scan
 from mesh.jobs.planning.targets import PLACEHOLDER, SceneTarget, scene_targets
 from mesh.jobs.planning.wishes import check_snapshot, job_wish, renderer_of
@@ -52,7 +52,8 @@ from mesh.jobs.results.outputs import (
     work_folder,
 )
 from mesh.jobs.results.ownership import DestinationBusy, FramesComing, MovieComing, Owners
-from mesh.jobs.results.recipes import JobRecipe, Records
+from mesh.jobs.results.recipes import Records
+from mesh.jobs.results.shots import paths_of_file
 from mesh.jobs.results.versions import existing_versions, in_version, next_version, versions_folder
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
 from mesh.jobs.spec.options import ARCHIVE, chosen_scenes, engine_options, is_container, with_implied_engine
@@ -129,8 +130,11 @@ class Planner:
     def together(self, jobs: Sequence[PlannedJob], mistakes: Mistakes) -> list[PlannedJob]:
         """Compare all jobs of the request, and return them in the order in which they are submitted."""
         if self._updater is not None:
+            from mesh.jobs.planning.namesakes import check_no_namesakes
             from mesh.jobs.planning.update_order import in_update_order
 
+            with mistakes:
+                check_no_namesakes(jobs, self.records)
             jobs = in_update_order(jobs, self._updater.jobs, self._client, self.records, mistakes)
         check_together(jobs, mistakes)
         return list(jobs)
@@ -193,6 +197,7 @@ class Planner:
         self, scene: InspectedScene, checkout: Checkout | None, mistakes: Mistakes
     ) -> InspectedScene:
         spec, file = scene.spec, scene.target.file
+        scene = replace(scene, stands_for=_stands_for(file, checkout, self.caller))
         plans: list[Plan[Any]] = []
         with mistakes:
             if is_container(file, ARCHIVE, spec.engine):
@@ -279,8 +284,7 @@ class Planner:
         job = self._place(scene, version)
         assert job is not None, "the scene is valid"
         if scene.is_late:
-            waits = self._updater.is_waiting(job)
-            return replace(job, update=ShotUpdate(JobRecipe(job.name), tuple(job.parts), is_waiting=waits))
+            return self._updater.update_later(job)
         is_known = scene.known is not None and not has_new_files(job, self.records, scene.known)
         if is_known or scene.known is None:
             job = self._updater.update(job)
@@ -480,6 +484,20 @@ class Planner:
 
     def _scratch_folder(self) -> Path:
         return self._resources.enter_context(staging_folder(prefix="mesh-plan-"))
+
+
+def _stands_for(file: Path, checkout: Checkout | None, caller: Caller) -> tuple[str, ...]:
+    """Return `InspectedScene.stands_for`."""
+    if checkout is not None:
+        path = file.relative_to(checkout.root).as_posix()
+        own = paths_of_file(checkout.user_root / path) if checkout.user_root else ()
+        return (*own, f"{path} in {checkout.source.url.removesuffix('.git')}")
+    if caller.is_upload and caller.readable:
+        path = Path(os.path.relpath(file, caller.readable)).as_posix()
+        if "/" not in path and path != caller.upload_name:  # the zip takes the place of the scene's folder
+            path = f"{caller.upload_name}/{path}"
+        return (f"the uploaded {path}",)
+    return ()
 
 
 def _names_in_use(client: ApiClient, job: PlannedJob | None) -> Mistakes:

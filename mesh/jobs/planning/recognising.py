@@ -46,7 +46,8 @@ def recognise_copies(records: Records, shot: str, folder: str, files: Sequence[F
         if receipt is not None and (recipe := records.recipe(receipt.job)) is not None:
             copy = copies[receipt.job] = hashlib.sha256(os.fsencode(receipt.job + folder)).hexdigest()
             if records.recipe(copy) is None:
-                records.save(copy, replace(recipe, folder=folder, scan={}))
+                origin = recipe.copied_from or recipe.folder
+                records.save(copy, replace(recipe, folder=folder, scan={}, copied_from=origin))
             found.append((path, receipt._replace(job=copy)))
     adopted = {name_key(path) for path, _ in found}
     # Only a result names some files, and they may have been lost on the way.

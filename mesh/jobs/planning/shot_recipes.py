@@ -73,7 +73,9 @@ def shot_recipe(job: PlannedJob, records: Records) -> JobRecipe:
         "probed_folder": _probed_folder(plan),
     }
     options = result_options(prepared.engine, plan.options, plan.picture, prepared.terms.progressive)
-    return JobRecipe(prepared.name, options, inputs, folder, scan=to_json(scan))
+    return JobRecipe(
+        prepared.name, options, inputs, folder, scan=to_json(scan), scene_paths=scene.scene_paths
+    )
 
 
 def _color_files(scene: InspectedScene) -> list[Path]:

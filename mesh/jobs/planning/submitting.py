@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import os
 import re
 import secrets
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import field, replace
 
-from mesh.api.bodies.core import SubmitReceipt
+from mesh.api.bodies.core import PendingRequest, SubmitReceipt
 from mesh.api.bodies.movies import MovieJobs
 from mesh.api.bodies.plans import NoteKind, PlanNote, ShotPlan
 from mesh.api.client import ApiClient
@@ -106,6 +107,9 @@ class PlanSubmission:
         finally:
             if self.jobs or self.may_exist:
                 self.keep_folders()
+        for job in new:
+            if job.update and job.update.adopted:
+                Records(self.client.paths).set_scene(job.update.adopted, job.update.recipe.scene_paths)
         return self.jobs
 
     def _update_or_wait(
@@ -163,7 +167,7 @@ class PlanSubmission:
             self.held += [job] * is_deferred
             return renders
         self._note_sending()
-        deferred = self.client.submit_pending(deferred_request(job, after, waits, self._queue)).job.hex()
+        deferred = self._submit_pending(deferred_request(job, after, waits, self._queue)).job.hex()
         self.shots[job] = replace(shot, deferred=deferred)
         return [deferred]
 
@@ -197,7 +201,7 @@ class PlanSubmission:
                 request, terms=terms, frames=job.frames, spec=to_json(with_absolute_paths(spec))
             )
             self._note_sending()
-            self.jobs.append(SubmittedJob(job, self.client.submit_pending(request)))
+            self.jobs.append(SubmittedJob(job, self._submit_pending(request)))
             return self.jobs[-1].receipt.job
         terms = replace(terms, recipe=draft_recipe(job, Records.of(self.client.paths)))
         prepared = replace(scene.prepared, terms=terms, plan=replace(scene.prepared.plan, frames=job.frames))
@@ -220,6 +224,10 @@ class PlanSubmission:
             movie = attach_movie(self.client, receipt.job.hex(), job, index)
             self.jobs[-1] = replace(self.jobs[-1], movies=(*self.jobs[-1].movies, movie))
         return receipt.job
+
+    def _submit_pending(self, request: PendingRequest) -> SubmitReceipt:
+        digest = Records(self.client.paths).digest(os.path.realpath(request.scene))
+        return self.client.submit_pending(replace(request, scene_digest=digest))
 
     def _note_sending(self) -> None:
         self.before_sending()

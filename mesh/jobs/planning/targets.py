@@ -7,6 +7,7 @@ import posixpath
 import re
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import field
 from pathlib import Path, PurePosixPath
 
 from mesh.engines.support.job_names import scene_job_name
@@ -24,6 +25,8 @@ class SceneTarget:
     """The scene within the file, or empty for its default."""
     name: str = ""
     """The job's name, or empty to let the engine choose it."""
+    prefix: str = field(default="", compare=False)
+    """The part of the name that --name replaces, if that is not all of it."""
 
 
 def scene_targets(files: Sequence[Path], scenes: Sequence[str], name: str) -> list[SceneTarget]:
@@ -35,9 +38,9 @@ def scene_targets(files: Sequence[Path], scenes: Sequence[str], name: str) -> li
         base = name if name and len(stems) == 1 else "-".join(filter(None, (name, stem)))
         for scene in chosen:
             if not name and stem == file.stem:
-                targets.append(SceneTarget(file, scene))
+                targets.append(SceneTarget(file, scene, prefix=base if len(chosen) > 1 else ""))
             elif len(chosen) > 1:
-                targets.append(SceneTarget(file, scene, scene_job_name(base, scene, chosen)))
+                targets.append(SceneTarget(file, scene, scene_job_name(base, scene, chosen), base))
             else:
                 targets.append(SceneTarget(file, scene, base))
     return targets

@@ -105,6 +105,7 @@ def deferred_request(
         spec,
         files=(os.path.abspath(target.file),),
         name=target.name,
+        name_from_file=not spec.is_named,
         options=spec.options | chosen,
         deliver=scene.wish.wish.name_after_scene,
         after=(*spec.after, *after),

@@ -14,6 +14,7 @@ from mesh.api.client import ApiClient
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.file_states import Comparison, FileState, State
 from mesh.jobs.planning.left_files import OtherShots, file_names, left_notes
+from mesh.jobs.planning.namesakes import Namesakes
 from mesh.jobs.planning.plan import Continued, PlannedJob, ShotUpdate
 from mesh.jobs.planning.recognising import rebuild_recipe, recognise_copies, recognise_results
 from mesh.jobs.planning.shot_recipes import part_recipe, shot_recipe
@@ -45,6 +46,7 @@ class Updater:
         self._others = OtherShots(records)
         self._mesh = client.status() if client else None
         self.jobs = {job.job: job for job in self._mesh.jobs if job.job != resumes} if self._mesh else {}
+        self._namesakes = Namesakes(records, owners, client, self.jobs.values())
         self._at: dict[str, list[JobStatus]] = defaultdict(list)
         """This machine's jobs by their destinations, newest first."""
         self._waiting: dict[str, list[JobStatus]] = defaultdict(list)
@@ -66,13 +68,21 @@ class Updater:
             one.name == job.name and one.job in self.jobs and one.state not in ENDED for one in waiting
         )
 
+    def update_later(self, job: PlannedJob) -> PlannedJob:
+        """Like `update`, for a scene that cannot be read yet."""
+        recipe = JobRecipe(job.name, scene_paths=job.scene.scene_paths)
+        own = tuple(self._namesakes.check_frames(job, recipe))
+        update = ShotUpdate(recipe, tuple(job.parts), is_waiting=self.is_waiting(job), adopted=own)
+        return replace(job, update=update)
+
     def update(self, job: PlannedJob) -> PlannedJob:
-        """Return the job with only the frames, movies and package that have to be submitted."""
+        """Return the job with only the frames, movies and package that have to be submitted. Raises AnotherShot."""
         look = "" if job.scene.files else look_key(job.scene.look)
         shot = Comparison(self.records, self.jobs, shot_recipe(job, self.records), look)
         here = self._at.get(_key(job.pattern), [])
         states, leftovers = self._frame_states(job, shot, here)
         work = _Work(job, states)
+        work.own += self._namesakes.check_frames(job, shot.today, states, leftovers)
         self._find_overtaken(work, shot, here)
         identical = [one for one in here if not (one.successor or shot.why_stale(one.job))]
         for status in identical:
@@ -113,7 +123,7 @@ class Updater:
             and one not in identical
         )
         update = ShotUpdate(
-            shot.today,
+            replace(shot.today, scene_paths=self._namesakes.scene_paths(job, shot.today, work.own)),
             tuple(job.parts),
             listed(dict.fromkeys(work.reasons)),
             work.is_stale,
@@ -132,7 +142,10 @@ class Updater:
             encodes_files=encodes_files,
             replaces_part=work.replaces_part,
             is_waiting=self.is_waiting(job),
+            adopted=tuple(work.own),
         )
+        if not (work.needed or work.continued or parts or self._is_dry_run):  # no submission follows
+            self.records.set_scene(update.adopted, update.recipe.scene_paths)
         written = work.needed - work.blocked
         destination = job.destination and replace(
             job.destination,
@@ -275,6 +288,7 @@ class Updater:
             part.today.name, output.parent, [found], (one for one in here if one.kind is Kind.MOVIE)
         ):
             found = part.state(1, path)
+        work.own += self._namesakes.check_part(work.job, shot.today, found)
         if found.state is State.STALE and found.receipt:
             work.replaces_part |= part.is_other_request(found.receipt.job)
         if found.state is State.CURRENT and work.is_stale:
@@ -349,6 +363,8 @@ class _Work:
         self.parts: list[FileState] = []
         self.continued: list[Continued] = []
         self.superseded: list[str] = []
+        self.own: list[str] = []
+        """The jobs at its destinations that are of the same shot."""
         self.replaces_part = False
         self.abandoned: set[int] = set()
         """The current frames whose names an ended version has claimed. The jobs that wrote them take them back."""

@@ -27,6 +27,7 @@ from mesh.config.paths import Paths
 from mesh.config.volumes import Volume
 from mesh.jobs.results.digests import Digests, mark_at
 from mesh.jobs.results.receipts import FileReceipt, Receipts
+from mesh.jobs.results.shots import recorded_paths
 from mesh.lazy.dataclasses import dataclass
 from mesh.system import files
 from mesh.system import paths as system_paths
@@ -72,6 +73,9 @@ class JobRecipe:
     """What the planner knows without opening the scene again, as long as the inputs are unchanged."""
     build: str = ""
     unix_ms: int = 0
+    scene_paths: tuple[str, ...] = ()
+    """This and the next are as in `ShotIdentity`. A movie or a package without paths has those of its shot."""
+    copied_from: str = ""
 
 
 def _size(path: str) -> int:
@@ -90,7 +94,17 @@ def _decode(data: bytes) -> JobRecipe:
     """Fields of later releases are ignored."""
     given = json.loads(zlib.decompress(data))
     given["inputs"] = tuple(Input(*row[: len(Input._fields)]) for row in given["inputs"])
+    given["scene_paths"] = tuple(given["scene_paths"]) if "scene_paths" in given else _former_paths(given)
+    given.setdefault("copied_from", "")
     return JobRecipe(**{one.name: given[one.name] for one in fields(JobRecipe)})
+
+
+def _former_paths(given: Mapping[str, Json]) -> tuple[str, ...]:
+    """Release 0.4.0 has the scene only as the first input, which does not say what a copy stands for."""
+    if not (given["scan"] and given["inputs"]) or given["scan"].get("is_copy"):
+        return ()
+    scene = given["inputs"][0]
+    return recorded_paths(scene.link or scene.path, scene.path)
 
 
 class Records:
@@ -149,6 +163,15 @@ class Records:
                 kept = (new.get(file[:2], file) for file in recipe.inputs)  # a track may occur twice
                 added = (file for key, file in new.items() if key not in known)
                 self._file(job).write(replace(recipe, inputs=(*kept, *added)))
+
+    def set_scene(self, jobs: Iterable[str], paths: tuple[str, ...]) -> None:
+        """Record where the scene of these jobs is now. If that fails, a later update may need `--name` again."""
+        for job in jobs:
+            with _CHANGING, suppress(OSError):
+                recipe = self.recipe(job, reread=True)
+                if recipe and (recipe.scene_paths != paths or recipe.copied_from):
+                    self._read[job] = moved = replace(recipe, scene_paths=paths, copied_from="")
+                    self._file(job).write(moved)
 
     def renewed(self, job: str) -> JobRecipe | None:
         """The recipe of a job that reads its inputs again now, as a package does. None if they are unchanged."""

@@ -22,6 +22,7 @@ from mesh.config.settings import NodeConfig
 from mesh.engines.file_map import is_temporary
 from mesh.engines.options import pack
 from mesh.errors import MeshError
+from mesh.jobs.planning.namesakes import AnotherShot
 from mesh.jobs.planning.plan import PlannedJob, note_lines
 from mesh.jobs.planning.submitting import render_ticket
 from mesh.jobs.planning.whole import StatusUnknown
@@ -244,6 +245,11 @@ def _cancel_displaced(client: ApiClient, jobs: Sequence[str]) -> None:
 def _explained(error: MeshError, name: str) -> MeshError:
     if error.kind == FileChanged.kind and "file" in error.details:
         return ChangedSinceRequest(files=error.details["file"], name=name)
+    if isinstance(
+        error, AnotherShot
+    ):  # `_check_same_shot` does not trust the panel's Name, which survives Save As
+        advice = {"option": "the output path", "remedy": "use --overwrite in place of --update"}
+        return AnotherShot(**error.details | advice)
     return error
 
 

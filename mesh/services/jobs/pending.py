@@ -164,7 +164,11 @@ class PendingJobs:
         )
 
     def detail(self, job: JobId) -> JobDetail:
-        return JobDetail(status := self.status(job), "", "", status.failures)
+        status = self.status(job)
+        request = self._store.records[job].request
+        return JobDetail(
+            status, "", "", status.failures, scene_path=request.scene, scene_digest=request.scene_digest
+        )
 
     def frames(self, job: JobId, after: int) -> FramePage:
         frames = self._store.records[job].request.frames

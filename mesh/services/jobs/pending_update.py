@@ -15,6 +15,7 @@ from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
 from mesh.errors import MeshError
 from mesh.jobs.files.sending import is_temporary_failure
+from mesh.jobs.planning.namesakes import AnotherShot
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.planning.whole import plan_and_submit
 from mesh.jobs.results.receipts import real_file
@@ -70,7 +71,10 @@ def run_update(
             check = partial(_check_not_overtaken, client, record.submitted_ms)
             summary = submit_stored(client, record, now, config, is_wanted, check)
         except MeshError as error:
-            expects_files = spec.wait_for_files and not isinstance(error, JobHasEnded | UpdateOvertaken)
+            is_final = any(
+                isinstance(part, JobHasEnded | UpdateOvertaken | AnotherShot) for part in error.each
+            )
+            expects_files = spec.wait_for_files and not is_final
             if expects_files or is_temporary_failure(error):
                 raise
             return ShotPlan(record.request.name, UpdateAction.FAILED, str(error), stays_stale=True), ()

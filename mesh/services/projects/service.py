@@ -266,7 +266,7 @@ class ProjectUploads:
     def _submission(self, project: _Project, visitor: Visitor | None) -> UploadSubmission:
         from mesh.services.projects.submitting import UploadSubmission  # `receive` has loaded it
 
-        return UploadSubmission(self._node, project.files, project.work, visitor, self._workers)
+        return UploadSubmission(self._node, project.files, project.work, visitor, self._workers, project.name)
 
 
 def _chosen_scene(project: _Project, scene: str) -> str:

@@ -67,8 +67,15 @@ class UploadSubmission:
     """`files` is the upload's folder, and `work` a folder beside it that the caller removes."""
 
     def __init__(
-        self, node: Node, files: Path, work: Path, visitor: Visitor | None, workers: trio.CapacityLimiter
+        self,
+        node: Node,
+        files: Path,
+        work: Path,
+        visitor: Visitor | None,
+        workers: trio.CapacityLimiter,
+        name: str,
     ) -> None:
+        self._name = name
         self._node, self._files, self._visitor = node, files, visitor
         self._environment = node_environment(node.paths, node.config.engines)
         self._scenes = SandboxedScenes(files, work, visitor, workers, self._environment)
@@ -169,6 +176,7 @@ class UploadSubmission:
                 readable=self._files,
                 is_dry_run=dry_run,
                 is_upload=True,
+                upload_name=self._name,
                 prepare=lambda job: trio.from_thread.run(self._scenes.prepare, job),
                 outline=lambda job: trio.from_thread.run(self._scenes.outline, job),
                 check_sound=partial(check_sound_in_child, self._environment),

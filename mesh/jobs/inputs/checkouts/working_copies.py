@@ -33,6 +33,8 @@ _CLEAN = b"clean"
 class Checkout:
     root: Path
     source: SourceRevision
+    user_root: Path | None = None
+    """The user's own working copy of the repository, if the request was made in one."""
 
 
 class WorkingCopies:

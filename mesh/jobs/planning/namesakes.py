@@ -1,0 +1,268 @@
+"""Refuses an update if another scene with the same job name has files, a job or a waiting request at its destination."""
+
+from __future__ import annotations
+
+import os
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from itertools import permutations
+from pathlib import Path
+from typing import NamedTuple
+
+from mesh.api.client import ApiClient
+from mesh.errors import ExitCode, MeshError
+from mesh.jobs.planning.file_states import FileState, State
+from mesh.jobs.planning.plan import PlannedJob
+from mesh.jobs.results.freshness import frame_files
+from mesh.jobs.results.outputs import OutputPattern, name_key, parse_output
+from mesh.jobs.results.ownership import Owners
+from mesh.jobs.results.receipts import FileReceipt, real_file
+from mesh.jobs.results.recipes import JobRecipe, Records
+from mesh.jobs.results.shots import ShotIdentity, is_same_shot, paths_of_file
+from mesh.jobs.results.versions import existing_versions, shot_key, version_numbers
+from mesh.model.delivery import UNDER_WAY
+from mesh.model.frames import parse_frames
+from mesh.model.status import ENDED, JobState, JobStatus
+from mesh.system import commands
+
+
+class AnotherShot(MeshError):
+    """{place} belongs to the shot from {other}, but {scene} is another scene with the same name. Choose another
+    destination with {option}. If they are the same shot, {remedy}."""
+
+    kind = "AnotherShot"
+    exit_code = ExitCode.USAGE
+
+
+class _Occupant(NamedTuple):
+    """A job or a waiting request that has files at a destination, or is going to write some."""
+
+    job: str
+    shot: ShotIdentity
+    frames: frozenset[int]
+    unix_ms: int
+    has_claimed: bool = True
+    """Whether it has taken these frames from any earlier job."""
+
+
+class Namesakes:
+    """Serves one request. Each check raises AnotherShot, or returns the jobs that it has found to be of the same shot."""
+
+    def __init__(
+        self, records: Records, owners: Owners, client: ApiClient | None, jobs: Iterable[JobStatus]
+    ) -> None:
+        self._records, self._owners, self._client = records, owners, client
+        self._unfinished: dict[str, list[JobStatus]] = defaultdict(list)
+        for job in jobs:
+            is_writing = job.delivery in UNDER_WAY and job.state is not JobState.CANCELLED
+            if job.destination and (job.state not in ENDED or is_writing):
+                self._unfinished[_sequence(_destination(job))].append(job)
+
+    def check_frames(
+        self,
+        job: PlannedJob,
+        today: JobRecipe,
+        files: Iterable[FileState] = (),
+        leftovers: Iterable[FileState] = (),
+    ) -> list[str]:
+        """`files` and `leftovers` are the results of `Comparison.frame_states`, if the scene can be read."""
+        requested = _requested(job, today, str(job.pattern), self._records)
+        rest = (file for file in leftovers if job.pattern.frame_of(os.path.basename(file.path)) is not None)
+        occupants = [*self._writers(requested, _receipts((*files, *rest)))]
+        occupants += self._future_writers(job, requested, job.pattern.folder)
+        if occupants:
+            return _check(job, requested, occupants, job.scene.frames, "-o")
+        # Nothing would be replaced, but all version folders are one destination.
+        for folder in _with_versions(job.pattern.folder):
+            pattern = replace(job.pattern, folder=folder)
+            there = replace(requested, destination=real_file(str(pattern)))
+            occupants = [*self._writers(there, self._written(job.name, pattern))]
+            occupants += self._future_writers(job, there, folder)
+            if occupants:
+                return _check(job, there, occupants, (), "-o")
+        return []
+
+    def check_part(self, job: PlannedJob, today: JobRecipe, file: FileState) -> list[str]:
+        """Check a movie or a package, after its frames. A scene that has taken over a job's frames gets its movie too."""
+        requested = _requested(job, today, file.path, self._records)
+        occupants = [*self._writers(requested, _receipts([file]))]
+        for status in self._unfinished[_sequence(file.path)]:
+            is_here = name_key(real_file(status.destination)) == name_key(file.path)
+            if is_here and (shot := self._recorded(status.job, requested)):
+                occupants.append(_Occupant(status.job, shot, frozenset([1]), status.submitted_ms))
+        predecessors = {
+            receipt.job
+            for _, path in frame_files(job.pattern, job.scene.frames[:1])
+            for receipt in self._records.receipts.own_history(path)
+            if os.path.exists(path)
+        }
+        occupants = [
+            occupant
+            for occupant in occupants
+            if is_same_shot(requested, occupant.shot) or self._shown_job(occupant.job) not in predecessors
+        ]
+        option = "--movie"
+        if job.package and real_file(job.package.output.absolute()) == file.path:
+            option = "--dcp" if job.spec.dcp else "--imf"
+        return _check(job, requested, occupants, [1], option)
+
+    def scene_paths(self, job: PlannedJob, today: JobRecipe, own: Sequence[str]) -> tuple[str, ...]:
+        """The paths to record for a shot with these jobs. A copy that only its content identifies stands for their scene."""
+        if own and job.scene.is_copy:
+            requested = _requested(job, today, str(job.pattern), self._records)
+            original = self._recorded(own[0], requested)
+            if original and not is_same_shot(replace(requested, is_copy=False), original):
+                return original.scene_paths
+        return job.scene.scene_paths
+
+    def _shown_job(self, part: str) -> str:
+        recipe = self._records.recipe(part)
+        return recipe.shot if recipe else ""
+
+    def _written(self, name: str, pattern: OutputPattern) -> Iterator[FileReceipt]:
+        folder = os.path.realpath(pattern.folder)
+        for file in self._records.written_by(folder, name):
+            path = os.path.join(folder, file)
+            is_frame = pattern.frame_of(file) is not None and os.path.exists(path)
+            if is_frame and (receipt := self._records.receipts.own(path)):
+                yield receipt
+
+    def _writers(self, requested: ShotIdentity, receipts: Iterable[FileReceipt]) -> Iterator[_Occupant]:
+        by_job: dict[str, list[FileReceipt]] = defaultdict(list)
+        for receipt in receipts:
+            by_job[receipt.job].append(receipt)
+        for job, written in by_job.items():
+            if shot := self._recorded(job, requested):
+                frames = frozenset(receipt.frame for receipt in written)
+                yield _Occupant(job, shot, frames, max(receipt.unix_ms for receipt in written))
+
+    def _future_writers(self, job: PlannedJob, requested: ShotIdentity, folder: Path) -> Iterator[_Occupant]:
+        for status in self._unfinished[_sequence(requested.destination)]:
+            if not status.submitter_node:
+                # An update takes the place of a waiting one, whatever its frames and its version folder.
+                if shot := self._waiting(status, requested):
+                    frames = frozenset(job.scene.frames)
+                    yield _Occupant(status.job, shot, frames, status.submitted_ms, has_claimed=False)
+            elif _folder_key(status.destination) == _folder_key(requested.destination) and (
+                shot := self._recorded(status.job, requested)
+            ):
+                frames = frozenset(parse_frames(status.frames))
+                has_claimed = status.job in self._owners.jobs_at([folder])
+                yield _Occupant(status.job, shot, frames, status.submitted_ms, has_claimed)
+
+    def _recorded(self, job: str, requested: ShotIdentity) -> ShotIdentity | None:
+        """None if the job's shot has another name, or if its scene was not recorded."""
+        recipe = self._records.recipe(job)
+        render = self._records.recipe(recipe.shot) if recipe and recipe.shot else recipe
+        if not (recipe and render and render.inputs and render.name == requested.name):
+            return None
+        if not (paths := recipe.scene_paths or render.scene_paths):
+            return None
+        digest = render.inputs[0].digest
+        return ShotIdentity(render.name, requested.destination, paths, digest, copied_from=recipe.copied_from)
+
+    def _waiting(self, status: JobStatus, requested: ShotIdentity) -> ShotIdentity | None:
+        if self._client is None or status.name != requested.name:
+            return None
+        detail = self._client.job(status.job)
+        if not detail.scene_path:  # it has just become a job
+            return self._recorded(detail.status.job, requested)
+        return ShotIdentity(
+            status.name, requested.destination, paths_of_file(detail.scene_path), detail.scene_digest
+        )
+
+
+def check_no_namesakes(jobs: Sequence[PlannedJob], records: Records) -> None:
+    """Compare the updates of one request with each other. Raises AnotherShot."""
+    groups: dict[tuple[str, str], list[tuple[PlannedJob, ShotIdentity]]] = defaultdict(list)
+    for job in jobs:
+        if job.update:
+            shot = _requested(job, job.update.recipe, str(job.pattern), records)
+            groups[shot.name, shot_key(shot.destination)].append((job, shot))
+    for group in groups.values():
+        for (_, other), (job, shot) in permutations(group, 2):
+            if not is_same_shot(shot, other):
+                raise _refusal(job, other, "-o")
+
+
+def _check(
+    job: PlannedJob,
+    requested: ShotIdentity,
+    occupants: Iterable[_Occupant],
+    frames: Iterable[int],
+    option: str,
+) -> list[str]:
+    """Another scene is in the way if it still has any of the `frames`, or if the requested one has nothing here yet."""
+    versions = [requested]  # the newest version of a moved scene leads to the older ones
+    own: list[str] = []
+    others: list[ShotIdentity] = []
+    unclaimed = set(frames)
+    for occupant in sorted(occupants, key=lambda occupant: -occupant.unix_ms):
+        if any(is_same_shot(version, occupant.shot) for version in versions):
+            versions.append(occupant.shot)
+            own.append(occupant.job)
+            if occupant.has_claimed:
+                unclaimed -= occupant.frames
+        elif occupant.frames & unclaimed:
+            raise _refusal(job, occupant.shot, option)
+        else:
+            others.append(occupant.shot)
+    if others and not own:
+        raise _refusal(job, others[0], option)
+    return own
+
+
+def _refusal(job: PlannedJob, other: ShotIdentity, option: str) -> AnotherShot:
+    name = commands.quote(job.scene.target.prefix or job.name)
+    return AnotherShot(
+        place=other.destination,
+        other=other.scene_paths[0],
+        scene=job.scene.scene_paths[0],
+        option=option,
+        remedy=f"update this scene {'alone' if job.spec.files[1:] else 'once'} with --name {name}",
+    )
+
+
+def _requested(job: PlannedJob, today: JobRecipe, destination: str, records: Records) -> ShotIdentity:
+    scene = job.scene
+    inputs = today.inputs[:1] or records.inputs([("", scene.target.file)])
+    return ShotIdentity(
+        name=job.name,
+        destination=real_file(destination),
+        scene_paths=scene.scene_paths,
+        digest="" if job.spec.is_named else records.with_digests(inputs)[0].digest,
+        is_named=job.spec.is_named,
+        is_copy=scene.is_copy,
+    )
+
+
+def _receipts(files: Iterable[FileState]) -> Iterator[FileReceipt]:
+    return (file.receipt for file in files if file.receipt and file.state is not State.MISSING)
+
+
+def _destination(job: JobStatus) -> str:
+    """A request that waits for its files has its output as the user gave it, which may be a folder."""
+    stem, extension = os.path.splitext(os.path.basename(job.destination))
+    is_pattern = extension.endswith("}") or ("#" in stem and bool(extension))
+    if not (job.submitter_node or is_pattern):
+        with suppress(MeshError):  # it names a single file
+            return str(parse_output(job.destination, job.name, (), job.frames_total))
+    return job.destination
+
+
+def _sequence(destination: str) -> str:
+    """Leaves out the file extension, which a request does not know while it waits for its scene."""
+    return os.path.splitext(shot_key(real_file(destination)))[0]
+
+
+def _folder_key(destination: str) -> str:
+    return name_key(os.path.dirname(real_file(destination)))
+
+
+def _with_versions(folder: Path) -> list[Path]:
+    """An output folder, followed by its other versions, the newest first."""
+    parent = folder.parent if version_numbers(Path(folder.name)) else folder
+    versions = (parent / version for version in existing_versions(f"{parent}{os.sep}"))
+    return list(dict.fromkeys((folder, *versions, parent)))

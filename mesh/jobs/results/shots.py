@@ -1,0 +1,81 @@
+"""The rule that decides whether a request and an earlier job are the same shot (docs/design/receipts.md)."""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from pathlib import Path
+
+from mesh.config.paths import Paths
+from mesh.jobs.results.outputs import name_key
+from mesh.jobs.results.versions import shot_key
+from mesh.lazy.dataclasses import dataclass
+
+
+@dataclass(frozen=True, slots=True)
+class ShotIdentity:
+    name: str
+    destination: str
+    """The real path of its frames' pattern, its movie or its package."""
+    scene_paths: tuple[str, ...]
+    """The paths of the file that its scene stands for. One that is not absolute names a file in an upload or a repository."""
+    digest: str = ""
+    """The scene's content, if it is known."""
+    is_named: bool = False
+    """Whether the user gave the name."""
+    is_copy: bool = False
+    """Whether the scene is a copy of a file whose place on this machine is unknown, as an upload is."""
+    copied_from: str = ""
+    """The folder that the destination was in when the paths were recorded, if the project has been moved or copied since."""
+
+
+def is_same_shot(requested: ShotIdentity, recorded: ShotIdentity) -> bool:
+    """A shot is a name and a destination. If the name came from the scene's file, the scene must be the same too."""
+    if requested.name != recorded.name or shot_key(requested.destination) != shot_key(recorded.destination):
+        return False
+    if requested.is_named:
+        return True
+    return (
+        bool(_paths(requested) & _paths(recorded))
+        or bool(_paths_from_destination(requested) & _paths_from_destination(recorded))
+        or _has_moved(requested, recorded)
+    )
+
+
+def paths_of_file(file: str | Path) -> tuple[str, ...]:
+    """Return `ShotIdentity.scene_paths` for a file of this machine. A link counts both by its own path and by its target."""
+    return recorded_paths(os.path.abspath(file), os.path.realpath(file))
+
+
+def recorded_paths(given: str, real: str) -> tuple[str, ...]:
+    """Like `paths_of_file`, but it does not touch the scene's disk."""
+    if Path(real).is_relative_to(os.path.realpath(Paths.locate().inbox)):  # each press has a new folder there
+        return (f"the unsaved {os.path.basename(given)}",)
+    return tuple(dict.fromkeys((given, real)))
+
+
+def _files(shot: ShotIdentity) -> list[str]:
+    return [path for path in shot.scene_paths if os.path.isabs(path)]
+
+
+def _paths(shot: ShotIdentity) -> set[str]:
+    """The last file is the real one. It may have been moved and replaced by a link since."""
+    return {name_key(path) for path in (*shot.scene_paths, *map(os.path.realpath, _files(shot)[-1:]))}
+
+
+def _paths_from_destination(shot: ShotIdentity) -> set[str]:
+    folder = shot.copied_from or os.path.dirname(shot.destination)
+    found = set()
+    for file in _files(shot):
+        with suppress(ValueError):  # it is on another drive
+            found.add(name_key(os.path.relpath(file, folder)))
+    return found
+
+
+def _has_moved(requested: ShotIdentity, recorded: ShotIdentity) -> bool:
+    """Equal content is not enough while both files exist, because a new shot often starts as a copy of another."""
+    if not requested.digest or requested.digest != recorded.digest:
+        return False
+    if files := _files(recorded):
+        return requested.is_copy or not any(map(os.path.exists, files))
+    return bool(_files(requested))

@@ -1,0 +1,404 @@
+"""`--update` tells scenes with the same file name apart, and still follows a scene that has moved."""
+
+from __future__ import annotations
+
+import json
+import secrets
+import shutil
+import sys
+import time
+import zlib
+from contextlib import closing
+from itertools import count, islice
+
+import pytest
+
+from mesh.api.bodies.plans import UpdateAction
+from mesh.engines.contract import SceneContents
+from mesh.errors import MeshError
+from mesh.jobs.inputs.checkouts import git
+from mesh.jobs.inputs.checkouts.working_copies import Checkout, WorkingCopies
+from mesh.jobs.results import recipes
+from mesh.jobs.spec.json_specs import spec_from_json
+from mesh.model.provenance import SourceRevision
+from tests.support.web_requests import zipped
+from tests.week.farm import virtual_farm
+from tests.week.film import Film
+from tests.week.film_rules import settle, shot_reports
+from tests.week.film_steps import run
+from tests.week.model import DESK
+from tests.week.painter import HEIGHT, WIDTH
+from tests.week.passes_engine import WithPasses
+from tests.week.routes import watched_status
+from tests.week.studio import content_of
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
+
+FIRST, SECOND = "sh010/shot.txt", "sh020/shot.txt"
+KEYS = {"engine": "command", "template": "paint", "resolution": f"{WIDTH}x{HEIGHT}", "frames": "1-2"}
+_TAKES = count(1)
+
+
+@pytest.fixture(scope="module")
+def farm(tmp_path_factory):
+    with virtual_farm(tmp_path_factory.mktemp("namesakes")) as running:
+        yield running
+
+
+@pytest.fixture
+def film(farm):
+    with closing(Film(farm, "local")) as studio:
+        farm.set_conditions(next(_TAKES), ())  # no other test's folder has the same frames
+        studio.save(FIRST, "1")
+        studio.save(SECOND, "2")
+        yield studio
+
+
+def words(film, scene, *flags, **keys):
+    keys = KEYS | keys | {"output": f"{film.folder}/{keys.get('output', 'renders/')}"}
+    return [str(film.folder / scene), *(f"--{key}={value}" for key, value in keys.items()), *flags]
+
+
+def render(film, scene, *flags, **keys):
+    code, output = run(film, DESK, "submit", *words(film, scene, *flags, **keys))
+    assert code == 0, output
+    return output
+
+
+def versions(film, folder="renders"):
+    return [content_of(file.read_bytes()).version for file in sorted(film.folder.glob(f"{folder}/*.png"))]
+
+
+def until(film, is_so):
+    assert any(is_so() for _ in islice(film.farm.moments(), 10)), film.client(DESK).jobs()
+
+
+def everything(film):
+    files = {file: file.read_bytes() for kind in ("png", "mp4") for file in film.folder.rglob(f"*.{kind}")}
+    return files, {(job.job, job.submitted_ms, job.state == "cancelled") for job in film.client(DESK).jobs()}
+
+
+def names_both(message):
+    return all(text in " ".join(message.split()) for text in (FIRST, SECOND, "another destination"))
+
+
+def refusal(film, scene, *flags, **keys):
+    before = everything(film)
+    code, output = run(film, DESK, "submit", *words(film, scene, "--update", "--deliver", *flags, **keys))
+    assert (code, names_both(output)) == (2, True), output
+    assert everything(film) == before
+    return " ".join(output.split())
+
+
+def follows_an_edit(film, scene, *flags, **keys):
+    film.save(scene, "9")
+    render(film, scene, "--update", *flags, **keys)
+    return set(versions(film)) == {9}
+
+
+def defer(film, scene, *flags):
+    """Return the shots of an update that waits for the paused job `plate`."""
+    render(film, FIRST, "--deliver", "--paused", name="plate", output="plate/")
+    return shot_reports(render(film, scene, "--update", "--deliver", "--json", "--after=plate", *flags))
+
+
+def job_table(scene, **keys):
+    keys = KEYS | {"file": scene, "update": True} | keys
+    return "[[job]]\n" + "".join(f"{key} = {json.dumps(value)}\n" for key, value in keys.items())
+
+
+# --- another shot -----------------------------------------------------------------------------------------
+
+
+def test_both_ways_out_of_the_refusal_work(film):
+    render(film, FIRST, "--update")
+    message = refusal(film, SECOND)
+    assert "with -o." in message and "with --name shot." in message
+
+    render(film, SECOND, "--update", output="other/")
+    assert (versions(film), versions(film, "other")) == ([1, 1], [2, 2])
+    render(film, SECOND, "--update", name="shot")
+    assert versions(film) == [2, 2]
+
+
+@pytest.mark.parametrize(
+    "state", ["finished", "named", "deleted", "rendering", "paused", "deferred", "lacking files"]
+)
+def test_a_namesake_is_refused_in_every_state_of_the_first_shot(film, state):
+    film.farm.set_rendering(state != "rendering")
+    flags = {
+        "named": ["--name=shot"],
+        "rendering": ["--update", "--deliver"],
+        "paused": ["--deliver", "--paused"],
+        "lacking files": ["--deliver", "--wait-for-files", f"--with={film.folder}/sh010/late.txt"],
+    }
+    if state == "deferred":
+        defer(film, FIRST)
+    else:
+        render(film, FIRST, *flags.get(state, ()))
+    if state == "deleted":
+        film.farm.clear()
+
+    for frames in ("1-2", "2-3", "5-6"):
+        refusal(film, SECOND, frames=frames)
+    refusal(film, SECOND, "--dry-run")
+    refusal(film, SECOND, "--new-version")
+    (film.folder / SECOND).unlink()
+    refusal(film, SECOND, "--wait-for-files")
+
+
+def test_a_copy_of_a_scene_is_another_shot(film):
+    render(film, FIRST, "--update")
+    film.save(SECOND, "1")
+    refusal(film, SECOND)
+
+
+def test_the_recipes_of_0_4_0_name_their_scene(film, monkeypatch):
+    encode = recipes._encode
+
+    def as_released(recipe):
+        fields = json.loads(zlib.decompress(encode(recipe)))
+        del fields["scene_paths"], fields["copied_from"]
+        return zlib.compress(json.dumps(fields).encode())
+
+    with monkeypatch.context() as released:
+        released.setattr(recipes, "_encode", as_released)
+        render(film, FIRST, "--update")
+    refusal(film, SECOND)
+    assert follows_an_edit(film, FIRST)
+
+
+def test_version_folders_are_one_destination(film):
+    render(film, FIRST, "--update", "--new-version")
+    refusal(film, SECOND, "--new-version")
+    refusal(film, SECOND, output="renders/v007/")
+    render(film, SECOND, "--update", "--new-version", name="shot")
+    film.save(SECOND, "3")
+    render(film, SECOND, "--update", "--new-version")
+    assert versions(film, "renders/v*") == [1, 1, 2, 2, 3, 3]
+
+
+@pytest.mark.parametrize("flags", [(), ("--deliver", "--paused")])
+def test_a_movie_is_a_destination_too(film, flags):
+    movie = {"movie": film.folder / "shot.mp4", "fps": 24}
+    render(film, FIRST, "--update", *flags, output="sh010/renders/", **movie)
+    assert "with --movie." in refusal(film, SECOND, output="sh020/renders/", **movie)
+
+
+def test_namesakes_in_one_job_file_are_refused(film):
+    file = film.save("two.toml", job_table(FIRST) + job_table(SECOND, frames="5-6"))
+    code, output = run(film, DESK, "submit", file)
+    assert (code, names_both(output), film.client(DESK).jobs()) == (2, True, ())
+
+
+@pytest.fixture
+def cameras(monkeypatch):
+    scene = SceneContents("Scene", is_default=True, cameras=("near", "far"))
+    monkeypatch.setattr(WithPasses, "outline", lambda *_: (scene,))
+    monkeypatch.setattr(WithPasses, "batch_options", lambda *_: {})
+    return "--cameras=all"
+
+
+def test_the_names_of_a_batch_come_from_its_file(film, cameras):
+    render(film, FIRST, "--update", cameras)
+    assert "with --name shot." in refusal(film, SECOND, cameras)
+    render(film, SECOND, "--update", cameras, name="shot")
+    assert follows_an_edit(film, SECOND, cameras)
+
+
+@pytest.mark.parametrize(
+    ("flags", "action"),
+    [
+        ((), UpdateAction.FAILED),
+        (("--wait-for-files",), UpdateAction.FAILED),
+        (("--name=shot",), UpdateAction.SUBMIT),
+    ],
+)
+def test_a_waiting_request_remembers_whether_the_user_gave_its_name(film, cameras, flags, action):
+    waiting = defer(film, FIRST, cameras, *flags)["shot-near"]["deferred"]
+    render(film, SECOND, "--overwrite", cameras, frames="1")
+    run(film, DESK, "resume", "plate")
+    until(film, lambda: not film.client(DESK).update(waiting).deferred)
+    assert film.client(DESK).update(waiting).action is action
+
+
+# --- routes -----------------------------------------------------------------------------------------------
+
+
+def by_python(film, scene):
+    keys = {"file": str(film.folder / scene), "output": f"{film.folder}/renders/", "update": True}
+    film.client(DESK).submit_spec(spec_from_json(KEYS | keys))
+
+
+def by_upload(film, scene):
+    archive = film.folder / "film.zip"
+    archive.write_bytes(zipped({name: (film.folder / name).read_bytes() for name in (FIRST, SECOND)}))
+    keys = {"file": scene, "output": f"{film.folder}/renders/", "update": True}
+    client = film.client(DESK)
+    client.submit_project_spec(client.upload_project(archive).id, KEYS | keys)
+
+
+def by_watched_folder(film, scene):
+    film.save("job.toml", job_table(scene))
+    film.scan()
+    if errors := watched_status(film, ".")["errors"]:
+        raise MeshError(reason=errors)
+
+
+def by_add_on(film, scene, *, is_saved=True):
+    client = film.client(DESK)
+    press = client.paths.inbox / secrets.token_hex(32)
+    press.mkdir(parents=True)
+    arguments = words(film, scene if is_saved else shutil.copy(film.folder / scene, press), "--update")
+    request = {"name": "shot", "arguments": arguments, "unix_ns": time.time_ns(), "folder": str(film.folder)}
+    before = {job.job for job in client.jobs()}
+    (press / "request.json").write_text(json.dumps(request | {"environment": {}}))
+    until(
+        film, lambda: any(job.state in ("done", "failed") for job in client.jobs() if job.job not in before)
+    )
+    if failures := client.job(press.name).failures:
+        raise MeshError(reason=failures)
+
+
+@pytest.mark.parametrize("route", [by_python, by_upload, by_watched_folder, by_add_on])
+def test_every_route_updates_its_own_shot_and_refuses_a_namesake(film, route):
+    for version in ("1", "3"):
+        film.save(FIRST, version)
+        route(film, FIRST)
+        settle(film)
+    with pytest.raises(MeshError) as refused:
+        route(film, SECOND)
+    assert (names_both(str(refused.value)), versions(film)) == (True, [3, 3])
+
+
+def test_a_file_that_was_never_saved_is_one_shot_in_every_press(film):
+    for scene in (FIRST, SECOND):
+        by_add_on(film, scene, is_saved=False)
+        settle(film)
+    assert versions(film) == [2, 2]
+
+
+def test_an_upload_of_the_rendered_scene_leaves_the_shot_to_its_file(film):
+    render(film, FIRST, "--update")
+    by_upload(film, FIRST)
+    assert follows_an_edit(film, FIRST)
+
+
+def test_an_archive_counts_by_its_own_path(film):
+    def update_from(archive, scene):
+        render(film, scene, "--overwrite", output="source/")
+        (film.folder / archive).unlink(missing_ok=True)
+        assert run(film, DESK, "archive", settle(film)[0].job, film.folder / archive)[0] == 0
+        flags = ("--update", "--template=paint", f"--output={film.folder}/renders/")
+        return run(film, DESK, "submit", film.folder / archive, *flags)[1]
+
+    update_from("a.zip", FIRST)
+    assert "b.zip is another scene" in update_from("b.zip", SECOND)
+    update_from("a.zip", SECOND)
+    assert versions(film) == [2, 2]
+
+
+def test_a_checkout_counts_by_its_path_in_the_repository(film, monkeypatch):
+    def check_out(_copies, repository, revision):
+        root = film.folder / revision
+        for folder in ("sh010", "sh020"):
+            shutil.copytree(film.folder / folder, root / folder)
+        return Checkout(root, SourceRevision("git", repository.url, revision))
+
+    def update_from(revision, scene):
+        flags = words(film, scene, "--update", git=film.folder, rev=revision)[1:]
+        return run(film, DESK, "submit", scene, *flags)[1]
+
+    monkeypatch.setattr(WorkingCopies, "check_out", check_out)
+    monkeypatch.setattr(git, "find_copy", lambda *_: None)
+    update_from("first", FIRST)
+    film.save(FIRST, "3")
+    update_from("second", FIRST)
+    assert names_both(update_from("third", SECOND))
+    assert versions(film) == [3, 3]
+
+
+def test_a_snapshot_counts_by_its_file(film, monkeypatch):
+    monkeypatch.setattr(WithPasses, "takes_snapshots", True)
+    render(film, FIRST, "--update", snapshot=film.save("copy.txt", "1"))
+    refusal(film, SECOND, snapshot=film.folder / "copy.txt")
+    assert follows_an_edit(film, FIRST)
+
+
+# --- the same shot ----------------------------------------------------------------------------------------
+
+
+def test_namesakes_can_share_a_folder_under_other_file_names(film):
+    render(film, FIRST, "--update", output="renders/a.####.png")
+    render(film, SECOND, "--update", output="renders/b.####.png")
+    render(film, FIRST, "--update", film.folder / SECOND)
+    assert versions(film) == [1, 1, 2, 2] * 2
+
+
+def test_a_destination_is_free_once_its_files_are_deleted(film):
+    render(film, FIRST, "--update")
+    shutil.rmtree(film.folder / "renders")
+    assert follows_an_edit(film, SECOND)
+
+
+@pytest.mark.parametrize(
+    ("content", "flags"),
+    [
+        ("2", "--overwrite"),
+        ("2", "--overwrite --deliver --paused"),
+        ("2", "--update --name=shot --frames=1"),
+        ("2", "--update --name=shot --deliver --paused"),
+        ("1", "--update --name=shot"),
+    ],
+)
+def test_a_scene_that_has_taken_a_shot_over_needs_no_name(film, content, flags):
+    movie = {"movie": film.folder / "shot.mp4", "fps": 24}
+    render(film, FIRST, "--update", **movie)
+    film.save(SECOND, content)
+    render(film, SECOND, *flags.split())
+    assert follows_an_edit(film, SECOND, **movie)
+    refusal(film, FIRST)
+
+
+@pytest.mark.parametrize(
+    "flags", ["--overwrite --frames=1", "--update --name=shot --dry-run", "--detach --paused"]
+)
+def test_a_trial_does_not_take_a_shot_over(film, flags):
+    render(film, FIRST, "--update")
+    render(film, SECOND, *flags.split())
+    refusal(film, SECOND)
+
+
+@pytest.mark.parametrize("transfer", [shutil.copytree, shutil.move])
+def test_a_moved_or_copied_project_keeps_its_shots(film, transfer):
+    render(film, FIRST, "--update", movie=film.folder / "shot.mp4", fps=24)
+    settle(film)
+    original, film.folder = film.folder, film.folder.with_name(f"{film.folder.name}-new")
+    transfer(original, film.folder)
+    refusal(film, SECOND)
+    assert follows_an_edit(film, FIRST, movie=film.folder / "shot.mp4", fps=24)
+
+
+@pytest.mark.parametrize("state", ["finished", "rendering", "deferred"])
+def test_a_moved_scene_keeps_its_shot(film, state):
+    render(film, FIRST, "--update")
+    film.save(FIRST, "3")
+    film.farm.set_rendering(state == "finished")
+    if state == "deferred":
+        defer(film, FIRST)
+    else:
+        render(film, FIRST, "--update", *["--deliver"] * (state == "rendering"))
+    (film.folder / FIRST).replace(film.folder / SECOND)
+    render(film, SECOND, "--update", "--deliver")
+    film.farm.set_rendering(True)
+    assert follows_an_edit(film, SECOND)
+
+
+def test_a_link_counts_by_its_own_path_and_by_its_target(film):
+    link = film.folder / "shot.txt"
+    render(film, FIRST, "--update")
+    for target in (FIRST, SECOND):
+        link.unlink(missing_ok=True)
+        link.symlink_to(target)
+        render(film, link, "--update")
+    assert follows_an_edit(film, SECOND)
