@@ -186,6 +186,23 @@ def update_by_watched_folder(film: Film) -> None:
     _require((f"{path} was deleted" for path in before.keys() - film.files().keys()), "")
 
 
+def _own_plates(film: Film) -> list[str]:
+    own = film.files().keys() - film.foreign
+    return [name for name in PLATES if film.shots[name].path(1) in own]
+
+
+@film_step(1, shot=_own_plates)
+def update_namesake(film: Film, shot: str) -> None:
+    """Another folder has a scene with the same file name, and the artist gives it the same output."""
+    before = film.files()
+    keys = film.keys(film.shots[shot])
+    flags = [f"--{key}={keys[key]}" for key in ("engine", "template", "resolution", "frames")]
+    scene = film.save(f"other/{shot}.txt", "15")
+    code, output = run(film, DESK, "submit", scene, *flags, "-o", film.folder / keys["output"], "--update")
+    if code != 2 or "is another scene" not in output or film.files() != before:
+        raise Violation(f"the namesake was not refused: {output}")
+
+
 # --- the project changes ----------------------------------------------------------------------------------
 
 
