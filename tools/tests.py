@@ -88,7 +88,7 @@ def main(arguments: Sequence[str]) -> int:
         case "system":
             return run_system(resume=options.resume)
         case "end-to-end":
-            return _run_pytest(suites.find_files(suites.END_TO_END), _WORKERS)
+            return _run_pytest(suites.files_in(suites.END_TO_END), _WORKERS)
         case "changed":
             return run_changed(options.commit)
         case "newest":

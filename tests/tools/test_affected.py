@@ -13,14 +13,14 @@ needs_git = pytest.mark.skipif(not shutil.which("git"), reason="git is missing")
 LAYERS, README = "tests/test_layers.py", "tests/docs/test_readme.py"
 PATHS, PINS = "tests/render/test_paths.py", "tests/render/test_pins.py"
 CHILD, BLENDER = "tests/system_layer/test_child.py", "tests/system/test_blender.py"
-WEEK, PAGE = "tests/week/test_updates.py", "tests/server/test_page.py"
+WEEK, PAGE = "tests/week/test_updates.py", "tests/server/test_web_routes.py"
 SOURCES = {
     "pyproject.toml": '[project.entry-points."mesh.engines"]\ncommand = "mesh.engines.command:Command"',
-    "mesh/__init__.py": "def load_client(): import mesh.jobs.planner",
+    "mesh/__init__.py": "def load_client(): import mesh.jobs.planning.planner",
     "mesh/errors.py": "",
-    "mesh/cli/__main__.py": 'COMMANDS = ["mesh.jobs.planner"]',
-    "mesh/jobs/planner.py": 'from . import updating, deleted\nentry_points(group="mesh.engines")',
-    "mesh/jobs/updating.py": "def half_typed(",
+    "mesh/cli/__main__.py": 'COMMANDS = ["mesh.jobs.planning.planner"]',
+    "mesh/jobs/planning/planner.py": 'from . import updating, plan\nentry_points(group="mesh.engines")',
+    "mesh/jobs/planning/updating.py": "def half_typed(",
     "mesh/engines/command/__init__.py": "",
     "tools/sim/farm.py": "",
     "tests/support/desk.py": "from tools.sim.farm import Farm",
@@ -58,8 +58,8 @@ def git(tmp_path):
         ("mesh/system/posix/locks.py", [CHILD, LAYERS]),
         ("mesh/errors.py", [PINS, LAYERS]),
         ("mesh/__init__.py", [README, LAYERS, PINS]),
-        ("mesh/jobs/updating.py", [LAYERS, WEEK]),
-        ("mesh/jobs/deleted.py", [LAYERS, WEEK]),
+        ("mesh/jobs/planning/updating.py", [LAYERS, WEEK]),
+        ("mesh/jobs/planning/plan.py", [LAYERS, WEEK]),  # deleted
         ("mesh/engines/command/shipped.toml", [WEEK]),
         ("tests/support/desk.py", [PATHS]),
         ("tools/sim/farm.py", [PATHS]),
@@ -88,24 +88,27 @@ def test_a_change_to_updates_selects_the_studios_weeks_and_not_the_gossip():
 @needs_git
 def test_the_files_that_exercise_the_latest_changes_come_first(tmp_path, git):
     tests = {
-        "tests/system/test_untouched.py": "import mesh.cli.app",
-        "tests/system/test_driven.py": 'SCRIPT = "script.py"',
+        "tests/system/test_idle.py": "import mesh.cli.app",
+        "tests/system/test_bakes.py": 'SCRIPT = "blender_cases.py"',
         "tests/system/test_blender_colors.py": "",
         "tests/system/web/test_forms.py": "",
-        "tests/system/test_buttons.py": '"""The add-on in a window."""',
-        "tests/system/test_vpn.py": "import tests.support.tunnels",
+        "tests/system/test_presses.py": '"""The add-on in a window."""',
+        "tests/system/test_vpn.py": "import tests.support.net_nodes",
     }
-    helpers = {"tests/support/tunnels.py": "import mesh.net.udp", "mesh/cli/app.py": "import mesh.net.udp"}
-    write(tmp_path, {"pyproject.toml": "", "mesh/net/udp.py": "", **helpers, **tests})
+    helpers = {
+        "tests/support/net_nodes.py": "import mesh.net.transport.tls",
+        "mesh/cli/app.py": "import mesh.net.transport.tls",
+    }
+    write(tmp_path, {"pyproject.toml": "", "mesh/net/transport/tls.py": "", **helpers, **tests})
     assert recently_changed_first(tests, tmp_path) == list(tests)  # there is no history yet
 
     for changed in (
         "README.md",
-        "tests/system/script.py",
-        "mesh/engines/blender/inside/colors.py",
+        "tests/system/blender_cases.py",
+        "mesh/engines/blender/inside/ocio.py",
         "mesh/web/js/app.js",
         "mesh/addon/render_mesh/panel.py",
-        "mesh/net/tcp.py",
+        "mesh/net/transport/proxy.py",
     ):
         write(tmp_path, {changed: ""})
         git("add", ".")

@@ -16,7 +16,7 @@ from tools.testing.results import Outcome, Results
 from tools.tests import parse
 
 A, B, C, D = (f"tests/system/test_{letter}.py" for letter in "abcd")
-JOURNEY, SIMULATION = "tests/journeys/test_journey.py", "tests/sim/test_simulation.py"
+JOURNEY, SIMULATION = "tests/journeys/test_delivery.py", "tests/sim/test_live.py"
 CONFTEST = """
 import pathlib, types, pytest
 from tools.testing import limits
@@ -105,7 +105,7 @@ def test_every_test_file_belongs_to_one_run_and_the_core_to_the_system_tests():
     assert sorted((*networked, *computing, *suites.system_files())) == sorted(everything)
     assert set(suites.core_files()) < set(suites.system_files())
     with pytest.raises(SystemExit, match="Nothing matches tests/system/test_renamed"):
-        suites.find_files(["system/test_renamed.py"])
+        suites.find_files(["tests/system/test_renamed*"])
 
 
 def test_late_in_ci_the_core_and_a_started_file_still_run_and_the_rest_is_listed(sample, ci):

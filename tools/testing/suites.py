@@ -11,52 +11,51 @@ END_TO_END = ("journeys", "integration", "security")
 """These folders run with the system tests. They start hundreds of real processes, and some need root."""
 
 WITH_SYSTEM = (
-    "releases/test_scripts.py",
-    "week/test_weeks.py",
-    "migration/test_farm.py",
-    "sim/test_hostile.py",
-    "sim/test_live.py",
-    "sim/test_determinism.py",
-    "sched/test_audits.py",
-    "gossip/test_sites.py",
-    "render/test_bsdf.py",
-    "render/test_adaptive.py",
-    "render/test_accel_queries.py",
+    "tests/releases/test_scripts.py",
+    "tests/week/test_weeks.py",
+    "tests/migration/test_farm.py",
+    "tests/sim/test_hostile.py",
+    "tests/sim/test_live.py",
+    "tests/sim/test_determinism.py",
+    "tests/sched/test_audits.py",
+    "tests/gossip/test_sites.py",
+    "tests/render/test_bsdf.py",
+    "tests/render/test_adaptive.py",
+    "tests/render/test_accel_queries.py",
 )
 """These files also run with the system tests, because they would take `make test` past its time limit."""
 
 CORE = {
-    "security": ("security", "system/test_bubblewrap.py"),
+    "security": ("tests/security", "tests/system/test_bubblewrap.py"),
     "earlier releases": (
-        "releases/test_scripts.py",
-        "migration/test_farm.py",
-        "system/test_*release*.py",
-        "system/test_recorded_*.py",
-        "system/test_blender_upgrade.py",
-        "system/test_shared_settings.py",
+        "tests/releases/test_scripts.py",
+        "tests/migration/test_farm.py",
+        "tests/system/test_*release*.py",
+        "tests/system/test_recorded_*.py",
+        "tests/system/test_blender_upgrade.py",
+        "tests/system/test_shared_settings.py",
     ),
-    "installation": ("system/test_manual.py",),
-    "joining a farm": ("journeys/test_several_machines.py",),
-    "machines that die": ("integration/test_processes.py",),
-    "sites and relays": ("system/test_sites.py",),
-    "managing machines": ("journeys/test_managing_machines.py",),
-    "cloud machines": ("integration/test_cloud.py",),
-    "monitoring": ("journeys/test_monitoring.py",),
-    "job controls": ("journeys/test_studio_day.py",),
-    "delivery": ("journeys/test_delivery.py",),
-    "Blender": ("system/test_blender_submit.py",),
-    "the add-on": ("system/test_addon_animation.py",),
-    "updating a film": ("system/test_blender_film.py",),
-    "every route of a request": ("system/test_routes.py",),
-    "progressive stills": ("system/test_blender_progressive.py",),
-    "live views": ("integration/test_live.py",),
-    "other renderers": ("system/test_programs.py",),
-    "movies": ("journeys/test_movies.py",),
-    "packages": ("journeys/test_packaging.py",),
-    "Windows": ("system/windows/test_farm.py",),
-    "the web page": (
-        "system/web/test_forms.py",
-    ),  # last, because the other browser tests follow on its worker
+    "installation": ("tests/system/test_manual.py",),
+    "joining a farm": ("tests/journeys/test_several_machines.py",),
+    "machines that die": ("tests/integration/test_processes.py",),
+    "sites and relays": ("tests/system/test_sites.py",),
+    "managing machines": ("tests/journeys/test_managing_machines.py",),
+    "cloud machines": ("tests/integration/test_cloud.py",),
+    "monitoring": ("tests/journeys/test_monitoring.py",),
+    "job controls": ("tests/journeys/test_studio_day.py",),
+    "delivery": ("tests/journeys/test_delivery.py",),
+    "Blender": ("tests/system/test_blender_submit.py",),
+    "the add-on": ("tests/system/test_addon_animation.py",),
+    "updating a film": ("tests/system/test_blender_film.py",),
+    "every route of a request": ("tests/system/test_routes.py",),
+    "progressive stills": ("tests/system/test_blender_progressive.py",),
+    "live views": ("tests/integration/test_live.py",),
+    "other renderers": ("tests/system/test_programs.py",),
+    "movies": ("tests/journeys/test_movies.py",),
+    "packages": ("tests/journeys/test_packaging.py",),
+    "Windows": ("tests/system/windows/test_farm.py",),
+    # Last, because the other browser tests follow on its worker.
+    "the web page": ("tests/system/web/test_forms.py",),
 }
 """The system tests that CI runs even on a slow day, by what they cover."""
 
@@ -84,15 +83,19 @@ kernels have been compiled by then.
 
 
 def find_files(patterns: Iterable[str]) -> list[str]:
-    """The test files that patterns below tests/ match, each once. A folder stands for all its test files."""
+    """The test files that the patterns match, each once. A folder stands for all its test files."""
     files: list[Path] = []
     for pattern in patterns:
-        matches = sorted((ROOT / "tests").glob(pattern))
+        matches = sorted(ROOT.glob(pattern))
         if not matches:
-            raise SystemExit(f"Nothing matches tests/{pattern}. Correct it in tools/testing/suites.py.")
+            raise SystemExit(f"Nothing matches {pattern}. Correct it in tools/testing/suites.py.")
         for match in matches:
             files += sorted(match.rglob("test_*.py")) if match.is_dir() else [match]
     return [file.relative_to(ROOT).as_posix() for file in dict.fromkeys(files)]
+
+
+def files_in(folders: Iterable[str]) -> list[str]:
+    return find_files(f"tests/{folder}" for folder in folders)
 
 
 def folder_of(file: str) -> str:
@@ -101,7 +104,7 @@ def folder_of(file: str) -> str:
 
 
 def system_files() -> list[str]:
-    return find_files(("system", *END_TO_END, *WITH_SYSTEM))
+    return files_in(("system", *END_TO_END)) + find_files(WITH_SYSTEM)
 
 
 def core_files() -> list[str]:
@@ -111,7 +114,7 @@ def core_files() -> list[str]:
 def quick_files() -> tuple[list[str], list[str]]:
     """The files of `make test`: those that use the network, and those that only compute."""
     system = set(system_files())
-    files = [file for file in find_files((*LONGEST, *COMPUTE, "**/test_*.py")) if file not in system]
+    files = [file for file in files_in((*LONGEST, *COMPUTE, "**/test_*.py")) if file not in system]
     networked = [file for file in files if folder_of(file) not in COMPUTE]
     computing = [file for file in files if folder_of(file) in COMPUTE]
     return networked, computing
