@@ -89,7 +89,7 @@ def test_a_change_to_updates_selects_the_studios_weeks_and_not_the_gossip():
 def test_the_files_that_exercise_the_latest_changes_come_first(tmp_path, git):
     tests = {
         "tests/system/test_idle.py": "import mesh.cli.app",
-        "tests/system/test_bakes.py": 'SCRIPT = "blender_cases.py"',
+        "tests/system/test_bakes.py": 'SCRIPT = "dying_nodes.py"',
         "tests/system/test_blender_colors.py": "",
         "tests/system/web/test_forms.py": "",
         "tests/system/test_presses.py": '"""The add-on in a window."""',
@@ -104,7 +104,7 @@ def test_the_files_that_exercise_the_latest_changes_come_first(tmp_path, git):
 
     for changed in (
         "README.md",
-        "tests/system/blender_cases.py",
+        "tests/system/dying_nodes.py",
         "mesh/engines/blender/inside/ocio.py",
         "mesh/web/js/app.js",
         "mesh/addon/render_mesh/panel.py",
