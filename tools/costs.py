@@ -132,12 +132,22 @@ def measured_run() -> Iterator[None]:
             print(table(costs), *texts, sep="\n", flush=True)
 
 
+def run_command(command: Sequence[str]) -> int:
+    """Return its exit code. After Ctrl-C it may still clean up and report, whereas `subprocess.run` would kill it."""
+    with subprocess.Popen(command, close_fds=False) as process:  # make's job server is a pipe
+        try:
+            return process.wait()
+        except KeyboardInterrupt:
+            process.wait()
+            raise
+
+
 def main(kind: str, name: str, *command: str) -> int:
     if kind == "fail":
         print_at_end(name)
         return 1
     with measured_run() if kind == "run" else nullcontext(), step(name):
-        return subprocess.run(command, close_fds=False, check=False).returncode  # make's job server is a pipe
+        return run_command(command)
 
 
 if __name__ == "__main__":

@@ -23,7 +23,10 @@ _WORKERS = 3
 
 
 def run_quick() -> int:
-    """The tests that only compute start at once, beside the others. Their output is shown at the end."""
+    """The tests that only compute start at once, beside the others. Their output is shown at the end.
+
+    They keep the normal priority, because a busy machine would otherwise leave them almost no processor time.
+    """
     networked, computing = suites.quick_files()
     with tempfile.TemporaryFile("w+", encoding="utf-8", errors="replace") as output:
         with subprocess.Popen([*pytest_command(2), *computing], stdout=output, stderr=output) as background:
@@ -61,7 +64,7 @@ def run_newest() -> int:
 
 def _run_pytest(files: Sequence[str], workers: int) -> int:
     compile_kernels()
-    return subprocess.run([*pytest_command(workers), *files], check=False).returncode
+    return costs.run_command([*pytest_command(workers), *files])
 
 
 def parse(arguments: Sequence[str]) -> argparse.Namespace:

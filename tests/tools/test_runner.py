@@ -135,6 +135,15 @@ def test_at_its_end_ci_interrupts_a_file_and_fails_if_that_is_in_the_core(sample
     assert A in sample.summary
 
 
+def test_the_deadline_hides_no_failure_of_a_fixture_that_the_core_has_used(sample, ci):
+    sample.write(A, "@pytest.fixture(scope='session')\ndef farm(): yield; 1 / 0", "def test_core(farm): pass")
+    sample.write(B, "def test_late(): pass")
+    Path("minute").write_text("75")
+
+    assert ci([A], [B]) == (1, ["core"])
+    assert "ZeroDivisionError" in sample.output
+
+
 def test_a_test_that_hangs_fails_and_the_others_still_run(sample):
     sample.write(
         A,
@@ -185,6 +194,12 @@ def test_a_file_whose_import_hangs_fails_and_the_others_still_run(sample):
     assert sample.run([], [A, B, C]) == (1, ["other_file"])
     assert "Failed: The test hangs" in sample.output
     assert f"2 of 3 files passed.\nFailed:\n  {A}\nTo run" in sample.summary
+
+
+def test_a_run_whose_files_are_all_skipped_passes(sample):
+    sample.write(A, "pytest.importorskip('nowhere')")
+
+    assert sample.run([A]) == (0, [])
 
 
 def test_tests_run_during_the_installations_that_they_do_not_need(sample):

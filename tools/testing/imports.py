@@ -23,9 +23,8 @@ class ImportGraph:
         )
         self._modules = {_module_name(file): file for file in (*deleted, *self.files)}
         self._uses: dict[str, set[str]] = {file: set() for file in deleted}
-        self._uses["mesh/__init__.py"] = (
-            set()
-        )  # every module imports it, but it loads the client only on demand
+        # Every module imports this one, but it loads the client only on demand.
+        self._uses["mesh/__init__.py"] = set()
         project = tomllib.loads((root / "pyproject.toml").read_text("utf-8")).get("project", {})
         self._entry_points: dict[str, dict[str, str]] = project.get("entry-points", {})
 

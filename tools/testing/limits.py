@@ -14,7 +14,6 @@ import signal
 import time
 from collections.abc import Generator, Iterator
 from contextlib import contextmanager
-from typing import NoReturn
 
 import pytest
 
@@ -52,7 +51,7 @@ class Limits:
         self._hang_seconds = hang_seconds
         self._optional_files = set(optional_files)
         self._started_files: set[str] = set()
-        self._abandoned_files: set[str] = set()
+        self._interrupted_files: set[str] = set()
         self._stderr = os.dup(2)  # pytest redirects the original during tests
 
     @pytest.hookimpl(specname="pytest_runtest_setup", tryfirst=True)
@@ -60,7 +59,9 @@ class Limits:
         file = file_of(item.nodeid)
         can_leave_out = file in self._optional_files and file not in self._started_files
         if seconds_until(LAST_START_MINUTE if can_leave_out else END_MINUTE) <= 0:
-            self._give_up(file)
+            if file in self._optional_files:
+                pytest.skip(OUT_OF_TIME)
+            pytest.fail(f"{OUT_OF_TIME}, and may not leave out this test.", pytrace=False)
         self._started_files.add(file)
 
     @pytest.hookimpl(wrapper=True)
@@ -86,8 +87,9 @@ class Limits:
     @contextmanager
     def _timer(self, nodeid: str) -> Iterator[None]:
         def interrupt(_signal: int, _frame: object) -> None:
-            if seconds_until(END_MINUTE) <= 0:
-                self._give_up(file_of(nodeid))
+            if seconds < self._hang_seconds:
+                self._interrupted_files.add(file_of(nodeid))
+                pytest.fail(f"{OUT_OF_TIME}, and has interrupted this test.")
             pytest.fail(f"The test hangs: it has not ended after {seconds:.0f} seconds.")
 
         seconds = min(self._hang_seconds, max(seconds_until(END_MINUTE), 0) + _GRACE_SECONDS)
@@ -101,16 +103,12 @@ class Limits:
             signal.setitimer(signal.ITIMER_REAL, 0)
             faulthandler.cancel_dump_traceback_later()
 
-    def _give_up(self, file: str) -> NoReturn:
-        self._abandoned_files.add(file)
-        pytest.fail(f"{OUT_OF_TIME}, and may not leave out this test.", pytrace=False)
-
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-        """An abandoned optional file is skipped, whichever errors the interruption has caused in it."""
+        """An interrupted optional file is skipped, whichever errors the interruption has caused in it."""
         report = yield
         file = file_of(report.nodeid)
-        if report.failed and file in self._abandoned_files and file in self._optional_files:
+        if report.failed and file in self._interrupted_files and file in self._optional_files:
             report.outcome = "skipped"
             report.longrepr = (file, 0, OUT_OF_TIME)
         return report

@@ -9,7 +9,9 @@ from collections.abc import Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from itertools import takewhile
 
-from tools.costs import print_at_end
+import pytest
+
+from tools.costs import print_at_end, run_command
 from tools.testing.command import pytest_command, system_workers
 from tools.testing.installing import Step, needed_steps, step_command
 from tools.testing.limits import END_MINUTE, LAST_START_MINUTE, OUT_OF_TIME, seconds_until
@@ -36,16 +38,12 @@ def run_system_tests(core: Sequence[str], others: Sequence[str], results: Result
             future.result()
     finally:
         background.shutdown(cancel_futures=True)  # after Ctrl-C, start no further step
+        _print_summary(files, len(ordered) - len(files), results)
 
-    passed, failed = results.names_with(Outcome.PASSED), results.names_with(Outcome.FAILED)
-    failures = [name for name in (*steps, *files) if name in failed]
-    unfinished = [file for file in files if file not in passed | failed]
-    print_at_end(f"\nSystem tests: {len(passed.intersection(files))} of {len(files)} files passed.")
-    if len(files) < len(ordered):
-        print_at_end(f"{len(ordered) - len(files)} more had passed earlier, and were not repeated.")
-    _print_problems(failures, unfinished)
-    excused = others if seconds_until(LAST_START_MINUTE) <= 0 else ()
-    return 0 if pytest_passed and not failures and set(unfinished).issubset(excused) else 1
+    missing = {*steps, *files} - results.names_with(Outcome.PASSED)
+    if seconds_until(LAST_START_MINUTE) <= 0:
+        missing -= set(others) - results.names_with(Outcome.FAILED)
+    return 0 if pytest_passed and not missing else 1
 
 
 def running_order(core: Sequence[str], others: Sequence[str], failed_earlier: set[str]) -> list[str]:
@@ -75,8 +73,8 @@ def _run_files(
         files = files[len(batch) :]
         options = [f"--results={results.path}", *(f"--optional={file}" for file in batch if file in optional)]
         command = [*pytest_command(system_workers()), *options, *batch]
-        exit_codes.append(subprocess.run(command, check=False).returncode)
-    return not any(exit_codes)
+        exit_codes.append(run_command(command))
+    return all(code in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED) for code in exit_codes)
 
 
 def _run_step(step: Step, results: Results) -> None:
@@ -103,7 +101,13 @@ def _run_step(step: Step, results: Results) -> None:
     results.record(step, outcome)
 
 
-def _print_problems(failures: Sequence[str], unfinished: Sequence[str]) -> None:
+def _print_summary(files: Sequence[str], passed_earlier: int, results: Results) -> None:
+    passed, failed = results.names_with(Outcome.PASSED), results.names_with(Outcome.FAILED)
+    failures = [name for name in (*Step, *files) if name in failed]
+    unfinished = [file for file in files if file not in passed | failed]
+    print_at_end(f"\nSystem tests: {len(passed.intersection(files))} of {len(files)} files passed.")
+    if passed_earlier:
+        print_at_end(f"{passed_earlier} more had passed earlier, and were not repeated.")
     if failures:
         print_at_end("\n  ".join(("Failed:", *failures)))
     if unfinished:
