@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import time
 import tracemalloc
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 
 import pytest
 
@@ -43,6 +43,7 @@ from mesh.wire.stealing import StealRequest, Want
 from mesh.wire.trust import Conviction, Convictions
 from tests.support.audit_bench import vote
 from tests.support.sched_bench import ME, A, B, Bench, log_run, sent, told
+from tests.support.work import lines_of
 from tools.sim.farm import job_id, manifest
 
 LAST = 2**62
@@ -263,11 +264,11 @@ def test_however_much_one_node_writes_each_word_costs_as_little_as_the_first(
     job = bench.submit(manifest(frames=4, buckets=1000))
     for node in (A, B):
         bench.peer(node)
-    began = time.process_time()
+    costs = []
     for first in range(0, 6000, 100):
         run = log_run(A, Boot(1), 1 + first, [entry(at) for at in range(first, first + 100)])
-        bench.hear(A, LedgerDelta(job, (run,), ()))
-        assert time.process_time() - began < 20.0, f"after {first} entries"
+        costs.append(lines_of(partial(bench.hear, A, LedgerDelta(job, (run,), ()))))
+        assert costs[-1] < min(2 * costs[0], 100_000), f"after {first} entries"
 
 
 def test_no_failure_is_beyond_a_retry(bench: Bench) -> None:

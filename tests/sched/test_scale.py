@@ -3,9 +3,6 @@
 from __future__ import annotations
 
 import random
-import sys
-from collections.abc import Callable
-from types import FrameType
 
 import pytest
 
@@ -20,33 +17,13 @@ from mesh.wire.jobs import JobBrief, JobOffer, JobsKnown
 from mesh.wire.ledger import Activity, ClaimSet, Entry, LedgerDelta, ResultFact
 from tests.support.sched_bench import ME, Bench, log_run, sent
 from tests.support.soak import scaled
+from tests.support.work import lines_of
 from tools.sim.farm import job_id, manifest
 
 A = NodeId(b"a" * 32)
 FEW, MANY = 60, scaled(600, 1200)
 MORE = 1.15
 """Times as many lines for each frame of the large job: the logarithm's due, and some for looks every second."""
-
-
-def lines_of(action: Callable[[], object]) -> int:
-    """How many lines of the scheduler run; a comprehension's once for each element."""
-    count = 0
-
-    def line(_frame: FrameType, event: str, _arg: object) -> object:
-        nonlocal count
-        count += event == "line"
-        return line
-
-    def call(frame: FrameType, _event: str, _arg: object) -> object:
-        return line if "/mesh/sched/" in frame.f_code.co_filename else None
-
-    before = sys.gettrace()
-    sys.settrace(call)  # type: ignore[arg-type]  # typeshed wants a recursive type here
-    try:
-        action()
-    finally:
-        sys.settrace(before)
-    return count
 
 
 def render_all(frames: int) -> None:
