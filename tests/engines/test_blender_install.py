@@ -12,6 +12,7 @@ import sys
 import tarfile
 import zipfile
 from pathlib import Path
+from random import Random
 from types import SimpleNamespace
 
 import pytest
@@ -34,7 +35,7 @@ from mesh.system import locations
 from mesh.wire.gossip import EngineBuild
 from tests.support.blender_mirror import running_mirror, tar_of
 
-NOISE = ("top/noise", os.urandom(10_000))
+NOISE = ("top/noise", Random(1).randbytes(10_000))
 TLS_CONTEXT = download._tls_context
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import os
+from random import Random
 from types import SimpleNamespace
 
 import pytest
@@ -18,7 +18,7 @@ from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.result_blocks import cut_result
 from mesh.services.delivery.own_client import OwnNodeClient
 
-BEAUTY, MASK = os.urandom(BLOCK_MAX + 5), os.urandom(9000)
+BEAUTY, MASK = Random(1).randbytes(BLOCK_MAX + 5), Random(2).randbytes(9000)
 FILES = (File("*.exr", BEAUTY), File("*.txt", b""), File("*.png", MASK))
 
 

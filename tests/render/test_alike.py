@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 from dataclasses import replace
 from pathlib import Path
 
@@ -21,6 +22,15 @@ OPTIONS = Options(samples=16)
 PLAN = Rounding().plan(Wish(Path("none"), OPTIONS))
 LARGE = replace(PLAN, picture=replace(PLAN.picture, width=100, bucket=64))
 UNIT = Unit(1, 0, 2)
+
+
+@pytest.fixture(autouse=True)
+def _seeded_rounding(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each session still rounds differently, but does so in the same way in every run."""
+    real = np.random.default_rng
+    monkeypatch.setattr(
+        np.random, "default_rng", lambda seed=None: real(random.getrandbits(64) if seed is None else seed)
+    )
 
 
 def rendered(options: Options = OPTIONS) -> bytes:
