@@ -59,6 +59,7 @@ from mesh.render.pixels import Payload, encode
 from tests.integration.test_commands import mesh_command
 from tests.support.command_lab import as_toml, settings_for, write_program
 from tests.support.fake_service import FakeService, serving
+from tests.support.real_nodes import PATIENCE
 from tests.support.statuses import job_status, mesh_status, node_status
 
 ADDON = Path(program.__file__).parent
@@ -417,6 +418,7 @@ def farm(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Farm]:
     here = "[listen]\nhost = '127.0.0.1'\nport = 0\n[discovery]\nenabled = false\n"
     (home / "mesh.toml").write_text(here + as_toml(settings_for(write_program(tmp_path))))
     monkeypatch.setenv("MESH_HOME", str(home))
+    monkeypatch.setattr(sys.modules[Farm.__module__], "START", PATIENCE)
     farm = Farm(Installation(own_program()))
     farm.watch()
     yield farm
@@ -424,11 +426,11 @@ def farm(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Farm]:
     with suppress(NoNode):  # as a node answers that ends
         farm.node.post("/v1/leave")
     assert farm.started is not None
-    farm.started.wait(30)
+    farm.started.wait(PATIENCE)
 
 
 def ended(errand: Errand, seen: Callable[[], object] = lambda: None) -> Errand:
-    deadline = time.monotonic() + 60
+    deadline = time.monotonic() + PATIENCE
     while not errand.is_over:
         assert time.monotonic() < deadline, errand.stage
         seen()

@@ -20,6 +20,7 @@ from mesh.cli import handover
 from mesh.cli.local.admission import CodeNeeded
 from mesh.config.extension import registered_blenders
 from mesh.config.paths import Paths
+from tests.support.real_nodes import PATIENCE
 from tools.harness.processes import running_mesh
 
 
@@ -163,7 +164,7 @@ def test_on_windows_only_a_server_that_knows_the_secret_gets_a_request(tmp_path,
         thread = threading.Thread(target=serve)
         thread.start()
         try:
-            with system.connect(str(tmp_path), 30) as connection:
+            with system.connect(str(tmp_path), PATIENCE) as connection:
                 connection.sendall(b"GET")
         except ConnectionError as error:
             received.append(str(error))

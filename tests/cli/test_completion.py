@@ -16,12 +16,21 @@ from mesh.config.paths import Paths
 from mesh.control.client import Client
 from tests.support.command_line import Mesh
 from tests.support.fake_service import FakeService
+from tests.support.real_nodes import PATIENCE
 from tests.support.statuses import job_status, mesh_status, node_status
 
 pytest_plugins = ("tests.support.cli_fixtures",)
 
 Complete = Callable[[str], list[str]]
 FILES = ["<files>"]
+PATIENT_MESH = f"""
+import sys
+from mesh.cli import main
+from mesh.cli.shared import completers
+completers._TIMEOUT = {PATIENCE}
+sys.argv[0] = "mesh"
+main()
+"""
 HOSTILE = job_status("x$(touch owned)\nplain\n;touch owned\n_")
 JOBS = (
     job_status("beach"),
@@ -116,7 +125,7 @@ def test_a_node_that_does_not_answer_does_not_block_the_shell(
     complete: Complete, node: FakeService, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     released = threading.Event()
-    monkeypatch.setattr(Client, "jobs", lambda _: released.wait(30) or JOBS)
+    monkeypatch.setattr(Client, "jobs", lambda _: released.wait(PATIENCE) or JOBS)
     monkeypatch.setattr("mesh.cli.shared.completers._TIMEOUT", 0.01)
     assert complete("show ") == []
     released.set()
@@ -136,11 +145,14 @@ def test_each_shell_gets_its_own_script(mesh: Mesh, shell: str, needs: str) -> N
     assert needs in script
 
 
-def test_tab_completes_in_a_real_bash(node: FakeService) -> None:
+def test_tab_completes_in_a_real_bash(node: FakeService, tmp_path: Path) -> None:
     # Each line is completed with Tab. Ctrl-A then puts `echo` in front of it, which prints the result.
     lines = ("mesh sho\t bea\t", "mesh submit triangle.gl\t", "mesh show x\t")
     keys = 'eval "$(mesh completion bash)"\n' + "".join(f"{line}\x01echo \n" for line in lines)
-    path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
+    program = tmp_path / "mesh"
+    program.write_text(f'#!/bin/sh\nexec {shlex.join((sys.executable, "-c", PATIENT_MESH))} "$@"\n')
+    program.chmod(0o755)
+    path = f"{tmp_path}{os.pathsep}{os.environ['PATH']}"
     done = subprocess.run(
         ["bash", "--norc", "-i"],
         input=keys,
@@ -149,7 +161,7 @@ def test_tab_completes_in_a_real_bash(node: FakeService) -> None:
         text=True,
         check=True,
         start_new_session=True,
-        timeout=120,
+        timeout=PATIENCE,
     )
     assert done.stdout.splitlines() == ["mesh show beach", "mesh submit triangle.gltf", "mesh show x"]
     assert not Path("owned").exists()

@@ -13,6 +13,7 @@ from mesh.config.paths import Paths
 from mesh.errors import BadOption, ExitCode
 from tests.support.command_line import Mesh, one_sentence
 from tests.support.fake_service import FakeService
+from tests.support.real_nodes import PATIENCE
 
 pytest_plugins = ("tests.support.cli_fixtures",)
 
@@ -26,7 +27,7 @@ def shell(home: Paths, line: str) -> subprocess.CompletedProcess[str]:
         env={**os.environ, "MESH_HOME": str(home.home)},
         capture_output=True,
         text=True,
-        timeout=60,
+        timeout=PATIENCE,
         check=False,
     )
 

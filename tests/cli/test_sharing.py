@@ -18,6 +18,7 @@ from mesh.cli.shared.solo import NodeStillStarts, any_node
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.node.storage.folder_lock import HolderKind, occupied
+from tests.support.clocks import make_commands_patient
 from tests.support.fake_service import FakeService, serving
 
 WAIT = 60.0
@@ -36,6 +37,7 @@ ANOTHER_COMMAND = (
 @pytest.fixture
 def paths(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Paths:
     monkeypatch.setenv("MESH_HOME", str(tmp_path))
+    make_commands_patient(monkeypatch)
     return Paths.locate()
 
 

@@ -21,6 +21,7 @@ from mesh.engines.protocol import WriteFrame, Written
 from mesh.errors import ExitCode
 from mesh.model.status import JobState
 from mesh.node.storage.folder_lock import HolderKind, occupied, using
+from tests.support.clocks import make_commands_patient
 from tests.support.command_line import Mesh
 from tests.support.fake_service import FakeService, serving
 from tests.support.joining_writer import JoiningWriter
@@ -35,6 +36,7 @@ WAIT = 60.0
 @pytest.fixture
 def paths(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Paths:
     monkeypatch.setenv("MESH_HOME", str(tmp_path))
+    make_commands_patient(monkeypatch)
     return Paths.locate()
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from pathlib import Path
 
 import pytest
@@ -47,10 +48,11 @@ def test_only_files_that_have_changed_are_sent_again(
     mesh: Mesh, node: FakeService, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     again = ("submit", "triangle.gltf", "--frames", "1", "--overwrite")
+    monkeypatch.setattr("mesh.blocks.marks.SETTLED_SECONDS", math.inf)
     mesh(*again)
     mesh(*again)  # they are too new for a change within the same moment to show
     assert node.blob_names == 2 * ["triangle.gltf", "triangle.bin"]
-    monkeypatch.setattr("mesh.blocks.marks.SETTLED_SECONDS", 0.0)
+    monkeypatch.setattr("mesh.blocks.marks.SETTLED_SECONDS", -math.inf)
     node.blob_names.clear()
     mesh(*again)
     mesh(*again)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import time
+import queue
 from dataclasses import replace
 from functools import partial
 
@@ -15,8 +15,10 @@ from mesh.errors import ExitCode
 from mesh.jobs.results.collection import Collector, Looked
 from mesh.model.status import JobState
 from mesh.ui.progress_view import render_progress
+from tests.support.clocks import collect_on_a_sleep_clock
 from tests.support.command_line import Mesh
 from tests.support.fake_service import FakeService
+from tests.support.real_nodes import PATIENCE
 from tests.support.statuses import activity, job_status, mesh_status, node_status
 from tests.support.terminal_text import text
 
@@ -29,6 +31,7 @@ def test_collect_says_what_it_cannot_have_and_ends_with_the_command_that_fetches
     # given a job that is done, whose pixels nobody has at the moment
     mesh("submit", "triangle.gltf", "--frames", "1-2", "--detach")
     node.gone = True
+    collect_on_a_sleep_clock(monkeypatch)
     monkeypatch.setattr("mesh.cli.following.follow.Collector", partial(Collector, patience=0.5))
     # when it is collected
     outcome = mesh("collect", "triangle", "-o", "out")
@@ -79,14 +82,15 @@ def test_a_node_that_is_at_another_job_is_not_called_idle() -> None:
 def test_what_takes_longer_than_a_moment_is_said_and_what_does_not_is_not(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
+    monkeypatch.setattr(common, "_MOMENT", PATIENCE)
     with telling("Scanning beach.glb."):
         pass
     assert capsys.readouterr().err == ""
     monkeypatch.setattr(common, "_MOMENT", 0.0)
+    printed = queue.SimpleQueue()  # capsys loses what another thread prints while it is read
+    monkeypatch.setattr(common.click, "echo", lambda line, **options: printed.put((line, options)))
     with telling("Scanning beach.glb."):
-        deadline = time.monotonic() + 60
-        while not capsys.readouterr().err.startswith("Scanning beach.glb.\n"):
-            assert time.monotonic() < deadline, "nothing was said"
+        assert printed.get(timeout=PATIENCE) == ("Scanning beach.glb.", {"err": True})
 
 
 def test_collect_names_a_cut_off_site_that_rendered_part_of_the_job(mesh: Mesh, node: FakeService) -> None:

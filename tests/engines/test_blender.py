@@ -140,20 +140,20 @@ def test_frames_from_a_second_private_bake_come_with_a_warning(opened: Opens) ->
 def test_a_blender_that_neither_speaks_nor_computes_is_found_out(
     opened: Opens, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    session = opened(_1="hang")
     monkeypatch.setattr(sessions, "IDLE_SECONDS", 0.2)
     monkeypatch.setattr(sessions, "LOOK_SECONDS", 0.1)
-    session = opened(_1="hang")
 
     with pytest.raises(Hanging, match="End of its log: stand-in"):
         render(session, 1)
 
 
 def test_a_blender_may_be_idle_while_metal_compiles_for_it(opened, monkeypatch):
-    monkeypatch.setattr(sessions, "IDLE_SECONDS", 0.0)
     monkeypatch.setattr(sessions.HangDetector, "look", lambda *_: False)
     loaded = {"done": {"devices": ["metal"], "files": ["*.png"], "layers": 1}}
     on_metal = opened(offers=("metal",), load=loaded, _1="compile")
     on_cpu = opened(offers=("metal",), _1="hang")
+    monkeypatch.setattr(sessions, "IDLE_SECONDS", 0.0)
     monkeypatch.setattr(sessions, "LOOK_SECONDS", 0.1)
 
     assert render(on_metal, 1)[1] == "1"

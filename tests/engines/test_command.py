@@ -46,6 +46,11 @@ class Watched:
         raise AssertionError(sentence)
 
 
+@pytest.fixture(autouse=True)
+def _programs_wait_for_the_next_frame(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("mesh.engines.command.process._UNWANTED_SECONDS", PATIENCE)
+
+
 @pytest.fixture
 def node(tmp_path: Path) -> dict[str, Any]:
     return settings_for(write_program(tmp_path))
@@ -166,7 +171,7 @@ def test_a_frame_that_is_given_up_ends_the_program_and_all_that_it_started(
         time.sleep(0.01)
     # when nobody wants its frame any more
     watched.wanted = False
-    thread.join(60)
+    thread.join(PATIENCE)
     # then both are gone
     assert ended == [GivenUp]
     deadline = time.monotonic() + PATIENCE

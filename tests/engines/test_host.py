@@ -18,6 +18,7 @@ from mesh.engines.sleep import SLOWNESS, Options, Sleep
 from mesh.model.units import Unit
 from mesh.wire.codec import BadMessage
 from mesh.wire.effects import Attempt
+from tests.support.clocks import SleepClock
 from tests.support.engine_lab import Listener, sleeping_job, with_host
 from tools.harness.jobs import traced_parts
 
@@ -105,8 +106,11 @@ class Impatient:
         raise AssertionError(sentence)
 
 
-def test_a_sleeping_unit_that_is_given_up_is_let_go_of_in_the_middle_of_a_bucket(tmp_path: Path) -> None:
+def test_a_sleeping_unit_that_is_given_up_is_let_go_of_in_the_middle_of_a_bucket(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Or the next job would wait until that renderer is taken to hang, and started anew."""
+    monkeypatch.setattr("mesh.engines.sleep.time", SleepClock())
     of = sleeping_job(milliseconds=8000)
     work = tmp_path / "work"
     session = Sleep().open(

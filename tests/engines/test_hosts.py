@@ -24,6 +24,7 @@ from mesh.system import resources
 from mesh.wire.effects import Attempt
 from tests.support.blender_stand_in import write_stand_in
 from tests.support.engine_lab import Listener, environment, sleeping_job
+from tests.support.real_nodes import PATIENCE
 
 
 def build(folder: Path, **settings: object) -> Build:
@@ -78,7 +79,7 @@ def test_each_card_renders_a_frame_of_its_own_and_both_a_single_one(tmp_path: Pa
         for attempt, (manifest, frame) in enumerate(((job(), 1), (job(), 2), (job(frames=(3,)), 3))):
             hosts.render(Attempt(attempt), manifest, Unit(frame, 0, 1), tmp_path)
         # When both frames have begun before either may end
-        with trio.fail_after(20):
+        with trio.fail_after(PATIENCE):
             while {progress.attempt for progress in listener.progress} != {0, 1}:  # noqa: ASYNC110 - processes tell of it
                 await trio.sleep(0.02)
         (tmp_path / "go").touch()

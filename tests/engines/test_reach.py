@@ -28,6 +28,7 @@ from mesh.model.units import Unit
 from mesh.system.linux.sandbox import confinement
 from mesh.wire.effects import Attempt
 from tests.support.engine_lab import Listener, environment
+from tests.support.real_nodes import PATIENCE
 
 CURIOUS = """
 import json, pathlib, sys
@@ -92,7 +93,7 @@ def test_a_renderer_reaches_nothing_of_another_job(tmp_path: Path) -> None:
     trio.run(main)
 
 
-ASLEEP = 600.125
+ASLEEP = f"600.{os.getpid()}"
 
 
 def test_a_confined_program_that_is_given_up_ends_with_all_that_it_started(tmp_path: Path) -> None:
@@ -101,7 +102,7 @@ def test_a_confined_program_that_is_given_up_ends_with_all_that_it_started(tmp_p
     (build,) = Command().builds({"wrapper": table})
 
     def asleep() -> list[psutil.Process]:
-        return [one for one in psutil.process_iter(["cmdline"]) if str(ASLEEP) in (one.info["cmdline"] or ())]
+        return [one for one in psutil.process_iter(["cmdline"]) if ASLEEP in (one.info["cmdline"] or ())]
 
     async def main() -> None:
         listener = Listener()
@@ -112,7 +113,7 @@ def test_a_confined_program_that_is_given_up_ends_with_all_that_it_started(tmp_p
         async with trio.open_nursery() as nursery:
             nursery.start_soon(host.run)
             host.render(Attempt(1), job_of(build, "wrapper"), Unit(1, 0, 1), tmp_path)
-            with trio.fail_after(60):
+            with trio.fail_after(PATIENCE):
                 await until(lambda: bool(asleep()))
                 host.stop(Attempt(1), patience=3600.0)
                 await until(lambda: not asleep())

@@ -35,6 +35,7 @@ from mesh.jobs.results.reader import PayloadsLost, cover
 from mesh.model.ids import Digest, JobId
 from mesh.model.status import JobState
 from mesh.node.errors import BlobWaitsForHours
+from tests.support.clocks import collect_on_a_sleep_clock
 from tests.support.fake_service import FakeService, serving
 from tests.support.joining_writer import JoiningWriter
 from tools.harness.jobs import traced_parts
@@ -80,7 +81,8 @@ class Bench:
 
 
 @pytest.fixture
-def bench(tmp_path: Path) -> Iterator[Bench]:
+def bench(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Bench]:
+    collect_on_a_sleep_clock(monkeypatch)
     service = FakeService()
     paths = Paths.locate({"MESH_HOME": str(tmp_path / "home")})
     with serving(service, paths), Client.connect(paths) as client:

@@ -7,10 +7,11 @@ import sys
 
 import pytest
 
+from tests.support.real_nodes import PATIENCE
 from tools.harness.processes import LOOPBACK, start_node
 from tools.releases.folders import digests, unpack
 
-_TIMEOUT = 600
+_TIMEOUT = 4 * PATIENCE
 """The first render of an installation compiles the kernels."""
 
 

@@ -14,6 +14,7 @@ from hypothesis import given, strategies
 from mesh.net.transport.frames import Frame, FrameKind, Frames
 from mesh.net.transport.tls_stream import TlsStream
 from mesh.net.transport.websocket import Broken, HungUp, NodeRemoved
+from tests.support.clocks import IdleClock
 
 
 class Loop:
@@ -53,7 +54,7 @@ def test_they_come_whole_and_in_order(sent: list[Frame], step: int, most: int) -
         with pytest.raises(HungUp):
             await frames.receive()
 
-    trio.run(test)
+    trio.run(test, clock=IdleClock())
 
 
 def test_those_that_have_come_together_are_given_together_and_before_a_goodbye_behind_them() -> None:
@@ -68,7 +69,7 @@ def test_those_that_have_come_together_are_given_together_and_before_a_goodbye_b
             await frames.receive(9)
         assert stream.reads == 1
 
-    trio.run(test)
+    trio.run(test, clock=IdleClock())
 
 
 @pytest.mark.parametrize(
@@ -86,7 +87,7 @@ def test_what_is_no_frame_is_known_by_its_head(head: tuple[int, int, int]) -> No
     stream = Loop(1000)
     stream.put([struct.pack(">BII", *head)])
     with pytest.raises(Broken, match="invalid frame"):
-        trio.run(Frames(cast(TlsStream, stream)).receive)
+        trio.run(Frames(cast(TlsStream, stream)).receive, clock=IdleClock())
 
 
 @pytest.mark.parametrize("kind", [FrameKind.PING, FrameKind.DATA])
@@ -109,12 +110,12 @@ def test_a_flood_of_them_leaves_other_tasks_their_turns(kind: FrameKind) -> None
                     await frames.receive(10)
             nursery.cancel_scope.cancel()
 
-    trio.run(test)
+    trio.run(test, clock=IdleClock())
     assert turns >= 1000 // 10 - 1
 
 
 def test_no_goodbye_takes_along_what_a_dropped_node_has_not_got_yet() -> None:
     stream = Loop(1000)
     stream.backlog.append(b"the rest of a block")
-    trio.run(Frames(cast(TlsStream, stream)).close)
+    trio.run(Frames(cast(TlsStream, stream)).close, clock=IdleClock())
     assert not stream.left

@@ -15,6 +15,7 @@ from mesh.net.services.reachability import ReachabilityEndpoint, look
 from mesh.net.transport.tls import dial
 from mesh.net.transport.websocket import Broken
 from mesh.sites.ways import Directions
+from tests.support.clocks import IdleClock
 from tests.support.net_nodes import control, make_mesh, network, run
 
 DEAD = Proxy("127.0.0.1", 1)
@@ -126,7 +127,7 @@ def test_a_node_is_dialled_back_in_the_way_that_it_would_be_dialled(tmp_path: Pa
 @pytest.mark.parametrize("host", ["a b", "é", "a\r\nb"])
 def test_an_address_that_is_none_is_a_way_that_fails(host: str) -> None:
     with socket.create_server(("127.0.0.1", 0)) as proxy, pytest.raises(Broken, match="not a valid address"):
-        trio.run(dial, (host, 1), Proxy(*proxy.getsockname()))
+        trio.run(dial, (host, 1), Proxy(*proxy.getsockname()), clock=IdleClock())
 
 
 @pytest.mark.parametrize(

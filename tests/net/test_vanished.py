@@ -21,6 +21,7 @@ from mesh.sites.ways import Directions
 from mesh.wire import codec
 from mesh.wire.messages import encode
 from tests.support.net_nodes import Node, control, make_mesh, network, raw_connection, run
+from tools.harness.ports import free_port
 
 
 @asynccontextmanager
@@ -39,7 +40,7 @@ def test_a_peer_that_is_suddenly_gone_is_dialled_at_once(tmp_path: Path) -> None
     async def test() -> None:
         async with network() as net:
             ann = await net.start(ann_identity, on_refused=refused_in.send_nowait)
-            endpoint = await open_endpoint("127.0.0.1", 0)
+            endpoint = await open_endpoint("127.0.0.1", free_port())
             net.addresses[bob_identity.node_id] = ("127.0.0.1", endpoint.port)
             # given a connection on which nothing waits to be sent
             async with dialled_by(bob_identity, ann) as stream:
@@ -98,9 +99,7 @@ def test_who_is_behind_a_dead_relay_or_proxy_has_not_vanished(tmp_path: Path) ->
     refused: list[NodeId] = []
 
     async def test() -> None:
-        endpoint = await open_endpoint("127.0.0.1", 0)
-        await endpoint.aclose()
-        nobody = ("127.0.0.1", endpoint.port)
+        nobody = ("127.0.0.1", free_port())
         ways = {
             cat_identity.node_id: Directions((nobody,)),
             bob_identity.node_id: Directions((), (cat_identity.node_id,)),

@@ -8,6 +8,7 @@ import trio.testing
 from mesh.model.ids import Digest, NodeId
 from mesh.node.storage.blob_waiters import BlobWaiters
 from mesh.wire.effects import BlobFailed, BlobReady, Fetch
+from tests.support.real_nodes import PATIENCE
 
 ROOT, OTHER = Digest(b"r" * 32), Digest(b"o" * 32)
 HOLDER = NodeId(b"h" * 32)
@@ -22,7 +23,7 @@ async def outcomes(news: BlobReady | BlobFailed) -> tuple[list[object], list[str
     async def wait() -> None:
         told.append(await awaited.fetch(ROOT, [HOLDER]))
 
-    with trio.fail_after(60):
+    with trio.fail_after(PATIENCE):
         async with trio.open_nursery() as nursery:
             nursery.start_soon(wait)
             nursery.start_soon(wait)

@@ -15,6 +15,7 @@ from mesh.model.ids import Digest, JobId
 from mesh.node.storage.blob_writer import BlobNotStored, BlobStored, BlobWriter, Outcome
 from mesh.wire.effects import Together
 from tests.support.counting_disk import CountingDisk
+from tests.support.real_nodes import PATIENCE
 
 JOB, OTHER = JobId(b"j" * 32), JobId(b"o" * 32)
 
@@ -40,7 +41,7 @@ class Bench:
         return lambda outcome: (name, outcome)
 
     async def next_batch(self) -> dict[str, Outcome]:
-        with trio.fail_after(20):
+        with trio.fail_after(PATIENCE):
             await self._receive.receive()
         return dict(self.batches[-1])
 

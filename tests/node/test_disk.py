@@ -22,6 +22,7 @@ from mesh.node.storage.disk import THREADS, NodeDisk
 from mesh.render.pixels import Payload, encode
 from mesh.wire.effects import Compare, Compared, Persist
 from mesh.wire.records import EndedRecord
+from tests.support.real_nodes import PATIENCE
 from tests.support.store_lab import ROOMY
 
 JOB, OTHER = JobId(b"j" * 32), JobId(b"o" * 32)
@@ -105,7 +106,7 @@ def test_stalled_uploads_do_not_delay_records_or_results(tmp_path: Path, records
         await trio.sleep_forever()
 
     async def main() -> None:
-        with BlockStore(tmp_path, ROOMY) as blocks, trio.fail_after(20):
+        with BlockStore(tmp_path, ROOMY) as blocks, trio.fail_after(PATIENCE):
             disk = NodeDisk(blocks, records, print, print)
             async with trio.open_nursery() as nursery:
                 await nursery.start(disk.run)

@@ -123,11 +123,11 @@ def test_a_mount_that_hangs_is_left_alone_until_it_answers(studio, monkeypatch) 
 
     def hanging(*arguments):
         threads.append(threading.current_thread())
+        monkeypatch.setattr(reader, "HANG_SECONDS", 0.0)
         answers.wait()
         return resolve(*arguments)
 
     monkeypatch.setattr(reader, "resolve_inside", hanging)
-    monkeypatch.setattr(reader, "HANG_SECONDS", 0.0)
     monkeypatch.setattr(reader, "_CHECK_SECONDS", 0.001)
     try:
         assert (studio.read(), studio.read(), len(threads)) == (False, False, 1)

@@ -35,6 +35,7 @@ from mesh.model.ids import Digest, short
 from mesh.server.control_socket import _Impatient
 from tests.support.fake_service import FakeService, ask, serving
 from tests.support.platforms import posix_only
+from tests.support.real_nodes import PATIENCE
 from tests.support.statuses import mesh_status, node_status
 from tools.harness.jobs import traced_parts
 from tools.harness.ports import free_port
@@ -71,7 +72,7 @@ def port(service: FakeService, paths: Paths) -> Iterator[int]:
 
 
 def browser(port: int) -> http.client.HTTPConnection:
-    return http.client.HTTPConnection("127.0.0.1", port, timeout=20)
+    return http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE)
 
 
 def request_for(frames: tuple[int, ...] = (1, 2)) -> SubmitRequest:

@@ -19,6 +19,7 @@ from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.model.status import EventStatus
 from tests.support.fake_service import FakeService, serving
+from tests.support.real_nodes import PATIENCE
 from tests.support.statuses import event, mesh_status
 from tools.harness.ports import free_port
 
@@ -45,7 +46,7 @@ def test_events_come_in_order_beginning_after_the_last_one_seen(service: FakeSer
     async def main() -> list[EventStatus]:
         async with trio.open_nursery() as nursery:
             socket = await open_events(nursery, paths, "?after=1")
-            with trio.fail_after(20):
+            with trio.fail_after(PATIENCE):
                 found = [from_json(EventStatus, json.loads(await socket.get_message())) for _ in range(2)]
             await socket.aclose()
         return found
@@ -64,7 +65,7 @@ def test_a_stranger_hears_no_events(service: FakeService, tmp_path: Path) -> Non
     }
     with (
         serving(service, paths, load_config(None, {"control.port": port})),
-        closing(http.client.HTTPConnection("127.0.0.1", port, timeout=20)) as connection,
+        closing(http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE)) as connection,
     ):
         connection.request("GET", "/v1/events", headers=upgrade)
         assert connection.getresponse().status == 403

@@ -22,6 +22,7 @@ from mesh.services.monitoring import metrics_port
 from mesh.services.monitoring.history_csv import as_spreadsheet_text, to_csv
 from mesh.wire.codec import encode_record
 from mesh.wire.journal import Alert, JobHistoryRecord, JournalEntry, MachineRecord
+from tests.support.clocks import IdleClock
 
 ADA = MachineRecord(b"\xaa" * 32, "Büro-1", 7.5, 0, queued=4.0, transfer=0.0, load=2.0, render=30.0)
 GRACE = MachineRecord(b"\xbb" * 32, "grace", 2.5, 1, queued=1.5, transfer=3.0, load=2.5, render=10.0)
@@ -174,7 +175,7 @@ def test_the_metrics_port_survives_bad_requests():
             assert (await ask(listeners[0], b"GET /metrics HTTP/1.0\r\n\r\n")).endswith(b"mesh_up 1\n")
             nursery.cancel_scope.cancel()
 
-    trio.run(main)
+    trio.run(main, clock=IdleClock())
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")  # from Apprise's imports

@@ -10,6 +10,7 @@ import trio
 import trio.testing
 
 from mesh.services.exports.service import MAX_RUNNING, Exports, TooManyExports
+from tests.support.real_nodes import PATIENCE
 
 
 def test_bakes_count_as_running_while_they_are_planned(tmp_path):
@@ -26,7 +27,7 @@ def test_bakes_count_as_running_while_they_are_planned(tmp_path):
             for _ in range(MAX_RUNNING):
                 nursery.start_soon(exports.bake, None, None)
             await trio.testing.wait_all_tasks_blocked()
-            with pytest.raises(TooManyExports), trio.fail_after(60):
+            with pytest.raises(TooManyExports), trio.fail_after(PATIENCE):
                 await exports.bake(None, None)
             nursery.cancel_scope.cancel()
 

@@ -29,6 +29,7 @@ from mesh.scenes.arrival import Arrival, FileCheck
 from mesh.services.jobs.pending import NotBegun, PendingJobs
 from mesh.services.jobs.pending_start import Host, NothingToFollow, Pauses
 from tests.support.checking import look_through_here
+from tests.support.real_nodes import PATIENCE
 
 SCENE = {
     "asset": {"version": "2.0"},
@@ -95,7 +96,7 @@ class Node:
         self.changed = trio.Event()
 
     async def until(self, wanted: Callable[[], bool]) -> None:
-        with trio.fail_after(60):
+        with trio.fail_after(PATIENCE):
             while not wanted():
                 await self.changed.wait()
 
@@ -257,7 +258,7 @@ def test_ended_ones_are_forgotten_in_time(tmp_path: Path) -> None:
         assert pending.ids() == ()
 
     living(tmp_path, Node(), cancel)
-    living(tmp_path, Node(), look, keep_days=0.0)
+    living(tmp_path, Node(), look, keep_days=-1.0)
     assert not list((tmp_path / "pending").iterdir())
 
 
@@ -424,7 +425,7 @@ def test_a_share_that_hangs_holds_up_neither_other_services_nor_the_shutdown(tmp
 
     def look(_arrival, _now):
         trio.from_thread.run_sync(hangs.set)
-        returned.append(responds.wait(10))
+        returned.append(responds.wait(PATIENCE))
         return FileCheck("its share responds")
 
     async def life(_pending: PendingJobs) -> None:

@@ -33,6 +33,8 @@ from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.upkeep import Upkeep
 from mesh.scenes.pack import SceneFile
 from mesh.services.uploads import Uploads
+from tests.support.clocks import IdleClock, make_commands_patient
+from tests.support.real_nodes import PATIENCE
 from tests.support.store_lab import ROOMY, HastyDisk, noise
 
 ROOT = b"r" * 32
@@ -41,6 +43,8 @@ HALF = TransferStatus.of("storing", 1_000_000_000, 2_000_000_000, 100e6)
 
 @pytest.fixture
 def files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[SceneFile]:
+    make_commands_patient(monkeypatch)
+    monkeypatch.setattr("mesh.services.uploads.ABANDONED_SECONDS", PATIENCE)
     monkeypatch.setattr(marks, "SETTLED_SECONDS", -1.0)
     monkeypatch.setattr(sending, "MAX_SENT_FILES", 2)
     for number in range(5):
@@ -70,7 +74,7 @@ def on_node(folder: Path, test, capacity: int = ROOMY):
         BlockStore(folder / "store", capacity, HastyDisk()) as store,
         RecordStore(folder / "records") as records,
     ):
-        trio.run(main)
+        trio.run(main, clock=IdleClock())
 
 
 async def finished(uploads: Uploads, request) -> UploadStatus:

@@ -13,6 +13,7 @@ import pytest
 from mesh.cli.app import run
 from mesh.config.paths import Paths
 from tests.support.checking import look_through_here
+from tests.support.clocks import make_commands_patient
 from tests.support.command_line import TRIANGLE, Mesh, Outcome
 from tests.support.fake_service import FakeService, serving
 from tests.support.joining_writer import JoiningWriter
@@ -30,6 +31,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Paths:
     monkeypatch.chdir(work)
     monkeypatch.setattr("mesh.cli.following.follow.WriterClient", JoiningWriter)
     monkeypatch.setattr("mesh.engines.builtin.examine.look_through", look_through_here)
+    make_commands_patient(monkeypatch)
     return Paths.locate()
 
 

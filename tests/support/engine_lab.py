@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
+from unittest.mock import patch
 
 import trio
 
@@ -16,6 +17,7 @@ from mesh.model.ids import Digest
 from mesh.model.manifest import Manifest
 from mesh.model.traits import Picture
 from mesh.wire.base import Message
+from tests.support.clocks import IdleClock
 from tests.support.real_nodes import PATIENCE
 from tools.harness.jobs import engine_parts
 
@@ -80,4 +82,6 @@ def with_host(tmp_path: Path, body: Callable[[EngineHost, Listener], Awaitable[N
             nursery.cancel_scope.cancel()
         assert host.pid is None
 
-    trio.run(main)
+    # A renderer that is slow to exit would be killed, and reported with that signal instead of its own status.
+    with patch("mesh.engines.hosting.renderer._LAST_SECONDS", PATIENCE):
+        trio.run(main, clock=IdleClock())

@@ -63,6 +63,7 @@ from mesh.node.errors import (
 from mesh.render.pixels import unfold
 from mesh.server.control_socket import serve_control
 from mesh.services.plain_pixels import plain
+from tests.support.clocks import IdleClock
 from tests.support.fake_deliveries import FakeDeliveries
 from tests.support.statuses import job_status, mesh_status
 from tools.harness.ports import free_port  # noqa: F401 - tests/week/farm.py imports it from here
@@ -416,7 +417,7 @@ def serving(service: FakeService, paths: Paths, config: NodeConfig | None = None
 
     def run() -> None:
         try:
-            trio.run(main)
+            trio.run(main, clock=IdleClock())
         except BaseException as error:  # noqa: BLE001 - raised again in the test's thread
             while isinstance(error, BaseExceptionGroup) and len(error.exceptions) == 1:
                 error = error.exceptions[0]

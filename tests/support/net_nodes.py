@@ -27,10 +27,11 @@ from mesh.sites.ways import Directions
 from mesh.wire.base import Message
 from mesh.wire.blocks import BLOCK_DATA_MAX, BlockData, BlockForm, BlockMissing, BlockRequest
 from mesh.wire.effects import Address
+from tests.support.clocks import IdleClock
 from tests.support.members import roster_of
+from tests.support.real_nodes import PATIENCE
 
 BULK = (BlockData, BlockRequest)
-TEST_SECONDS = 30
 T = TypeVar("T")
 
 
@@ -38,10 +39,10 @@ def run(test: Callable[..., Awaitable[T]], *arguments: object) -> T:
     """Runs an async test under trio; one that hangs fails."""
 
     async def bounded() -> T:
-        with trio.fail_after(TEST_SECONDS):
+        with trio.fail_after(PATIENCE):
             return await test(*arguments)
 
-    return trio.run(bounded, strict_exception_groups=True)
+    return trio.run(bounded, clock=IdleClock(), strict_exception_groups=True)
 
 
 def make_mesh(folder: Path, *names: str) -> list[Identity]:

@@ -7,6 +7,7 @@ import time
 import pytest
 
 from mesh.model.status import NodeState
+from tests.support.real_nodes import PATIENCE
 from tools.harness.fork_server import run_mesh
 from tools.harness.processes import LOOPBACK, START_SECONDS, start_node
 from tools.releases.folders import unpack
@@ -16,7 +17,7 @@ _CHANGES = ("mkdir", "rename", "replace", "unlink", "rmdir", "fdopen")
 
 
 def mesh(home, *arguments):
-    return run_mesh({**os.environ, "MESH_HOME": str(home)}, *arguments, timeout=120)
+    return run_mesh({**os.environ, "MESH_HOME": str(home)}, *arguments, timeout=PATIENCE)
 
 
 class UpgradedFarm:

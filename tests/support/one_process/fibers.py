@@ -24,6 +24,8 @@ from trio.testing import MockClock
 _run_in_thread = trio.to_thread.run_sync
 _clock_gettime = getattr(time, "clock_gettime", None)
 _UPTIME_SECONDS = 1000.0
+_LEAD_SECONDS = 3600.0
+"""Files get their times from the real clock. With this lead they all lie in the virtual past, however slowly a test runs."""
 
 
 class _Loop:
@@ -91,7 +93,7 @@ def virtual_time() -> Iterator[None]:
     """In the block, `time`, `trio.run` and trio's threads all use the one loop."""
     clock, test = MockClock(autojump_threshold=0), greenlet.getcurrent()
     clock.jump(_UPTIME_SECONDS)
-    booted = time.time() - _UPTIME_SECONDS
+    booted = time.time() + _LEAD_SECONDS - _UPTIME_SECONDS
 
     async def main() -> None:
         async with trio.open_nursery() as _Loop.nursery:
