@@ -229,6 +229,11 @@ def test_a_value_that_is_no_path_is_not_a_missing_file(value):
         "[mov,mp4,m4a,3gp,3g2,mj2 @ 0x1] moov atom not found",
         "Could not find codec parameters for stream 0 (Video: none (zzzz / 0x7A), none, 96x54): unknown codec",
         "Error loading input file",
+        "[NULL @ 0x1] Invalid NAL unit size (0 > 639).",
+        "[prores @ 0x1] invalid frame header",
+        "[dnxhd @ 0x1] unknown header 0x00 0x00 0x00 0x00 0x00",
+        "[libvpx-vp9 @ 0x1]   Additional information: Invalid frame marker",
+        "Could not find codec parameters for stream 0 (Video: mjpeg (jpeg / 0x6765706A), none, 96x54)",
         "[filter avfilter.lut3d] Cannot init scale filter: Invalid data found when processing input",
         "Cannot configure the filter graph",
         "[filter vidstab] Can not read results file: a.trf",
@@ -250,6 +255,14 @@ def test_melt_fails_if_it_renders_without_a_clip_or_an_effect(line):
         "libGL error: failed to load driver: swrast",
         'Gtk-Message: Failed to load module "canberra-gtk-module"',
         "No LADSPA plugins were found!",
+        # Streams that were cut between key frames.
+        "[h264 @ 0x1] decode_slice_header error",
+        "[hevc @ 0x1] Could not find ref with POC 4",
+        "[mpeg2video @ 0x1] Invalid frame dimensions 0x0.",
+        "[vp9 @ 0x1] Not all references are available",
+        # Music with unreadable cover art.
+        "[mjpeg @ 0x1] No JPEG data found in image",
+        "Could not find codec parameters for stream 1 (Video: mjpeg, none): unspecified size",
         "[producer_xml] parse warning: Unsupported version '1.1'",
         "Could not find codec parameters for stream 2 (Audio: none (apac / 0x63), 48000 Hz): unknown codec",
         "[filter avfilter.lut3d] Cannot init scale filter: No such file or directory",
@@ -259,9 +272,14 @@ def test_melt_continues_after_a_harmless_message(line):
     assert not re.search(known_templates({})["mlt"].fails_on, line)
 
 
-@pytest.mark.parametrize(("text", "disable"), [("", "1"), ("damaged", None)])
-def test_empty_subtitles_are_not_taken_for_damaged_ones(text, disable):
-    Path("words.srt").write_text(text)
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.parametrize(
+    ("text", "disable"),
+    [("", "1"), (" \r\n", "1"), ("damaged", None), ("\0\0", None), ("\n" * 5000 + "words", None)],
+    ids=["empty", "blank", "damaged", "zeroed", "late text"],
+)
+def test_empty_subtitles_are_not_taken_for_damaged_ones(text, disable, encoding):
+    Path("words.srt").write_bytes(text.encode(encoding))
     edit({"mlt_service": "color"}, {"mlt_service": "avfilter.subtitles", "av.filename": "words.srt"})
 
     assert copied(prepared()).get("disable") == disable

@@ -182,13 +182,17 @@ def test_melt_renders_edits_whole_with_their_sound(farm, film, tmp_path):
     ("clip", "effect", "message"),
     [
         ("damaged.mkv", "", "failed to load"),
+        ("zeroed.mp4", "", "Invalid NAL unit size"),
         ("clips/a.mp4", '<filter mlt_service="avfilter.lut3d" av.file="damaged.cube"/>', "Cannot init"),
     ],
-    ids=["clip", "lut"],
+    ids=["clip", "pictures", "lut"],
 )
 def test_melt_delivers_no_movie_if_a_file_is_damaged(farm, film, tmp_path, clip, effect, message):
     for name in ("damaged.mkv", "damaged.cube"):
         (film / name).write_text("damaged")
+    head, box, rest = (film / "clips/a.mp4").read_bytes().partition(b"mdat")
+    size = int.from_bytes(head[-4:], "big") - 8
+    (film / "zeroed.mp4").write_bytes(head + box + bytes(size) + rest[size:])
     chain = f'<chain out="4" mlt_service="avformat-novalidate" resource="{clip}">{effect}</chain>'
     (film / "damaged.mlt").write_text(f'<mlt><profile width="96" height="54"/>{chain}</mlt>')
     farm("ada", "engines", "add", "mlt")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import glob
 import gzip
 import os
@@ -30,6 +31,7 @@ _URL = re.compile(r"[A-Za-z][A-Za-z0-9+.-]+://")
 _NUMBER = re.compile(r"%\d*[diu]")
 _BOXED = (".mp4", ".mov", ".m4v", ".m4a")
 _MAX_BOXES = 10_000
+_MAX_BLANK_BYTES = 4096
 
 
 class UnreadableEdit(MeshError):
@@ -123,10 +125,15 @@ class SceneScan:
         )
 
     def is_empty(self, written: str, document: str, root: str = "") -> bool:
-        """Return whether a path leads to a file of no bytes that the scene may read."""
+        """Return whether a path leads to a file that the scene may read, with at most a BOM and whitespace."""
         for place in filter(self._may_read, self.places(written, document, root)):
-            with suppress(OSError):
-                return os.path.getsize(place) == 0
+            if not os.path.isfile(place):  # opening a pipe would block
+                continue
+            with suppress(OSError), open(place, "rb") as file:
+                start = file.read(_MAX_BLANK_BYTES + 1)
+                is_utf16 = start.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+                text = start.decode("utf-16" if is_utf16 else "utf-8-sig", "replace")
+                return len(start) <= _MAX_BLANK_BYTES and not text.strip()
         return False
 
     def places(self, written: str, document: str, root: str = "") -> list[str]:
