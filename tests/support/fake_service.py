@@ -66,7 +66,6 @@ from mesh.services.plain_pixels import plain
 from tests.support.clocks import IdleClock
 from tests.support.fake_deliveries import FakeDeliveries
 from tests.support.statuses import job_status, mesh_status
-from tools.harness.ports import free_port  # noqa: F401 - tests/week/farm.py imports it from here
 
 
 class FakeAdministration:

@@ -12,13 +12,13 @@ from pathlib import Path
 
 from mesh.api.bodies.machines import MachineRequest
 from mesh.control.client import Client
-from tests.support.fake_service import free_port
 from tests.support.one_process import one_process
 from tests.support.one_process.disks import evicting_at_once
 from tests.support.real_nodes import wait_for
 from tests.week import painter, passes_engine
 from tests.week.model import DESK, RACK
 from tools.harness import fork_server
+from tools.harness.ports import free_port
 from tools.harness.processes import LOOPBACK, NodeProcess, running_mesh, start_node, wait_for_members
 
 DISKS = ("local", "shared", "direct")
