@@ -191,6 +191,72 @@ def test_namesakes_in_one_job_file_are_refused(film):
     assert (code, names_both(output), film.client(DESK).jobs()) == (2, True, ())
 
 
+def test_a_job_file_is_told_the_keys_for_its_one_job(film):
+    def submit(**keys):
+        code, output = run(film, DESK, "submit", film.save("one.toml", job_table(SECOND, **keys)))
+        return code, " ".join(output.split())
+
+    render(film, FIRST, "--update")
+    assert 'key output. If they are the same shot, add name = "shot" to this job.' in submit()[1]
+    assert (submit(output="other/")[0], versions(film)) == (0, [1, 1])
+    assert (submit(name="shot")[0], versions(film)) == (0, [2, 2])
+
+
+def test_a_refused_request_takes_no_shot_over(film):
+    render(film, FIRST, "--update")
+    film.save(SECOND, "1")
+    file = film.save("two.toml", job_table(SECOND, name="shot") + job_table("missing.txt"))
+    assert run(film, DESK, "submit", file)[0] == 2
+    assert follows_an_edit(film, FIRST)
+
+
+@pytest.mark.parametrize("flags", [(), ("--deliver", "--paused")])
+@pytest.mark.parametrize("content", ["1", "2"])
+def test_frames_under_other_names_give_no_right_to_those_of_a_namesake(film, flags, content):
+    render(film, FIRST, "--update", *flags)
+    film.save(SECOND, content)
+    for _ in range(2):
+        assert "leaves" not in render(film, SECOND, "--update", output="renders/b.####.png")
+    refusal(film, SECOND)
+
+
+def test_newer_frames_give_no_right_to_cancel_a_waiting_request(film):
+    defer(film, FIRST)
+    render(film, SECOND)
+    refusal(film, SECOND)
+
+
+def test_the_job_of_a_scene_whose_frames_were_overwritten_is_not_cancelled(film):
+    render(film, FIRST, "--deliver", "--paused")
+    render(film, SECOND, "--overwrite")
+    assert follows_an_edit(film, SECOND)
+    assert "paused" in [job.state for job in film.client(DESK).jobs()]
+
+
+def test_a_copy_of_a_scene_does_not_rename_its_shot(film):
+    output = "renders/frame.####.png"
+    render(film, FIRST, "--update", output=output, name="sh010")
+    for content in ("1", "7"):
+        film.save(SECOND, content)
+        code, printed = run(film, DESK, "submit", *words(film, SECOND, "--update", output=output))
+    assert code != 0 and "sh010" in printed
+    assert versions(film) == [1, 1]
+
+
+def test_a_trial_of_one_frame_gives_no_right_to_the_movie(film):
+    movie = {"movie": film.folder / "shot.mp4", "fps": 24}
+    render(film, FIRST, "--update", **movie)
+    render(film, SECOND, "--overwrite", frames="1")
+    assert "with --movie." in refusal(film, SECOND, frames="1", **movie)
+
+
+def test_a_hard_link_in_another_folder_is_another_shot(film):
+    render(film, FIRST, "--update")
+    (film.folder / SECOND).unlink()
+    (film.folder / SECOND).hardlink_to(film.folder / FIRST)
+    refusal(film, SECOND)
+
+
 @pytest.fixture
 def cameras(monkeypatch):
     scene = SceneContents("Scene", is_default=True, cameras=("near", "far"))

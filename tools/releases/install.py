@@ -22,7 +22,9 @@ BEFORE_CONTROLS = "079c3411"
 """Release 0.2.0. It announces features, but has none of the job controls, movie options or pools of 0.3.0."""
 BEFORE_BATCHES = "1c2a19e7"
 """Release 0.3.0. It has no batches, receipts, queues or eviction."""
-PREVIOUS = "81516d17"
+BEFORE_NAMESAKES = "81516d17"
+"""Release 0.4.0. It does not tell scenes with the same file name apart."""
+PREVIOUS = BEFORE_NAMESAKES
 """The latest release before this one."""
 
 
@@ -69,7 +71,7 @@ def install_all() -> None:
     install_lowest()
     if has_history(OLDEST_COMPATIBLE):
         install_release(OLDEST_COMPATIBLE)
-    for commit in filter(has_history, {BEFORE_CONTROLS, BEFORE_BATCHES, PREVIOUS}):
+    for commit in filter(has_history, {BEFORE_CONTROLS, BEFORE_BATCHES, BEFORE_NAMESAKES, PREVIOUS}):
         install_previous(commit)
 
 

@@ -98,6 +98,8 @@ class PendingRequest:
     """The submitter's variables that the renderer needs to inspect the scene, such as OCIO. They do not become part of the job."""
     scene_digest: str = ""
     """The SHA-256 of the scene file, if it exists. An update recognises a moved scene by it."""
+    name_from_file: bool = False
+    """Whether the name in `spec` was derived from the scene's file. Such a name cannot take over another scene's shot."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -24,7 +24,7 @@ from mesh.control.client import Client
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.planning.plan import PlannedJob, shots_of
 from mesh.jobs.planning.planner import Planner
-from mesh.jobs.planning.submitting import PlanSubmission, SubmittedJob, with_late_parts
+from mesh.jobs.planning.submitting import PlanSubmission, SubmittedJob, record_scenes, with_late_parts
 from mesh.jobs.spec.job_spec import SHARED
 from mesh.jobs.spec.parts import given_options, look_words
 from mesh.model.ids import short
@@ -81,6 +81,7 @@ def submit_jobs(planner: Planner, jobs: Sequence[PlannedJob]) -> ExitCode:
             nothing_to_write(None, job.pattern, job.spec.as_json)
     jobs = [job for job in jobs if job.frames or job.update]
     if not any(job.has_work or (job.update and job.update.superseded) for job in jobs):
+        record_scenes(jobs, planner.records)
         return _report_shots(shots_of(jobs), as_json=any(job.spec.as_json for job in jobs))
     with any_node(Paths.locate()) as (client, temporary):
         farm = temporary and is_farm_member(Paths.locate())

@@ -57,6 +57,8 @@ class Caller:
     """How the user gets a movie that stays on the farm, if not with `mesh collect`."""
     before_scan: Callable[[JobSpec, JobWish], None] = lambda _spec, _wish: None
     """May install the renderer that a scene needs."""
+    name_from_file: bool = False
+    """`PendingRequest.name_from_file` of the waiting update that this request carries out."""
     upload_name: str = ""
     """The name of the uploaded file or zip."""
 

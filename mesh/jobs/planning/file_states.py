@@ -15,6 +15,7 @@ from mesh.jobs.results.freshness import differences, frame_files, late_inputs, t
 from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.receipts import FileReceipt, is_below, real_file
 from mesh.jobs.results.recipes import JobRecipe, Records
+from mesh.jobs.results.shots import ShotIdentity, is_same_scene
 from mesh.model.status import JobStatus
 from mesh.model.words import listed
 
@@ -170,8 +171,21 @@ class Comparison:
                 if any(one.job == job and one.frame not in frames for one in files):
                     continue  # a request for some of a shot's frames does not take over the others
                 inputs = (*self._records.with_digests(self.today.inputs), *late_inputs(old, self.today))
+                new = replace(self.today, inputs=inputs)
+                if is_renamed and old.scene_paths and not is_same_scene(_identity(new), _identity(old)):
+                    continue  # a new shot often starts as a copy of another
                 if is_renamed or not old.scene_paths:
                     old = replace(old, scene_paths=self.today.scene_paths, copied_from="")
                 self._records.save(
                     job, replace(old, name=self.today.name, inputs=inputs, scan=self.today.scan)
                 )
+
+
+def _identity(recipe: JobRecipe) -> ShotIdentity:
+    return ShotIdentity(
+        name=recipe.name,
+        destination=os.path.join(recipe.folder, ""),
+        scene_paths=recipe.scene_paths,
+        digest=recipe.inputs[0].digest if recipe.inputs else "",
+        copied_from=recipe.copied_from,
+    )

@@ -13,6 +13,7 @@ from mesh.api.bodies.plans import NoteKind, PlanNote
 from mesh.errors import MeshError, Mistakes
 from mesh.jobs.inputs.job_files.reading import BadJobFile, JobEntry, parse_job_file, read_job_file
 from mesh.jobs.inputs.job_files.specs import Overrides, engine_of_entry, entry_spec, no_overrides
+from mesh.jobs.planning.namesakes import AnotherShot
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.planning.planner import Planner
 from mesh.jobs.planning.wishes import renderer_of
@@ -101,7 +102,8 @@ def _at(place: str, mistakes: Mistakes, *, with_remedies: bool = False) -> Itera
         found.tell()
     except MeshError as errors:
         for error in errors.each:
-            placed = error if isinstance(error, BadJobFile) else BadJobFile(place, error, error.exit_code)
+            reason = error.for_job_file() if isinstance(error, AnotherShot) else error
+            placed = error if isinstance(error, BadJobFile) else BadJobFile(place, reason, error.exit_code)
             if with_remedies and error.remedies:
                 placed.details["remedies"] = error.remedies
             mistakes.add(placed)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 import os
+import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
@@ -20,7 +22,7 @@ from mesh.jobs.results.outputs import OutputPattern, name_key, parse_output
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.receipts import FileReceipt, real_file
 from mesh.jobs.results.recipes import JobRecipe, Records
-from mesh.jobs.results.shots import ShotIdentity, is_same_shot, paths_of_file
+from mesh.jobs.results.shots import ShotIdentity, is_same_scene, is_same_shot, paths_of_file
 from mesh.jobs.results.versions import existing_versions, shot_key, version_numbers
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.frames import parse_frames
@@ -35,6 +37,13 @@ class AnotherShot(MeshError):
     kind = "AnotherShot"
     exit_code = ExitCode.USAGE
 
+    def for_job_file(self) -> AnotherShot:
+        """Propose keys, because an option on the command line would change all jobs of the file."""
+        keys = re.sub(r"^-o\b", "output", self.details["option"]).replace("--", "")
+        name = json.dumps(self.details["name"], ensure_ascii=False)
+        advice = {"option": f"this job's key {keys}", "remedy": f"add name = {name} to this job"}
+        return AnotherShot(**self.details | advice)
+
 
 class _Occupant(NamedTuple):
     """A job or a waiting request that has files at a destination, or is going to write some."""
@@ -45,6 +54,8 @@ class _Occupant(NamedTuple):
     unix_ms: int
     has_claimed: bool = True
     """Whether it has taken these frames from any earlier job."""
+    is_waiting: bool = False
+    """An update takes the place of a waiting request, whatever its frames and its version folder."""
 
 
 class Namesakes:
@@ -60,29 +71,53 @@ class Namesakes:
             if job.destination and (job.state not in ENDED or is_writing):
                 self._unfinished[_sequence(_destination(job))].append(job)
 
-    def check_frames(
-        self,
-        job: PlannedJob,
-        today: JobRecipe,
-        files: Iterable[FileState] = (),
-        leftovers: Iterable[FileState] = (),
-    ) -> list[str]:
-        """`files` and `leftovers` are the results of `Comparison.frame_states`, if the scene can be read."""
+    def check_frames(self, job: PlannedJob, today: JobRecipe, files: Iterable[FileState] = ()) -> list[str]:
+        """`files` are all results of `Comparison.frame_states`, if the scene can be read."""
         requested = _requested(job, today, str(job.pattern), self._records)
-        rest = (file for file in leftovers if job.pattern.frame_of(os.path.basename(file.path)) is not None)
-        occupants = [*self._writers(requested, _receipts((*files, *rest)))]
-        occupants += self._future_writers(job, requested, job.pattern.folder)
+        occupants = [*self._writers(requested, _receipts(_frames_of(job.pattern, files)))]
+        occupants += self._future_writers(requested, job.pattern.folder)
         if occupants:
-            return _check(job, requested, occupants, job.scene.frames, "-o")
+            return _check(job, requested, occupants, job.scene.frames, _output_option(job))
         # Nothing would be replaced, but all version folders are one destination.
         for folder in _with_versions(job.pattern.folder):
             pattern = replace(job.pattern, folder=folder)
             there = replace(requested, destination=real_file(str(pattern)))
             occupants = [*self._writers(there, self._written(job.name, pattern))]
-            occupants += self._future_writers(job, there, folder)
+            occupants += self._future_writers(there, folder)
             if occupants:
-                return _check(job, there, occupants, (), "-o")
+                return _check(job, there, occupants, (), _output_option(job))
         return []
+
+    def is_other_scene(self, job: PlannedJob, today: JobRecipe, earlier: str) -> bool:
+        """Whether an earlier job has the same name, but another scene."""
+        requested = _requested(job, today, str(job.pattern), self._records)
+        recorded = self._recorded(earlier, requested)
+        return recorded is not None and not is_same_scene(requested, recorded)
+
+    def without_neighbours(
+        self, job: PlannedJob, today: JobRecipe, own: Sequence[str], files: list[FileState]
+    ) -> list[FileState]:
+        """Leave out the files of namesakes that use the same folder with other frame names.
+
+        Receipts are listed by folder and job name, so those look like this shot's. Raises AnotherShot if it would write one.
+        """
+        writers = {file.receipt.job for file in files if file.receipt}.difference(own)
+        neighbours = {writer for writer in writers if self.is_other_scene(job, today, writer)}
+        if neighbours:
+            neighbours -= self._predecessors(job)
+        if not neighbours:
+            return files
+        planned = {name_key(path) for _, path in frame_files(job.pattern, job.scene.frames)}
+        kept = []
+        for file in files:
+            if not (file.receipt and file.receipt.job in neighbours):
+                kept.append(file)
+            elif name_key(file.path) in planned:
+                requested = _requested(job, today, file.path, self._records)
+                writer = self._writers(requested, _receipts([file]))
+                _check(job, requested, writer, [file.frame], f"{_output_option(job)}, in another folder")
+                kept.append(file)
+        return kept
 
     def check_part(self, job: PlannedJob, today: JobRecipe, file: FileState) -> list[str]:
         """Check a movie or a package, after its frames. A scene that has taken over a job's frames gets its movie too."""
@@ -92,16 +127,11 @@ class Namesakes:
             is_here = name_key(real_file(status.destination)) == name_key(file.path)
             if is_here and (shot := self._recorded(status.job, requested)):
                 occupants.append(_Occupant(status.job, shot, frozenset([1]), status.submitted_ms))
-        predecessors = {
-            receipt.job
-            for _, path in frame_files(job.pattern, job.scene.frames[:1])
-            for receipt in self._records.receipts.own_history(path)
-            if os.path.exists(path)
-        }
         occupants = [
             occupant
             for occupant in occupants
-            if is_same_shot(requested, occupant.shot) or self._shown_job(occupant.job) not in predecessors
+            if is_same_shot(requested, occupant.shot)
+            or not self._has_taken_all(job, self._shown_job(occupant.job))
         ]
         option = "--movie"
         if job.package and real_file(job.package.output.absolute()) == file.path:
@@ -116,6 +146,20 @@ class Namesakes:
             if original and not is_same_shot(replace(requested, is_copy=False), original):
                 return original.scene_paths
         return job.scene.scene_paths
+
+    def _predecessors(self, job: PlannedJob) -> set[str]:
+        """The jobs that have ever written the requested frames. `check_frames` has found that they no longer own them."""
+        return {
+            receipt.job
+            for _, path in frame_files(replace(job.pattern, others=()), job.scene.frames)
+            for receipt in self._records.receipts.own_history(path)
+            if os.path.exists(path)
+        }
+
+    def _has_taken_all(self, job: PlannedJob, earlier: str) -> bool:
+        """Whether the requested scene has taken over an earlier job's frames, and leaves it none."""
+        held = {receipt.frame for receipt in self._written(job.name, job.pattern) if receipt.job == earlier}
+        return earlier in self._predecessors(job) and held.issubset(job.scene.frames)
 
     def _shown_job(self, part: str) -> str:
         recipe = self._records.recipe(part)
@@ -138,13 +182,11 @@ class Namesakes:
                 frames = frozenset(receipt.frame for receipt in written)
                 yield _Occupant(job, shot, frames, max(receipt.unix_ms for receipt in written))
 
-    def _future_writers(self, job: PlannedJob, requested: ShotIdentity, folder: Path) -> Iterator[_Occupant]:
+    def _future_writers(self, requested: ShotIdentity, folder: Path) -> Iterator[_Occupant]:
         for status in self._unfinished[_sequence(requested.destination)]:
             if not status.submitter_node:
-                # An update takes the place of a waiting one, whatever its frames and its version folder.
                 if shot := self._waiting(status, requested):
-                    frames = frozenset(job.scene.frames)
-                    yield _Occupant(status.job, shot, frames, status.submitted_ms, has_claimed=False)
+                    yield _Occupant(status.job, shot, frozenset(), status.submitted_ms, is_waiting=True)
             elif _folder_key(status.destination) == _folder_key(requested.destination) and (
                 shot := self._recorded(status.job, requested)
             ):
@@ -167,8 +209,12 @@ class Namesakes:
         if self._client is None or status.name != requested.name:
             return None
         detail = self._client.job(status.job)
-        if not detail.scene_path:  # it has just become a job
+        if detail.status.submitter_node:  # it has just become a job
             return self._recorded(detail.status.job, requested)
+        if not detail.scene_path:
+            if not requested.is_named:
+                self._client.require_this_release("an update of a shot that is still waiting", since="0.5.0")
+            return None
         return ShotIdentity(
             status.name, requested.destination, paths_of_file(detail.scene_path), detail.scene_digest
         )
@@ -184,7 +230,7 @@ def check_no_namesakes(jobs: Sequence[PlannedJob], records: Records) -> None:
     for group in groups.values():
         for (_, other), (job, shot) in permutations(group, 2):
             if not is_same_shot(shot, other):
-                raise _refusal(job, other, "-o")
+                raise _refusal(job, other, _output_option(job))
 
 
 def _check(
@@ -194,7 +240,7 @@ def _check(
     frames: Iterable[int],
     option: str,
 ) -> list[str]:
-    """Another scene is in the way if it still has any of the `frames`, or if the requested one has nothing here yet."""
+    """Another scene is in the way if it waits, if it still has any of the `frames`, or if the requested one has nothing here yet."""
     versions = [requested]  # the newest version of a moved scene leads to the older ones
     own: list[str] = []
     others: list[ShotIdentity] = []
@@ -205,7 +251,7 @@ def _check(
             own.append(occupant.job)
             if occupant.has_claimed:
                 unclaimed -= occupant.frames
-        elif occupant.frames & unclaimed:
+        elif occupant.is_waiting or occupant.frames & unclaimed:
             raise _refusal(job, occupant.shot, option)
         else:
             others.append(occupant.shot)
@@ -215,14 +261,28 @@ def _check(
 
 
 def _refusal(job: PlannedJob, other: ShotIdentity, option: str) -> AnotherShot:
-    name = commands.quote(job.scene.target.prefix or job.name)
+    name = job.scene.target.prefix or job.name
     return AnotherShot(
         place=other.destination,
         other=other.scene_paths[0],
         scene=job.scene.scene_paths[0],
         option=option,
-        remedy=f"update this scene {'alone' if job.spec.files[1:] else 'once'} with --name {name}",
+        name=name,
+        remedy=f"update this scene {'alone' if job.spec.files[1:] else 'once'} with --name {commands.quote(name)}",
     )
+
+
+def _output_option(job: PlannedJob) -> str:
+    return "-o in place of --scene-output" if job.spec.scene_output else "-o"
+
+
+def _frames_of(pattern: OutputPattern, files: Iterable[FileState]) -> Iterator[FileState]:
+    """Leave out extra files, such as passes, and the frames of other patterns."""
+    folder = name_key(os.path.realpath(pattern.folder))
+    for file in files:
+        parent, name = os.path.split(file.path)
+        if name_key(parent) == folder and pattern.frame_of(name) is not None:
+            yield file
 
 
 def _requested(job: PlannedJob, today: JobRecipe, destination: str, records: Records) -> ShotIdentity:
@@ -232,8 +292,8 @@ def _requested(job: PlannedJob, today: JobRecipe, destination: str, records: Rec
         name=job.name,
         destination=real_file(destination),
         scene_paths=scene.scene_paths,
-        digest="" if job.spec.is_named else records.with_digests(inputs)[0].digest,
-        is_named=job.spec.is_named,
+        digest="" if scene.is_named else records.with_digests(inputs)[0].digest,
+        is_named=scene.is_named,
         is_copy=scene.is_copy,
     )
 

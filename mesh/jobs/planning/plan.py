@@ -59,16 +59,19 @@ class InspectedScene:
     """`Engine.movie_name` of a scene that `is_late`."""
     late_originals: tuple[Path, ...] = ()
     """`Plan.originals` of such a movie, as far as they exist already."""
+    is_named: bool = False
+    """Whether the user gave the job's name."""
     stands_for: tuple[str, ...] = ()
     """The `scene_paths` of an upload or a checkout."""
 
     @property
     def scene_paths(self) -> tuple[str, ...]:
-        """This and the next are as in `ShotIdentity`."""
+        """The paths by which an update recognises this scene."""
         return self.stands_for or paths_of_file(self.target.file)
 
     @property
     def is_copy(self) -> bool:
+        """Whether it is a copy of a file whose place on this machine is unknown."""
         is_archive = self.wish is None
         return is_archive or not any(map(os.path.isabs, self.scene_paths))
 

@@ -197,7 +197,8 @@ class Planner:
         self, scene: InspectedScene, checkout: Checkout | None, mistakes: Mistakes
     ) -> InspectedScene:
         spec, file = scene.spec, scene.target.file
-        scene = replace(scene, stands_for=_stands_for(file, checkout, self.caller))
+        is_named = bool(spec.name) and not self.caller.name_from_file
+        scene = replace(scene, is_named=is_named, stands_for=_stands_for(file, checkout, self.caller))
         plans: list[Plan[Any]] = []
         with mistakes:
             if is_container(file, ARCHIVE, spec.engine):

@@ -107,9 +107,7 @@ class PlanSubmission:
         finally:
             if self.jobs or self.may_exist:
                 self.keep_folders()
-        for job in new:
-            if job.update and job.update.adopted:
-                Records(self.client.paths).set_scene(job.update.adopted, job.update.recipe.scene_paths)
+        record_scenes(new, Records(self.client.paths))
         return self.jobs
 
     def _update_or_wait(
@@ -313,3 +311,10 @@ def with_late_parts(client: ApiClient, job: SubmittedJob) -> SubmittedJob:
         and (segments := parts.get((one.job, Kind.SEGMENTS)))
     )
     return replace(job, movies=movies, package=parts.get((started, Kind.PACKAGE)))
+
+
+def record_scenes(jobs: Sequence[PlannedJob], records: Records) -> None:
+    """Give each updated shot the paths of today's scene. Call it only when the whole request has been accepted."""
+    for job in jobs:
+        if job.update:
+            records.set_scene(job.update.adopted, job.update.recipe.scene_paths)

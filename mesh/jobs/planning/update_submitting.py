@@ -105,7 +105,6 @@ def deferred_request(
         spec,
         files=(os.path.abspath(target.file),),
         name=target.name,
-        name_from_file=not spec.is_named,
         options=spec.options | chosen,
         deliver=scene.wish.wish.name_after_scene,
         after=(*spec.after, *after),
@@ -119,7 +118,12 @@ def deferred_request(
     shown = job.destination and replace(job.destination, output=os.path.abspath(str(job.pattern)))
     terms = replace(scene.terms, after=tuple(dict.fromkeys(waits_for)), destination=shown)
     request = pending_request(replace(scene.wish, name=job.name, terms=terms))
-    return replace(request, frames=scene.frames, spec=to_json(with_absolute_paths(spec)))
+    return replace(
+        request,
+        frames=scene.frames,
+        spec=to_json(with_absolute_paths(spec)),
+        name_from_file=not scene.is_named,
+    )
 
 
 def written_frames(job: PlannedJob, wish: MovieWish) -> tuple[FrameSource, MovieWish]:

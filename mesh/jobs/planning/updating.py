@@ -81,8 +81,11 @@ class Updater:
         shot = Comparison(self.records, self.jobs, shot_recipe(job, self.records), look)
         here = self._at.get(_key(job.pattern), [])
         states, leftovers = self._frame_states(job, shot, here)
+        own = self._namesakes.check_frames(job, shot.today, (*states, *leftovers))
+        states = self._namesakes.without_neighbours(job, shot.today, own, states)
+        leftovers = self._namesakes.without_neighbours(job, shot.today, own, leftovers)
         work = _Work(job, states)
-        work.own += self._namesakes.check_frames(job, shot.today, states, leftovers)
+        work.own += own
         self._find_overtaken(work, shot, here)
         identical = [one for one in here if not (one.successor or shot.why_stale(one.job))]
         for status in identical:
@@ -121,6 +124,7 @@ class Updater:
             and one.state not in ENDED
             and shot.is_version(one.job)
             and one not in identical
+            and (one.job in own or not self._namesakes.is_other_scene(job, shot.today, one.job))
         )
         update = ShotUpdate(
             replace(shot.today, scene_paths=self._namesakes.scene_paths(job, shot.today, work.own)),
@@ -144,8 +148,6 @@ class Updater:
             is_waiting=self.is_waiting(job),
             adopted=tuple(work.own),
         )
-        if not (work.needed or work.continued or parts or self._is_dry_run):  # no submission follows
-            self.records.set_scene(update.adopted, update.recipe.scene_paths)
         written = work.needed - work.blocked
         destination = job.destination and replace(
             job.destination,

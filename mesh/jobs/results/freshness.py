@@ -171,13 +171,25 @@ def orphaned_files(records: Records, job: str, folder: str, frames: Container[in
     recipe = records.recipe(job)
     written = records.written_by(folder, recipe.name) if recipe else {}
     writers = {receipt.job for receipt in written.values()}
-    versions = {other for other in writers if not are_alike(records, other, job)}
+    versions = {
+        other
+        for other in writers
+        if not (are_alike(records, other, job) or _are_namesakes(records, other, job))
+    }
     return [
         name
         for name, receipt in written.items()
         if receipt.job in versions and receipt.frame in frames
         if is_below(name) and os.path.exists(os.path.join(folder, name))
     ]
+
+
+def _are_namesakes(records: Records, job: str, other: str) -> bool:
+    """An update gives all jobs of its shot the same scene paths, so a job with other ones belongs to another shot."""
+    first, second = records.recipe(job), records.recipe(other)
+    if not (first and first.scene_paths and second and second.scene_paths):
+        return False
+    return set(first.scene_paths).isdisjoint(second.scene_paths)
 
 
 def are_alike(records: Records, job: str, other: str) -> bool:

@@ -74,8 +74,9 @@ class JobRecipe:
     build: str = ""
     unix_ms: int = 0
     scene_paths: tuple[str, ...] = ()
-    """This and the next are as in `ShotIdentity`. A movie or a package without paths has those of its shot."""
+    """The paths by which an update recognises the scene. A movie or a package without any has those of its shot."""
     copied_from: str = ""
+    """What `folder` was when those paths were recorded, if the project has been moved or copied since."""
 
 
 def _size(path: str) -> int:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from contextlib import suppress
+from itertools import product
 from pathlib import Path
 
 from mesh.config.paths import Paths
@@ -33,11 +34,14 @@ def is_same_shot(requested: ShotIdentity, recorded: ShotIdentity) -> bool:
     """A shot is a name and a destination. If the name came from the scene's file, the scene must be the same too."""
     if requested.name != recorded.name or shot_key(requested.destination) != shot_key(recorded.destination):
         return False
-    if requested.is_named:
-        return True
+    return requested.is_named or is_same_scene(requested, recorded)
+
+
+def is_same_scene(requested: ShotIdentity, recorded: ShotIdentity) -> bool:
     return (
         bool(_paths(requested) & _paths(recorded))
         or bool(_paths_from_destination(requested) & _paths_from_destination(recorded))
+        or _is_on_another_mount(requested, recorded)
         or _has_moved(requested, recorded)
     )
 
@@ -58,9 +62,14 @@ def _files(shot: ShotIdentity) -> list[str]:
     return [path for path in shot.scene_paths if os.path.isabs(path)]
 
 
+def _real_file(shot: ShotIdentity) -> list[str]:
+    """The scene's path without links, if it is on this machine."""
+    return _files(shot)[-1:]
+
+
 def _paths(shot: ShotIdentity) -> set[str]:
-    """The last file is the real one. It may have been moved and replaced by a link since."""
-    return {name_key(path) for path in (*shot.scene_paths, *map(os.path.realpath, _files(shot)[-1:]))}
+    """The real file may have been moved and replaced by a link since."""
+    return {name_key(path) for path in (*shot.scene_paths, *map(os.path.realpath, _real_file(shot)))}
 
 
 def _paths_from_destination(shot: ShotIdentity) -> set[str]:
@@ -70,6 +79,16 @@ def _paths_from_destination(shot: ShotIdentity) -> set[str]:
         with suppress(ValueError):  # it is on another drive
             found.add(name_key(os.path.relpath(file, folder)))
     return found
+
+
+def _is_on_another_mount(requested: ShotIdentity, recorded: ShotIdentity) -> bool:
+    """This compares folders, because hard links to one file may be the scenes of different shots."""
+    for new, old in product(map(Path, _real_file(requested)), map(Path, _real_file(recorded))):
+        with suppress(OSError):
+            has_id = new.parent.stat().st_ino != 0  # some network drives give every folder the number 0
+            if has_id and new.name == old.name and new.parent.samefile(old.parent):
+                return True
+    return False
 
 
 def _has_moved(requested: ShotIdentity, recorded: ShotIdentity) -> bool:

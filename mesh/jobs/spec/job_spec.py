@@ -533,13 +533,6 @@ class JobSpec:
     )
     own_folder: bool = key(False, permission=NONE)
     """With `scene_output`, write into a subfolder that is named after the job."""
-    name_from_file: bool = key(False, permission=NONE)
-    """`name` was derived from the scene's file, so it does not let an update take over the shot of another scene."""
-
-    @property
-    def is_named(self) -> bool:
-        """Whether the user gave the name."""
-        return bool(self.name) and not self.name_from_file
 
     @property
     def is_batch(self) -> bool:

@@ -245,9 +245,8 @@ def _cancel_displaced(client: ApiClient, jobs: Sequence[str]) -> None:
 def _explained(error: MeshError, name: str) -> MeshError:
     if error.kind == FileChanged.kind and "file" in error.details:
         return ChangedSinceRequest(files=error.details["file"], name=name)
-    if isinstance(
-        error, AnotherShot
-    ):  # `_check_same_shot` does not trust the panel's Name, which survives Save As
+    if isinstance(error, AnotherShot):
+        # `_check_same_shot` does not trust the panel's Name, which survives Save As
         advice = {"option": "the output path", "remedy": "use --overwrite in place of --update"}
         return AnotherShot(**error.details | advice)
     return error

@@ -52,7 +52,13 @@ def submit_stored(
 
     with temporary_scope():
         caller = node_caller(config, client.paths, lambda _spec: nullcontext(client))
-        caller = replace(caller, config=config, environment=request.environment, resumes=record.job.hex())
+        caller = replace(
+            caller,
+            config=config,
+            environment=request.environment,
+            resumes=record.job.hex(),
+            name_from_file=request.name_from_file,
+        )
         return plan_and_submit(client, spec, caller, request.submitter, check_wanted, check_wanted)
 
 
