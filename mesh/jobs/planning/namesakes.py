@@ -39,7 +39,7 @@ class AnotherShot(MeshError):
 
     def for_job_file(self) -> AnotherShot:
         """Propose keys, because an option on the command line would change all jobs of the file."""
-        keys = re.sub(r"^-o\b", "output", self.details["option"]).replace("--", "")
+        keys = re.sub(r"^-o\b", "output", str(self.details["option"])).replace("--", "")
         name = json.dumps(self.details["name"], ensure_ascii=False)
         advice = {"option": f"this job's key {keys}", "remedy": f"add name = {name} to this job"}
         return AnotherShot(**self.details | advice)
