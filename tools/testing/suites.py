@@ -59,7 +59,7 @@ CORE = {
 }
 """The system tests that CI runs even on a slow day, by what they cover."""
 
-LONGEST = ("migration", "releases", "engines")
+LONGEST = ("week", "migration", "releases", "engines")
 """The part of `make test` with a network starts with these folders, so that its workers finish at about the same time."""
 
 COMPUTE = (
