@@ -222,6 +222,17 @@ def test_a_failed_installation_fails_the_run_but_does_not_stop_the_tests(sample)
     assert sample.results.names_with(Outcome.FAILED) == {Step.PROGRAMS}
 
 
+def test_after_ctrl_c_no_further_installation_starts_and_the_rest_is_listed(sample, capfd):
+    sample.steps[Step.PACKAGES] = f"exec '{sys.executable}' -c 'raise KeyboardInterrupt'"
+    sample.steps[Step.PROGRAMS] = "touch programs"
+
+    with pytest.raises(KeyboardInterrupt):
+        sample.run([A])
+
+    assert not Path("programs").exists()
+    assert f"passed.\nNot run, or not to their end:\n  {A}\n" in capfd.readouterr().out
+
+
 @pytest.mark.skipif(not shutil.which("make"), reason="make is missing")
 @pytest.mark.parametrize(("words", "resumes"), [([], False), (["RESUME=1"], True)])
 def test_make_resumes_only_if_its_command_line_asks_for_that(words, resumes):

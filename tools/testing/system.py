@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import signal
 import subprocess
 import tempfile
 from collections.abc import Mapping, Sequence
@@ -32,12 +33,14 @@ def run_system_tests(core: Sequence[str], others: Sequence[str], results: Result
 
     background = ThreadPoolExecutor(max_workers=1)
     try:
-        running = {step: background.submit(_run_step, step, results) for step in steps}
+        running: dict[Step, Future[None]] = {}
+        for step in steps:
+            running[step] = background.submit(_run_step, step, list(running.values()), results)
         pytest_passed = _run_files(files, others, running, results)
         for future in running.values():
             future.result()
     finally:
-        background.shutdown(cancel_futures=True)  # after Ctrl-C, start no further step
+        background.shutdown(cancel_futures=True)
         _print_summary(files, len(ordered) - len(files), results)
 
     missing = {*steps, *files} - results.names_with(Outcome.PASSED)
@@ -77,8 +80,10 @@ def _run_files(
     return all(code in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED) for code in exit_codes)
 
 
-def _run_step(step: Step, results: Results) -> None:
+def _run_step(step: Step, earlier: Sequence[Future[None]], results: Results) -> None:
     """Its output is printed when it has ended, so that it does not mix with that of the tests."""
+    for future in earlier:
+        future.result()  # raises if Ctrl-C has ended that step
     print(f"\nStarted {step}.", flush=True)
     seconds = seconds_until(END_MINUTE)
     with tempfile.TemporaryFile("w+", encoding="utf-8", errors="replace") as output:
@@ -92,7 +97,9 @@ def _run_step(step: Step, results: Results) -> None:
                 check=True,
             )
             outcome, message = Outcome.PASSED, f"Finished {step}."
-        except subprocess.CalledProcessError:
+        except subprocess.CalledProcessError as error:
+            if error.returncode == -signal.SIGINT:
+                raise KeyboardInterrupt from None
             outcome, message = Outcome.FAILED, f"Failed: {step}."
         except subprocess.TimeoutExpired:
             outcome, message = Outcome.FAILED, f"Failed: {step}. {OUT_OF_TIME}."
