@@ -15,9 +15,10 @@ _READABLE_FILE = 0o100644 << 16
 
 
 def addon_files() -> dict[str, bytes]:
-    """Return the files by their names in the package. It attaches baked caches with the same code as the farm's Blenders."""
-    attach = resources.files("mesh.engines") / "blender" / "inside" / "attach.py"
-    return {**files_below(resources.files("mesh.addon") / PACKAGE), "attach.py": attach.read_bytes()}
+    """Return the files by their names in the package. It shares some modules with the farm's Blenders."""
+    inside = resources.files("mesh.engines") / "blender" / "inside"
+    shared = {name: (inside / name).read_bytes() for name in ("attach.py", "identity.py")}
+    return files_below(resources.files("mesh.addon") / PACKAGE) | shared
 
 
 def files_below(folder: Traversable, prefix: str = "") -> dict[str, bytes]:

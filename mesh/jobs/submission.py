@@ -252,7 +252,9 @@ def _scaled(engine: Engine[Any], wish: contract.Wish[Any], percent: int) -> cont
     """Rounds down, as Blender does. Raises BadOption and the engine's errors."""
     chosen = getattr(wish.options, engine.scene_option, "")
     scenes = (
-        scene for scene in engine.outline(wish) if (scene.name == chosen if chosen else scene.is_default)
+        scene
+        for scene in engine.outline(wish)
+        if (chosen in (scene.name, scene.full_name) if chosen else scene.is_default)
     )
     if (whole := next((scene.size for scene in scenes), None)) is None:
         picture = engine.plan(wish).picture

@@ -115,3 +115,13 @@ class SceneContents:
     """It names further files itself, and another scene's output is in the same folder."""
     size: tuple[int, int] | None = None
     """Its resolution at 100 %, if it has a percentage of its own."""
+    full_name: str = ""
+    """The name with its library, if the scene is linked. It is also `name` if another scene has the same bare name."""
+    linked_cameras: tuple[tuple[str, str], ...] = ()
+    """The full name of each linked camera, and its name in `cameras`."""
+    other_cameras: tuple[str, ...] = ()
+    """Those that a job cannot choose, such as the cameras within an instance."""
+
+    def camera_called(self, name: str) -> str:
+        """Return the one of `cameras` that has this name or full name, or an empty string."""
+        return name if name in self.cameras else dict(self.linked_cameras).get(name, "")

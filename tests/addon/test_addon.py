@@ -78,6 +78,7 @@ def test_the_command_writes_an_add_on_that_knows_where_the_mesh_is(tmp_path: Pat
             "LICENSE",
             "installed.json",
             "attach.py",
+            "identity.py",
         }
         installed = json.loads(archive.read("render_mesh/installed.json"))
     assert Path(installed["program"]).exists()

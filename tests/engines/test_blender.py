@@ -313,7 +313,7 @@ FACTS = {
     **dict.fromkeys(
         ("problems", "undefined", "unresolved", "scripts", "simulated", "missing_bakes", "whole"), ()
     ),
-    "empty_layers": (),
+    "choices": {"notes": (), "follows_layer": False, "follows_camera": False, "is_corrected": False},
     "scripts_may_show": (),
     "beside": (),
     "output": "/tmp/####",

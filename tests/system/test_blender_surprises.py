@@ -93,7 +93,7 @@ def test_it_is_told_where_the_compositor_reads_a_view_layer_that_is_left_out(
 
     assert "Add --view-layer ViewLayer" in str(problem)
     assert not with_layers.problems, "the layer that is asked for is in these files"
-    assert "compositor reads the view layer ViewLayer" in with_layers.notes[0]
+    assert "node 'Render Layers' reads the view layer 'ViewLayer'" in with_layers.notes[0]
     assert not (fitting.problems or fitting.notes)
 
 

@@ -8,6 +8,7 @@ import bpy
 
 from . import edits, encoder, session, ticks, widgets
 from .frames import frame_set, output_pattern, shortens_movie
+from .identity import scene_name
 from .inbox import Request
 from .operators import Sender, file_name, layer_words, snapshot_words
 from .outputs import in_subfolder
@@ -35,7 +36,9 @@ def _rival_words(rival, scene):
 
 def _new_output(scene):
     """Return the output path with a subfolder that does not exist yet."""
-    name = bpy.path.clean_name(job_name(scene) + (f"_{scene.name}" if len(bpy.data.scenes) > 1 else ""))
+    name = bpy.path.clean_name(
+        job_name(scene) + (f"_{scene_name(scene)}" if len(bpy.data.scenes) > 1 else "")
+    )
     paths = (
         in_subfolder(scene.render.filepath, f"{name}_{number}" if number > 1 else name) for number in count(1)
     )
@@ -50,7 +53,7 @@ def _rival(scene):
 def _keeping_frames(scene):
     """The names of the chosen scenes that have Overwrite off. Blender always replaces a movie."""
     return [
-        each.name
+        scene_name(each)
         for each in ticks.scenes(scene)
         if not (each.render.is_movie_format or each.render.use_overwrite)
     ]

@@ -23,7 +23,7 @@ class Bake(Errand):
 
     def __init__(self, farm, words, scene, start):
         super().__init__(farm, file_name())
-        self.scene = scene.name
+        self.scene = scene.name_full
         self.state = edits.state(scene)
         self.folder = f"{attach.cache_folder()}.incoming"
         while any(one.folder == self.folder for one in _bakes.values() if one is not current()):
@@ -97,7 +97,7 @@ def _arrived(bake):
         bake.discard()
         return
     scene = bpy.context.scene
-    is_as_sent = current() is bake and scene.name == bake.scene and edits.state(scene) == bake.state
+    is_as_sent = current() is bake and scene.name_full == bake.scene and edits.state(scene) == bake.state
     bake.question = _CHANGED
     if is_as_sent and bake.is_pressed and edits.has_render_result():
         bake.question = "The bake is ready. Attaching it clears the render slots."
@@ -140,7 +140,7 @@ def _unused_data():
 
 def _keep(blocks, *, kept):
     for kind, name in blocks:
-        if block := getattr(bpy.data, kind).get(name):
+        if block := getattr(bpy.data, kind).get((name, None)):
             block.use_fake_user = kept
 
 

@@ -11,6 +11,7 @@ import bpy
 
 from . import ticks, writes
 from .arrived import stamp_of
+from .identity import camera_name
 
 
 class _Seen:
@@ -34,12 +35,12 @@ def state(scene):
     """Equal to an earlier one where nothing has changed since, but for the current frame."""
     _catch_up()
     # Of markers, and of settings that a script changes, Blender does not always tell.
-    markers = [(marker.frame, marker.camera and marker.camera.name) for marker in scene.timeline_markers]
+    markers = [(marker.frame, marker.camera and marker.camera.name_full) for marker in scene.timeline_markers]
     cycles = [owner.cycles for owner in (scene, *scene.view_layers) if hasattr(owner, "cycles")]
     settings = [
         _values(group) for group in (scene.render, scene.render.image_settings, scene.view_settings, *cycles)
     ]
-    return _Seen.changes, scene.name, single_layer(scene), unsaved_images(), markers, settings
+    return _Seen.changes, scene.name_full, single_layer(scene), unsaved_images(), markers, settings
 
 
 def single_layer(scene):
@@ -84,8 +85,9 @@ def has_render_result() -> bool:
 
 def cameras(scene):
     """Return `Take.cameras`. Markers that are bound to a camera override the scene's own."""
-    bound = sorted([marker.frame, marker.camera.name] for marker in scene.timeline_markers if marker.camera)
-    return bound or [[0, scene.camera.name if scene.camera else ""]]
+    markers = (marker for marker in scene.timeline_markers if marker.camera)
+    bound = sorted([marker.frame, camera_name(marker.camera, scene)] for marker in markers)
+    return bound or [[0, camera_name(scene.camera, scene) if scene.camera else ""]]
 
 
 def as_opened(scene):

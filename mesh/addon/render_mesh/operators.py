@@ -9,6 +9,7 @@ import time
 import bpy
 
 from . import addons, edits, joining, session, system, widgets
+from .identity import scene_name
 from .window import LOOK, frame_format, hand_back, skips_file_outputs
 from .words import unsaved_words
 
@@ -136,7 +137,7 @@ class Sender:
                 if save
                 else is_unchanged and bool(bpy.data.filepath) and not edits.is_replaced()
             )
-            words = ["--scene", scene.name, *scene.render_mesh.words(), *addons.words()]
+            words = ["--scene", scene_name(scene), *scene.render_mesh.words(), *addons.words()]
             errand = self.send(scene, words, is_saved, {"start": self.start, "code": self.code.strip()})
             errand.notes += addons.notes(scene)
             if is_in_use:

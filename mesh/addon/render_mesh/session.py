@@ -18,6 +18,7 @@ from .errands import Asking, Finding, Having, Sending, Upgrading
 from .farm import Farm
 from .frames import is_windows_path, output_pattern
 from .history import History, Take
+from .identity import scene_name
 from .inbox import Request
 from .outputs import Output, Writer
 from .program import BundledInstallation, Installation
@@ -111,7 +112,7 @@ class Session:
     def send_animation(self, name, words, output, scene, is_saved, request, update=False, **start):
         """Have the farm render all frames. This machine's node writes them to `output`, in place of any older job."""
         self.word, self.selected = "", request.id
-        self._earlier = [(other, job) for other, job in self._earlier if other != scene.name]
+        self._earlier = [(other, job) for other, job in self._earlier if other != scene_name(scene)]
         target, writer = _output(scene), _writer(name, scene, request.id)
         is_movie = scene.render.is_movie_format  # Blender then hides Overwrite, and always replaces the movie
         movie_frames, renamed = _history(scene).movie_frames(os.path.dirname(output)), ""
@@ -119,7 +120,7 @@ class Session:
         if is_movie:
             is_rendering = any(one.is_animation and not one.is_over for one in self.sent)
             renamed = movie_frames.other_names(
-                scene.render.frame_path(), name, scene.name, is_rendering, update
+                scene.render.frame_path(), name, scene_name(scene), is_rendering, update
             )
             output = renamed or output
         else:
@@ -190,7 +191,7 @@ class Session:
         self._earlier = []
         for scene in bpy.data.scenes if bpy.data.filepath else ():
             with suppress(OSError):
-                self._earlier += [(scene.name, job) for job in _history(scene).jobs()[:RECENT_JOBS]]
+                self._earlier += [(scene_name(scene), job) for job in _history(scene).jobs()[:RECENT_JOBS]]
 
     @property
     def refusal(self):
@@ -401,7 +402,7 @@ def _show(picture, scene):
 def _history(scene, take=None):
     """That of a file which was never saved goes with this Blender."""
     folder = bpy.utils.user_resource("CONFIG") if bpy.data.filepath else bpy.app.tempdir
-    return History(os.path.join(folder, "render_mesh"), bpy.data.filepath, scene.name, take)
+    return History(os.path.join(folder, "render_mesh"), bpy.data.filepath, scene_name(scene), take)
 
 
 def _take(scene, is_saved):
@@ -420,7 +421,7 @@ def _output(scene):
 
 def _writer(name, scene, request=""):
     frames = "" if scene.render.is_movie_format else scene.render_mesh.frame_set()
-    return Writer(bpy.data.filepath, scene.name, name, frames, request)
+    return Writer(bpy.data.filepath, scene_name(scene), name, frames, request)
 
 
 session = None

@@ -10,6 +10,7 @@ import bpy
 
 from . import libraries, session, ticks
 from .frames import frame_set
+from .identity import scene_name
 from .words import SETTINGS
 
 DEVICES = (
@@ -198,7 +199,7 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
             return []
         folder, file = os.path.split(bpy.data.filepath)
         scene = (
-            bpy.path.clean_name(self.id_data.name)
+            bpy.path.clean_name(scene_name(self.id_data))
             if len(bpy.data.scenes) > 1 and not ticks.words(self.id_data)
             else ""
         )

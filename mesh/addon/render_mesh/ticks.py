@@ -12,6 +12,8 @@ from functools import lru_cache
 
 import bpy
 
+from .identity import by_name, cameras_of
+
 KINDS = {"scenes": "Scenes", "cameras": "Cameras", "layers": "View Layers"}
 
 
@@ -29,7 +31,8 @@ def _stored(path: str) -> frozenset:
 
 
 def scenes(active: bpy.types.Scene) -> list[bpy.types.Scene]:
-    return [bpy.data.scenes[name] for name in ticked(active, "scenes")] or [active]
+    named = by_name(bpy.data.scenes)
+    return [named[name] for name in ticked(active, "scenes")] or [active]
 
 
 def offered(active: bpy.types.Scene, kind: str) -> list[str]:
@@ -38,12 +41,10 @@ def offered(active: bpy.types.Scene, kind: str) -> list[str]:
 
 def _names(among: list[bpy.types.Scene], kind: str) -> list[str]:
     if kind == "scenes":
-        things = bpy.data.scenes
-    elif kind == "cameras":
-        things = (thing for scene in among for thing in scene.objects if thing.type == "CAMERA")
-    else:
-        things = (layer for scene in among for layer in scene.view_layers)
-    return sorted({thing.name for thing in things})
+        return sorted(by_name(bpy.data.scenes))
+    if kind == "cameras":
+        return sorted({name for scene in among for name in by_name(cameras_of(scene))})
+    return sorted({layer.name for scene in among for layer in scene.view_layers})
 
 
 def ticked(active: bpy.types.Scene, kind: str) -> list[str]:

@@ -123,6 +123,7 @@ class Blender(Engine[Options]):
             "camera": camera,
             "view_layers": layer and [layer],
             "composite_layer": bool(layer),
+            "composite_camera": bool(camera),
             "file_output_folder": folder,
         }
         return {name: value for name, value in chosen.items() if value}

@@ -86,6 +86,10 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         wish, build, colors, project, addons, scanner = _set_up(wish, inspection)
         facts = _look(inspection.blender(scanner), scanner, wish, project)
     foreign = {name: renderer for renderer, name in _FOREIGN.findall("\n".join(inspection.printed))}
+    # Blender prints a bare name, so that counts for all namesakes.
+    foreign |= {
+        full: foreign[bare] for full, bare in facts.get("linked_scenes", {}).items() if bare in foreign
+    }
     facts = with_real_paths(facts, wish.scene, scene) | {"foreign": foreign}
     if addons.local:
         facts["scan"]["bundled"] = _bundled(facts, build, addons.sources)
@@ -100,7 +104,13 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     options = replace(options, looked_by=numbers(build.name)[:2], colors=colors.name)
     if not (facts.get("has_file_outputs") or options.allow_scripts):
         options = replace(options, file_output_folder="")
-    options = replace(options, composite_layer=bool(facts.get("replaced_layer")))
+    choices = facts["choices"]
+    options = replace(
+        options,
+        composite_layer=choices["follows_layer"],
+        composite_camera=choices["follows_camera"],
+        corrected_choices=choices["is_corrected"],
+    )
     if options.device is Device.ANY and not (_uses_cycles(facts) or options.addon_renderers):
         options = replace(options, device=None)  # Eevee and Workbench have no choice of device
     (first, last, _), frames = facts["frames"], job_frames(facts, wish)
@@ -187,11 +197,11 @@ def outline(wish: Wish[Options]) -> tuple[SceneContents, ...]:
             scenes = inspection.outlines[key] = blender.ask(
                 "outline.scenes", file=str(wish.scene), mapped=mapped
             )
-    frozen: Iterator[Any] = (
-        {name: tuple(value) if isinstance(value, list) else value for name, value in scene.items()}
-        for scene in scenes
-    )
-    return tuple(SceneContents(**scene) for scene in frozen)
+    return tuple(SceneContents(**{name: _frozen(value) for name, value in scene.items()}) for scene in scenes)
+
+
+def _frozen(value: Any) -> Any:
+    return tuple(map(_frozen, value)) if isinstance(value, list) else value
 
 
 def _set_up(
@@ -323,13 +333,7 @@ def _notes(facts: Any, options: Options) -> Iterator[str]:
             "nodes from an add-on or from another Blender version are not available, and have no effect in "
             f"{listed(facts['undefined'])}"
         )
-    if options.composite_layer:
-        yield f"the compositor gets the job's view layer in place of {facts['replaced_layer']!r}"
-    if facts["empty_layers"]:
-        yield (
-            f"the compositor reads the view layer {listed(facts['empty_layers'])}, which is not rendered, "
-            "so that input is empty"
-        )
+    yield from facts["choices"]["notes"]
     if facts["garbles_strips"]:
         yield (
             "Blender garbles a picture of strips in a render region that is not cropped. "

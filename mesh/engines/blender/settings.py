@@ -118,7 +118,10 @@ class Options:
     )
     scene: str = option("", "Scene to render. Default: the active scene.", metavar="NAME")
     camera: str = option(
-        "", "Camera to render from. Default: the scene's camera and its camera markers.", metavar="NAME"
+        "",
+        "Camera to render from. Name a linked one as 'Camera [set.blend]' if the file has its own 'Camera'. "
+        "Default: the scene's camera and its camera markers.",
+        metavar="NAME",
     )
     view_layers: tuple[str, ...] = option(
         (), "Render only this view layer. Can be repeated.", flag="view-layer", metavar="NAME"
@@ -227,7 +230,8 @@ class Options:
     """Planning clears it if the scene writes no such files, so that older nodes can take part."""
     composite_layer: bool = option(
         False,
-        "If the compositor reads just one other view layer, give it the --view-layer instead. --each-view-layer implies this.",
+        "If the compositor makes the frame from one other view layer, give it the --view-layer instead, with the passes that it reads. "
+        "--each-view-layer implies this.",
         feature=Feature.BATCHES,
     )
     """Planning clears it if it changes nothing."""
@@ -237,6 +241,15 @@ class Options:
         feature=Feature.CARDS,
     )
     """Planning clears it, because the job's picture then has no pieces."""
+    composite_camera: bool = option(
+        False,
+        "Also give the --camera to other scenes that the compositor shows, if they share this scene's camera. "
+        "--cameras implies this.",
+        feature=Feature.BATCH_CORRECTIONS,
+    )
+    """Planning clears it if it changes nothing."""
+    corrected_choices: bool = added(False, Feature.BATCH_CORRECTIONS)
+    """Nodes up to release 0.4.0 would take a namesake of the scene or camera, or composite wrongly, so they must not take part."""
 
     def in_folder(self, name: str) -> str:
         """Return the name that a file of a frame gets, as in `File.name`."""
@@ -260,6 +273,7 @@ class Options:
             "camera": self.camera,
             "view_layers": self.view_layers,
             "composite_layer": self.composite_layer,
+            "composite_camera": self.composite_camera,
             "renderer": self.renderer and self.renderer.value,
             "samples": self.samples,
             "file_format": self.file_format and self.file_format.value,

@@ -10,7 +10,7 @@ import os
 import re
 import zlib
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import product
 from pathlib import Path
@@ -128,34 +128,38 @@ class _Batch:
                 reason="has no cameras, scenes or view layers that the farm can list. Write a job file instead",
             )
         by_name = {scene.name: scene for scene in scenes}
-        names = _resolve(spec.scene_names, by_name, file, "scene") + _known(
-            self._scenes, by_name, file, "scene"
-        )
+        full_names = {
+            scene.full_name: scene.name for scene in scenes if scene.full_name not in ("", *by_name)
+        }
+        asked_for = _resolve(spec.scene_names, by_name, file, "scene", full_names)
+        asked_for += _known(self._scenes, by_name, file, "scene", full_names)
+        names = list(dict.fromkeys(full_names.get(name, name) for name in asked_for))
         chosen = [by_name[name] for name in names] or [scene for scene in scenes if scene.is_default]
         where = f"The scene {chosen[0].name!r} of {file}" if len(chosen) == 1 < len(scenes) else file
-        cameras = _resolve(
-            spec.cameras, (name for scene in chosen for name in scene.cameras), where, "camera"
-        )
+        offered = [name for scene in chosen for name in scene.cameras]
+        linked = [full_name for scene in chosen for full_name, _ in scene.linked_cameras]
+        cameras = _resolve(spec.cameras, offered, where, "camera", linked)
         layers = (
             _known(self._layers, (name for scene in chosen for name in scene.layers), where, "view layer")
             if spec.each_view_layer
             else []
         )
-        labels, is_named, choices = _labels(by_name), len(scenes) > 1, []
+        labels = _labels(by_name, [scene.full_name for scene in scenes])
+        is_named, choices = len(scenes) > 1, []
         for scene in chosen:
             own_cameras = [""]
             if spec.cameras and scene.cameras:
-                own_cameras = list(
-                    scene.cameras if spec.cameras == ALL else filter(scene.cameras.__contains__, cameras)
-                )
-            elif (
-                scene.needs_camera or (self._camera and scene.cameras)
-            ) and self._camera not in scene.cameras:
+                found = scene.cameras if spec.cameras == ALL else map(scene.camera_called, cameras)
+                own_cameras = list(dict.fromkeys(filter(None, found)))
+            elif (scene.needs_camera or (self._camera and scene.cameras)) and not scene.camera_called(
+                self._camera
+            ):
                 own_cameras = []
             own_layers = [""]
             if spec.each_view_layer and scene.layers:
                 own_layers = [name for name in layers or scene.own_layers if name in scene.layers]
             if own_cameras and own_layers:
+                self._note_left_out(scene, f"the scene {scene.name!r} of {file}" if is_named else file)
                 own = replace(target, scene=scene.name if names else "")
                 choices.append(
                     _SceneChoice(own, scene, labels[scene.name], is_named, own_cameras, own_layers)
@@ -179,12 +183,28 @@ class _Batch:
             raise BadBatch(file=file, reason="has no scene with a camera and a view layer to render")
         return choices
 
+    def _note_left_out(self, scene: SceneContents, where: str) -> None:
+        """List what a request for all cameras or all view layers does not include."""
+        if self._spec.cameras == ALL and scene.other_cameras:
+            text = (
+                f"{where} also has {_quoted(scene.other_cameras)} in an instance or a background scene. Such cameras are "
+                "left out. To render one, make it the active camera or bind it to a marker"
+            )
+            self._note(PlanNote(NoteKind.SCENE, text))
+        disabled = [name for name in scene.layers if name not in scene.own_layers]
+        if self._spec.each_view_layer and disabled and not self._layers:
+            text = (
+                f"{where} has Use for Rendering turned off in {_quoted(disabled)}. Such view layers are left out. "
+                "To render one, name it with --view-layer"
+            )
+            self._note(PlanNote(NoteKind.SCENE, text))
+
     def members(self, choice: _SceneChoice) -> Iterator[tuple[JobSpec, SceneTarget]]:
         scene = choice.scene
-        cameras, layers = _labels(scene.cameras), _labels(scene.layers)
+        cameras, layers = _labels(scene.cameras, dict(scene.linked_cameras)), _labels(scene.layers)
         defaults = {
             "scene": choice.label,
-            "camera": cameras.get(self._camera or scene.own_camera, "camera"),
+            "camera": cameras.get(scene.camera_called(self._camera) or scene.own_camera, "camera"),
             "layer": _shortened(file_name("+".join(self._layers or scene.own_layers) or "layer"), _MAX_LABEL),
         }
         for camera, layer in product(choice.cameras, choice.layers):
@@ -253,11 +273,13 @@ class _Batch:
         return member, replace(target, name=name, prefix=target.name or target.file.stem)
 
 
-def _resolve(texts: Sequence[str], offered: Iterable[str], where: str, kind: str) -> list[str]:
+def _resolve(
+    texts: Sequence[str], offered: Collection[str], where: str, kind: str, full_names: Collection[str]
+) -> list[str]:
     """Split lists at the commas that are not part of a name. The longest name wins."""
-    known, names = dict.fromkeys(offered), []
     if tuple(texts) == ALL:
-        return list(known)
+        return list(dict.fromkeys(offered))
+    known, names = {*offered, *full_names}, []
     longest = 1 + max((name.count(",") for name in known), default=0)
     for text in texts:
         parts, start = text.split(","), 0
@@ -268,20 +290,27 @@ def _resolve(texts: Sequence[str], offered: Iterable[str], where: str, kind: str
             )
             names += [name] if name or start == 0 else []
             start += 1 + name.count(",")
-    return _known(names, known, where, kind)
+    return _known(names, offered, where, kind, full_names)
 
 
-def _known(names: Iterable[str], offered: Iterable[str], where: str, kind: str) -> list[str]:
+def _known(
+    names: Iterable[str], offered: Iterable[str], where: str, kind: str, full_names: Collection[str] = ()
+) -> list[str]:
     known, unique = dict.fromkeys(offered), list(dict.fromkeys(names))
-    if unknown := [repr(name[:100]) for name in unique if name not in known]:
-        available = harmless(", ".join(map(repr, known)))[:2000] or "none"
+    if unknown := [repr(name[:100]) for name in unique if name not in known and name not in full_names]:
+        available = _quoted(known) or "none"
         raise BadBatch(file=where, reason=f"has no {kind} named {listed(unknown)}. Available: {available}")
     return unique
 
 
-def _labels(names: Iterable[str]) -> dict[str, str]:
+def _quoted(names: Iterable[str]) -> str:
+    return harmless(", ".join(map(repr, names)))[:2000]
+
+
+def _labels(names: Iterable[str], full_names: Collection[str] = ()) -> dict[str, str]:
     """Return each name as a part of a file name. Those that would then be equal on any file system get a checksum."""
-    plain = {name: _shortened(file_name(name), _MAX_LABEL) for name in names}
+    bare = {name: name.removesuffix("]") if name in full_names else name for name in names}
+    plain = {name: _shortened(file_name(text), _MAX_LABEL) for name, text in bare.items()}
     counts = Counter(map(fold, plain.values()))
     return {
         name: label if counts[fold(label)] == 1 else label + _checksum(name) for name, label in plain.items()

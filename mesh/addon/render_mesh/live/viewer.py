@@ -8,6 +8,7 @@ import time
 import bpy
 
 from .. import addons, caption, edits, libraries
+from ..identity import scene_name
 from ..operators import file_name
 from ..words import for_blender, unsaved_words
 from .link import Link
@@ -112,7 +113,7 @@ class Viewer:
         words = [file if os.path.exists(file) else copy, "--snapshot", copy]
         words += [
             "--scene",
-            scene.name,
+            scene_name(scene),
             "--view-layer",
             view_layer.name,
             *scene.render_mesh.words(),

@@ -131,6 +131,7 @@ def _job(options: Options, bake: BakeOptions, frames: Sequence[int], needs: Sequ
     kept += "colors", "addons"  # textures and add-ons can drive a simulation
     if bake.size:
         kept += options.wishes(None).keys() - {"size"}
+        kept.append("corrected_choices")
     own = Options(**{name: getattr(options, name) for name in kept}, bake=bake, bakes_only=True)
     return BakeJob(
         own,

@@ -12,9 +12,11 @@ import bpy
 from . import addons
 from .animation import unresolved
 from .bakes import missing_bakes
+from .choice_checks import ChoiceCheck
 from .datablocks import animated_blocks, grease_pencils, node_trees, strips
 from .files import Scan
 from .frame_shape import file_size, garbles_strips, main_files
+from .identity import by_name, scene_name
 from .live_scene import inspect_live
 from .machine import device_of, of_cycles
 from .names import names
@@ -31,16 +33,14 @@ from .outputs import (
 from .overrides import contested, is_animated
 from .piece_versions import SUMS_SINCE
 from .pieces import about, kept_whole_by, scenes_of
-from .request_checks import against_layers, against_size, empty_layers
 from .reuse.limits import obstacles
 from .samples import inspect_sums
-from .sequencer import is_sequence, shot_of
+from .sequencer import against_size, is_sequence, shot_of
 from .settle import (
     check_camera,
     generates_mipmaps,
     has_viewpoint,
     knows_format,
-    layer_nodes,
     open_file,
     saves_output,
     scene_called,
@@ -61,7 +61,6 @@ _IGNORED_LIVE = {
     "problems": [],
     "moved": {},
     "beside": [],
-    "empty_layers": [],
     "stamps_path": False,
     "draws": False,
     "newly_accepted": False,
@@ -100,11 +99,11 @@ def look(
     scan, second_scan = Scan(), Scan()
     problems = [against_size(scene_called(wishes.get("scene", "")), wishes.get("size"))]
     as_saved = contested(scene_called(wishes.get("scene", "")))
-    composited = {node: node.layer for node in layer_nodes(scene_called(wishes.get("scene", "")))}
-    scene = settle(**wishes)
-    if wishes.get("view_layers"):
-        problems.append(against_layers(scene, is_alone=wishes.get("composite_layer", False)))
-    renderers = {one.name: one.render.engine for one in scenes_of(scene)}
+    check = ChoiceCheck(wishes)
+    scene = settle(**wishes, followed=check.followed)
+    choices = check.facts()
+    problems.append(choices["problem"])
+    renderers = {scene_name(shown): shown.render.engine for shown in scenes_of(scene)}
     of_addons = addons.renderers()
     moved, beside, output = {}, [], output_path(scene)
     name_notes = list(output_notes(scene))
@@ -140,7 +139,8 @@ def look(
         "movie": movie,
         "rate": scene.render.fps / scene.render.fps_base,
         "view": describe_view(scene),
-        "scenes": [one.name for one in bpy.data.scenes],
+        "scenes": list(by_name(bpy.data.scenes)),
+        "linked_scenes": {other.name_full: other.name for other in bpy.data.scenes if other.library},
         "unknown_format": unknown_format,
         "unsaved": unsaved,
         "corrected": corrected or generates_mipmaps() or len(getattr(scene, "compositor_effects", ())) > 1,
@@ -152,10 +152,9 @@ def look(
         "output_notes": name_notes,
         "moved": moved,
         "beside": beside,
-        "replaced_layer": next((layer for node, layer in composited.items() if node.layer != layer), ""),
+        "choices": choices,
         "has_file_outputs": any(file_outputs(scene)),
         "problems": list(filter(None, problems)),
-        "empty_layers": empty_layers(scene),
         "stamps_path": scene.render.use_stamp and scene.render.use_stamp_filename,
         "renderers": renderers,
         "addons_run_each_frame": addons.run_each_frame(),
@@ -179,6 +178,7 @@ def look(
     }
     if mode == "live":
         facts |= _IGNORED_LIVE | {"has_unkeyed": has_unkeyed}
+        choices["notes"] = []
         facts |= {"sampling": inspect_live(scene), "denoises": scene.cycles.use_preview_denoising}
     elif mode:
         facts["sampling"] = sums = inspect_sums(scene)

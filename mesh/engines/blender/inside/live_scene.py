@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
+from contextlib import suppress
 from itertools import islice
 from typing import Any
 
@@ -15,7 +16,7 @@ from .open_render import assign
 from .overrides import override
 from .samples import NOT_CYCLES, catches_shadows, has_volume, make_samples_independent
 from .scene_reuse import displaces, may_use_default_volume
-from .settle import size_of
+from .settle import scene_called, size_of
 
 _VIEWPORT_SETTINGS = {
     "texture_limit_render": "texture_limit",
@@ -37,7 +38,8 @@ def show_in_window(name: str) -> None:
     Otherwise deformed meshes lack their undeformed coordinates, and their generated textures slide over them.
     """
     for window in bpy.context.window_manager.windows:
-        window.scene = bpy.data.scenes.get(name, window.scene)
+        with suppress(RuntimeError):  # `settle` reports a scene that is missing
+            window.scene = scene_called(name)
         for area in window.screen.areas:
             if area.type == "VIEW_3D":
                 area.spaces.active.shading.type = "MATERIAL"

@@ -12,9 +12,10 @@ import bpy
 from .disk import SNAPSHOT_MARK
 from .files import Scan
 from .frame_shape import has_file_per_view, rendered_views
+from .identity import scene_name
 from .names import Name
 from .outputs import frame_path
-from .settle import open_file, settle
+from .settle import open_file, scene_called, settle
 from .volumes import map_prefixes
 
 _STALLED_SECONDS = 120.0
@@ -53,7 +54,7 @@ def describe(
     if not has_file_per_view(scene):  # Blender 4 names a movie that holds both eyes after the first
         views = views[:1] if bpy.app.version < (5, 0) else []
     return {name: getattr(render.ffmpeg, name, None) for name in _SETTINGS} | {
-        "scene": scene.name,
+        "scene": scene_name(scene),
         "file_format": image.file_format,
         "paths": [SNAPSHOT_MARK.sub("", frame_path(scene, first, view)) for view in views or [""]],
         "rate": render.fps / render.fps_base,
@@ -67,7 +68,7 @@ def describe(
 
 def mix_sound(scene: str, path: str) -> None:
     """Write the sound of the scene that `describe` prepared. Blender ignores the movie's volume here."""
-    chosen = bpy.data.scenes[scene]
+    chosen = scene_called(scene)
     movie = chosen.render.ffmpeg
     # Older versions lack these arguments, and use the scene's settings instead.
     known = bpy.ops.sound.mixdown.get_rna_type().properties

@@ -8,8 +8,9 @@ from typing import Any
 
 import bpy
 
-from .datablocks import rendered_layers
+from .datablocks import reachable, rendered_layers
 from .files import Scan
+from .identity import by_name, camera_name, cameras_of, scene_name
 from .outputs import file_outputs, frame_path, output_path
 from .sequencer import is_sequence
 from .settle import needs_camera, open_file, size_at
@@ -21,8 +22,7 @@ def scenes(file: str, mapped: dict[str, str]) -> list[dict[str, Any]]:
     open_file(file, scripts=False)
     map_prefixes(mapped)
     Scan()  # it loads the libraries whose paths are misspelled, and those may have cameras
-    # Of several scenes with one name, a job gets the first.
-    named = [scene for scene in bpy.data.scenes if scene == bpy.data.scenes[scene.name]]
+    named = by_name(bpy.data.scenes).values()
     outputs = [os.path.normpath(_output(scene)).casefold() for scene in named]
     places = Counter((*outputs, *map(os.path.dirname, outputs)))
     return [
@@ -42,16 +42,32 @@ def _output(scene: Any) -> str:
 
 def _outline(scene: Any) -> dict[str, Any]:
     facts = {
-        "name": scene.name,
-        "is_default": scene.name == bpy.context.scene.name,
+        "name": scene_name(scene),
+        "full_name": scene.name_full if scene.library else "",
+        "is_default": scene == bpy.context.scene,
         "needs_camera": needs_camera(scene),
         "size": size_at(scene, 100),
     }
     if is_sequence(scene):  # its own cameras and view layers do not reach the picture
         return facts
+    cameras = by_name(cameras_of(scene))
     return facts | {
-        "cameras": sorted({thing.name for thing in scene.objects if thing.type == "CAMERA"}),
-        "own_camera": scene.camera.name if scene.camera else "",
+        "cameras": sorted(cameras),
+        "own_camera": camera_name(scene.camera, scene) if scene.camera else "",
+        "linked_cameras": [(camera.name_full, name) for name, camera in cameras.items() if camera.library],
+        "other_cameras": sorted(camera.name_full for camera in _all_cameras(scene) - set(cameras.values())),
         "layers": [layer.name for layer in scene.view_layers],
         "own_layers": [layer.name for layer in rendered_layers(scene)],
     }
+
+
+def _all_cameras(scene: Any) -> set[Any]:
+    """Return the camera objects of the scene and of its background scenes, also those within instanced collections."""
+    contents = {other: [*other.objects, other.background_set] for other in bpy.data.scenes}
+    contents |= {group: list(group.all_objects) for group in bpy.data.collections}
+    contents |= {
+        thing: [thing.instance_collection]
+        for thing in bpy.data.objects
+        if thing.instance_type == "COLLECTION"
+    }
+    return {block for block in reachable([scene], contents) if getattr(block, "type", "") == "CAMERA"}

@@ -201,12 +201,17 @@ def file_outputs(scene: Any) -> Iterator[Any]:
 def compositing_nodes(scene: Any) -> Iterator[Any]:
     """Yield the compositor nodes that a render uses, including those inside groups."""
     seen: set[str] = set()
-    for tree in _compositors(scene) if scene.render.use_compositing else ():
-        if tree and tree.name_full not in seen:
+    for tree in compositors(scene):
+        if tree.name_full not in seen:
             yield from _nodes_in(tree, seen)
 
 
-def _compositors(scene: Any) -> list[Any]:
+def compositors(scene: Any) -> list[Any]:
+    """Return the node trees that a render runs, in their order."""
+    return list(filter(None, _trees(scene))) if scene.render.use_compositing else []
+
+
+def _trees(scene: Any) -> list[Any]:
     if hasattr(scene, "compositor_effects"):  # since 5.3
         keyed = {curve.data_path for curve in curves(scene)}
         return [

@@ -19,7 +19,7 @@ from .overrides import is_animated
 from .piece_versions import CUTS_BEFORE, CUTS_SINCE
 from .rpc import answer, follow, tell
 from .sequencer import against_sequence, shot_of
-from .settle import size_of
+from .settle import render_scene, size_of
 
 PIXEL = (0, 0, 1, 1)
 """The smallest area: left, bottom, right and top, in pixels from the lower left corner."""
@@ -158,7 +158,7 @@ def render_pieces(
     opened = _Frame(scene, frame, area, file)
     with _for_pieces(scene, rows):
         # If no strip shows the scene in this frame, post-processing will not use its pieces.
-        for start in (render, lambda: bpy.ops.render.render(scene=scene.name)):
+        for start in (render, lambda: render_scene(scene)):
             if run_in_render(start, opened.render, opened.update):
                 return
     raise RuntimeError(NOT_RUN)

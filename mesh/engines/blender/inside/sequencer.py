@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any
 
 from .datablocks import all_strips, strips
-from .settle import size_of
+from .settle import percent_for, size_at, size_of
 
 
 def is_sequence(scene: Any) -> bool:
@@ -38,3 +38,18 @@ def against_sequence(scene: Any) -> dict[str, bool]:
         "strips inside a strip's scene": is_sequence(shot),
         "strips in stereo or in a render region": scene.render.use_multiview or scene.render.use_border,
     }
+
+
+def against_size(scene: Any, size: tuple[int, int] | None) -> str:
+    """Return why the saved scene cannot have this resolution, if so. Strips keep their pixel size, so they would be
+    cropped or get a border."""
+    if not size or not is_sequence(scene):
+        return ""
+    percent = percent_for(scene, size)
+    if size_at(scene, percent) == tuple(size):
+        return ""
+    whole, *near = ("{}x{}".format(*size_at(scene, one)) for one in (100, percent - 1, percent) if one)
+    return (
+        f"Its strips would not fit {size[0]}x{size[1]}, because Blender scales them only by whole "
+        f"percentages of {whole}. Use --resolution {' or '.join(near)}."
+    )

@@ -9,7 +9,9 @@ import bpy
 
 from . import addons
 from .appearance import add_passes, set_colors
+from .compositor_follow import Followed, follow_camera, follow_layer, set_camera
 from .handlers import replacing_handlers
+from .identity import cameras_of, find
 from .outputs import compositing_nodes
 from .overrides import override
 
@@ -42,6 +44,7 @@ def settle(
     camera: str = "",
     view_layers: tuple[str, ...] = (),
     composite_layer: bool = False,
+    composite_camera: bool = False,
     renderer: str | None = None,
     samples: int | None = None,
     file_format: str | None = None,
@@ -50,19 +53,24 @@ def settle(
     view: str = "",
     look: str = "",
     exposure: float | None = None,
+    followed: Followed | None = None,
 ) -> Any:
-    """The scene to be rendered, with these choices made in it. Raises RuntimeError for one that the file does not offer."""
-    chosen = scene_called(scene)
+    """Return the scene to be rendered, with these choices made in it. `followed` receives the changes to its compositor.
+
+    Raises RuntimeError for a choice that the file does not offer.
+    """
+    chosen, followed = scene_called(scene), followed or Followed()
     if addons.sources:  # many add-ons work on the active scene, whichever one is rendered
         for window in bpy.context.window_manager.windows:
             if window.scene != chosen:
                 window.scene = chosen
     if camera:
-        for marker in chosen.timeline_markers:
-            marker.camera = None  # first, for Blender switches to that of another marker then
-        chosen.camera = _named([one for one in chosen.objects if one.type == "CAMERA"], camera, "camera")
+        viewpoint = find(camera, cameras_of(chosen), "camera")
+        if composite_camera:
+            follow_camera(chosen, viewpoint, followed)
+        set_camera(chosen, viewpoint)
     for name in view_layers:
-        _named(chosen.view_layers, name, "view layer")
+        _check_layer(chosen, name)
     for layer in chosen.view_layers if view_layers else ():
         override(layer, "use", layer.name in view_layers)
     if renderer:
@@ -72,32 +80,21 @@ def settle(
     if size and tuple(size) != size_of(chosen):
         _resize(chosen, size)
     add_passes(chosen, passes)
-    if passes and chosen.render.image_settings.file_format != _FORMATS["exr-layers"]:
+    if passes and not writes_layers(chosen):
         file_format = "exr-layers"  # no other holds them
     if file_format:
         _write_as(chosen, _FORMATS[file_format])
     if file_format == "exr-layers":  # for whoever goes on with them: nothing of the passes may be lost
         chosen.render.image_settings.color_depth, chosen.render.image_settings.exr_codec = "32", "ZIP"
     set_colors(chosen, view, look, exposure)
-    if (
-        composite_layer
-        and len(view_layers) == 1
-        and chosen.render.image_settings.file_format != _FORMATS["exr-layers"]
-    ):
-        nodes = layer_nodes(chosen)
-        for node in nodes if len({node.layer for node in nodes}) == 1 else ():
-            if node.layer != view_layers[0]:
-                node.layer = view_layers[0]
+    if composite_layer and len(view_layers) == 1 and not writes_layers(chosen):
+        follow_layer(chosen, chosen.view_layers[view_layers[0]], followed)
     return chosen
 
 
-def layer_nodes(scene: Any) -> list[Any]:
-    """The compositor's connected nodes that read the scene's own view layers."""
-    return [
-        node
-        for node in compositing_nodes(scene)
-        if node.type == "R_LAYERS" and node.scene == scene and any(one.is_linked for one in node.outputs)
-    ]
+def writes_layers(scene: Any) -> bool:
+    """Whether each frame is a multilayer EXR, which has the rendered layers whatever the compositor does."""
+    return bool(scene.render.image_settings.file_format == _FORMATS["exr-layers"])
 
 
 def set_samples(scene: Any, samples: int) -> None:
@@ -110,7 +107,16 @@ def set_samples(scene: Any, samples: int) -> None:
 
 def scene_called(name: str) -> Any:
     """Without a name, the one that was open. Raises RuntimeError."""
-    return _named(bpy.data.scenes, name, "scene") if name else bpy.context.scene
+    return find(name, bpy.data.scenes, "scene") if name else bpy.context.scene
+
+
+def render_scene(scene: Any, **options: object) -> None:
+    """Run Blender's render operator. Its argument for the scene is a bare name, which means the first of several namesakes."""
+    if bpy.data.scenes[scene.name] == scene:
+        bpy.ops.render.render(scene=scene.name, **options)
+    else:
+        with bpy.context.temp_override(scene=scene):
+            bpy.ops.render.render(**options)
 
 
 def check_camera(scene: Any) -> None:
@@ -203,12 +209,10 @@ def eevee() -> str:
     return "BLENDER_EEVEE_NEXT" if (4, 2) <= bpy.app.version < (5, 0) else "BLENDER_EEVEE"
 
 
-def _named(things: Any, name: str, what: str) -> Any:
-    for thing in things:
-        if thing.name == name:
-            return thing
-    known = ", ".join(sorted(thing.name for thing in things)) or "none"
-    raise RuntimeError(f"This file has no {what} named {name!r}. Available: {known}.")
+def _check_layer(scene: Any, name: str) -> None:
+    if name not in scene.view_layers:
+        available = ", ".join(sorted(scene.view_layers.keys()))
+        raise RuntimeError(f"This file has no view layer named {name!r}. Available: {available}.")
 
 
 def generates_mipmaps() -> bool:

@@ -19,6 +19,7 @@ from .overrides import is_animated, overridden
 from .pieces import scenes_of
 from .rpc import ABORTED
 from .sequencer import is_sequence
+from .settle import render_scene
 from .sim_links import Uses
 from .sim_viewport import Viewport, layer_objects
 from .simulations import Simulation, simulations
@@ -148,7 +149,7 @@ def _with_render_graph(scene: Any, layer: Any, read: Callable[[Any], None]) -> N
             stack.enter_context(overridden(other, "use", other == layer))
         stack.enter_context(_with_camera(scene))
         try:
-            bpy.ops.render.render(scene=scene.name)
+            render_scene(scene)
         except RuntimeError:
             if GraphEngine.readers:
                 raise

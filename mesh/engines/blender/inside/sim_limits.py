@@ -36,7 +36,10 @@ def listing_saved() -> Iterator[set[str]]:
 
     def record(*_: object) -> None:
         if addons.sources:
-            saved.update(bpy.data.scenes.keys(), (one.key for one in simulations(bpy.context.scene)))
+            saved.update(
+                (scene.name_full for scene in bpy.data.scenes),
+                (one.key for one in simulations(bpy.context.scene)),
+            )
 
     with handling(bpy.app.handlers.version_update, bpy.app.handlers.persistent(record)):
         yield saved
@@ -87,7 +90,7 @@ def _refusals(scene: Any, links: Links, end: int, saved: set[str]) -> dict[Simul
     own = {one: reason for one in found if (reason := next(_faults(scene, one, found, end), ""))}
     # Caches are attached to a saved copy. If that had the add-on's changes, opening it would apply them a second time.
     for one in found if addons.sources else ():
-        if not saved.issuperset((one.key, scene.name)):
+        if not saved.issuperset((one.key, scene.name_full)):
             own.setdefault(one, f"an add-on sets up the simulation of {one.name} when the file is opened")
     for group in groups(links):
         if _has_cycle(group, links):

@@ -10,6 +10,7 @@ from typing import Any
 import bpy
 
 from .bakes import has_data, is_zone
+from .identity import name_among
 from .overrides import is_animated
 
 
@@ -50,9 +51,8 @@ class Simulation:
     @property
     def name(self) -> str:
         """The object by which a user knows it."""
-        return str(
-            next(filter(_falls, self.objects), self.owner).name if not self.modifier else self.owner.name
-        )
+        thing = self.owner if self.modifier else next(filter(_falls, self.objects), self.owner)
+        return name_among(thing, bpy.data.objects)
 
     @property
     def emission(self) -> Any:

@@ -110,7 +110,7 @@ def _animated() -> Iterator[tuple[_Key, Any, Any]]:
                 continue
             holder, name = _holder(block, path)
             if not owner.override_library or holder.is_property_overridable_library(name):
-                yield (type(owner), type(block), owner.name, path), block, value
+                yield (type(owner), type(block), owner.name_full, path), block, value
 
 
 def _holder(block: Any, path: str) -> tuple[Any, str]:

@@ -7,6 +7,9 @@ from typing import Any
 
 import bpy
 
+from .identity import scene_name
+from .settle import scene_called
+
 _TABLE_POINTS = 65
 
 
@@ -28,7 +31,12 @@ def describe_view(scene: Any) -> dict[str, Any]:
         ]
     is_known = not view.use_curve_mapping and not os.environ.get("OCIO")
     key = repr(values) if is_known else ""
-    return {"scene": scene.name, "exposure": view.exposure, "key": key, "file_space": _file_space(scene)}
+    return {
+        "scene": scene_name(scene),
+        "exposure": view.exposure,
+        "key": key,
+        "file_space": _file_space(scene),
+    }
 
 
 def bake_view(scene: str, path: str, space: str) -> None:
@@ -36,7 +44,7 @@ def bake_view(scene: str, path: str, space: str) -> None:
 
     This changes the scene's output settings.
     """
-    chosen = bpy.data.scenes[scene]
+    chosen = scene_called(scene)
     output = chosen.render.image_settings
     if hasattr(output, "media_type"):
         output.media_type = "IMAGE"

@@ -1,0 +1,160 @@
+"""Reports what the chosen scene, camera and view layers do to the compositor. It decides from the node graph, before any render."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterable, Iterator
+from subprocess import list2cmdline
+from typing import Any, TypedDict
+
+import bpy
+
+from .compositor_follow import Followed, shares_cameras
+from .compositor_inputs import CompositorInputs, LayerInput, node_label
+from .identity import active_cameras, scene_name
+from .sequencer import is_sequence
+from .settle import scene_called, writes_layers
+from .volumes import WINDOWS
+
+_AS_LAYERS = "use --file-format exr-layers to get the layers themselves."
+
+
+class ChoiceFacts(TypedDict):
+    """What the choice of a scene, a camera and view layers does to the compositor."""
+
+    problem: str
+    notes: list[str]
+    follows_layer: bool
+    follows_camera: bool
+    is_corrected: bool
+    """Whether release 0.4.0 would choose other data-blocks, or leave the compositor as it is."""
+
+
+class ChoiceCheck:
+    """Create it before `settle`, and pass that its `followed`."""
+
+    def __init__(self, wishes: dict[str, Any]) -> None:
+        self._wishes, self.followed = wishes, Followed()
+        self._scene = scene_called(wishes.get("scene", ""))
+        self._saved_cameras = active_cameras(self._scene)
+
+    def facts(self) -> ChoiceFacts:
+        scene, followed = self._scene, self.followed
+        problem, notes = "", []
+        if not is_sequence(scene):
+            inputs = CompositorInputs(scene)
+            problem, warning = self._against_layers(inputs) if self._wishes.get("view_layers") else ("", "")
+            notes += [*self._changes(), *([] if problem else _empty_inputs(inputs)), warning]
+            notes += self._kept_cameras(inputs) if self._wishes.get("camera") else ()
+        elif self._wishes.get("camera") or self._wishes.get("view_layers"):
+            notes.append(
+                "strips make this picture, and the scenes that they show keep their own cameras and view layers"
+            )
+        return ChoiceFacts(
+            problem=problem,
+            notes=list(dict.fromkeys(filter(None, notes))),
+            follows_layer=bool(followed.replaced_layer),
+            follows_camera=bool(followed.scenes),
+            is_corrected=followed.is_new or not self._is_first_of_its_name(),
+        )
+
+    def _is_first_of_its_name(self) -> bool:
+        """Release 0.4.0 takes the first scene of a name, and the first camera of a name among that scene's objects."""
+        scene, camera = self._scene, self._wishes.get("camera")
+        if bpy.data.scenes.get(self._wishes.get("scene") or scene.name) != scene:
+            return False
+        namesakes = (thing for thing in scene.objects if thing.type == "CAMERA" and thing.name == camera)
+        return not camera or bool(next(namesakes, None) == scene.camera)
+
+    def _changes(self) -> Iterator[str]:
+        followed = self.followed
+        if followed.replaced_layer:
+            yield f"the compositor gets the job's view layer in place of {followed.replaced_layer!r}"
+        if followed.added_passes:
+            yield f"the job's view layer also renders {_quoted(followed.added_passes)}, which the compositor needs"
+        for node in followed.unwritten:
+            yield (
+                f"the File Output node {node} writes what it takes from {followed.replaced_layer!r} "
+                "only in the job of that view layer"
+            )
+        for scene in followed.scenes:
+            yield f"the scene {scene_name(scene)!r}, which the compositor shows, gets the job's camera too"
+
+    def _against_layers(self, inputs: CompositorInputs) -> tuple[str, str]:
+        """Return a reason to refuse the job, or else a warning, if its frames would not show its view layers."""
+        scene = self._scene
+        is_only_layer = len(scene.view_layers) == 1
+        if is_only_layer or inputs.main is None or writes_layers(scene) or any(map(_has_data, inputs.main)):
+            return "", ""
+        chosen = _quoted(self._wishes["view_layers"])
+        if not inputs.used:
+            return "", f"the compositor reads no view layer of this scene, so the frames do not show {chosen}"
+        if any(map(_has_data, inputs.used)):
+            return (
+                "",
+                f"only File Output nodes get {chosen}, so the frames themselves will be empty or show other things",
+            )
+        nodes = " and ".join(dict.fromkeys(node_label(read.node) for read in inputs.main or inputs.used))
+        if lacking := [read.pass_name for read in inputs.used if read.is_rendered]:
+            return (
+                f"Its compositor node {nodes} reads {_quoted(lacking)}, which {chosen} does not render, so the frames "
+                f"would be empty. Enable that pass in Blender, or {_AS_LAYERS}"
+            ), ""
+        if self._wishes.get("composite_layer"):
+            return (
+                f"Its compositor combines other view layers, in the nodes {nodes}, so the frames of {chosen} "
+                f"would be empty. Leave that layer out, or {_AS_LAYERS}"
+            ), ""
+        read = {read.layer for read in inputs.main or inputs.used}
+        words = [
+            word for layer in scene.view_layers if layer.name in read for word in ("--view-layer", layer.name)
+        ]
+        flags = (
+            list2cmdline(words) if WINDOWS else shlex.join(words)
+        )  # this process cannot know the user's shell
+        return (
+            "Its compositor reads none of the requested view layers, so the frames would be empty. "
+            f"Add {flags}, or {_AS_LAYERS}"
+        ), ""
+
+    def _kept_cameras(self, inputs: CompositorInputs) -> Iterator[str]:
+        camera = self._scene.camera
+        for node, scene in inputs.other_scenes():
+            if set(active_cameras(scene)) - {camera}:
+                can_follow = shares_cameras(scene, self._saved_cameras)
+                yield (
+                    f"the compositor node {node_label(node)} uses the scene {scene_name(scene)!r}, which keeps its own camera"
+                    + (". To give it the job's camera too, add --composite-camera" if can_follow else "")
+                )
+        replaced = {
+            block for saved in self._saved_cameras if saved != camera for block in (saved, saved.data)
+        }
+        for node, block in inputs.objects():
+            if block in replaced - {camera.data}:
+                yield (
+                    f"the compositor node {node_label(node)} still refers to the camera {block.name_full!r}, "
+                    "and not to the job's camera"
+                )
+
+
+def _empty_inputs(inputs: CompositorInputs) -> Iterator[str]:
+    for read in inputs.used:
+        node = node_label(read.node)
+        if read.is_rendered and not _has_data(read):
+            yield f"the compositor node {node} reads {read.pass_name!r}, which the view layer {read.layer!r} does not render"
+        elif not read.is_rendered:
+            is_in_frame = read in (inputs.main or ())
+            effect = "that input is empty" if is_in_frame else "File Output nodes get nothing from it"
+            yield f"the compositor node {node} reads the view layer {read.layer!r}, which is not rendered, so {effect}"
+
+
+def _has_data(read: LayerInput) -> bool:
+    sockets = read.node.outputs
+    has_pass = read.node.type != "R_LAYERS" or any(
+        socket.enabled and socket.name == read.pass_name for socket in sockets
+    )
+    return read.is_rendered and has_pass
+
+
+def _quoted(names: Iterable[str]) -> str:
+    return " and ".join(map(repr, dict.fromkeys(names)))
