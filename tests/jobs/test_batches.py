@@ -163,3 +163,47 @@ def test_refusals(expand, keys, words):
 
 def test_a_thousand_jobs_are_allowed(expand):
     assert len(expand(with_cameras(*map(str, range(1000))), cameras="all")) == 1000
+
+
+LINKED = (
+    SceneContents(
+        "Day",
+        True,
+        ("Camera", "Camera [set.blend]", "Crane", "Top [old]"),
+        "Camera",
+        linked_cameras=(("Camera [set.blend]", "Camera [set.blend]"), ("Crane [rig.blend]", "Crane")),
+        other_cameras=("Spare [rig.blend]",),
+    ),
+    SceneContents("Day [set.blend]", False, ("Camera",), full_name="Day [set.blend]"),
+    SceneContents("Night", False, ("Camera",), full_name="Night [set.blend]"),
+)
+
+
+@pytest.mark.parametrize(
+    ("keys", "names"),
+    [
+        ({"cameras": "all"}, "Day-Camera Day-Camera_set.blend Day-Crane Day-Top_old_"),
+        ({"cameras": "Camera"}, "Day-Camera"),
+        ({"cameras": "Crane [rig.blend],Crane,Camera [set.blend]"}, "Day-Crane Day-Camera_set.blend"),
+        ({"scenes": "all"}, "Day Day_set.blend Night"),
+        ({"scenes": "Night [set.blend],Night"}, "Night"),
+        ({"scenes": "all", "camera": "Crane [rig.blend]"}, "Day"),
+    ],
+)
+def test_a_linked_name_has_its_library_only_if_it_has_a_namesake(expand, keys, names):
+    assert [name.removeprefix("shot-") for name in expand(LINKED, **keys)] == names.split()
+
+
+@pytest.mark.parametrize(
+    ("outline", "keys", "left_out"),
+    [
+        (LINKED, {"cameras": "all"}, "'Spare [rig.blend]'"),
+        (LINKED, {"cameras": "Crane"}, None),
+        (FILE, {"each_view_layer": True}, "'Off'"),
+        (FILE, {"each_view_layer": True, "view_layer": ["Fg"]}, None),
+    ],
+)
+def test_a_request_for_all_lists_what_it_leaves_out(expand, outline, keys, left_out):
+    expand(outline, **keys)
+
+    assert [left_out in note.text for note in expand.notes] == ([True] if left_out else [])
