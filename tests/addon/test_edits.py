@@ -29,6 +29,7 @@ def test_a_recovered_scene_is_unsaved_until_it_is_saved(monkeypatch, tmp_path, r
         {"use_scripts": 0} if name == operator else {}
     )
     monkeypatch.setitem(sys.modules, "bpy", bpy)
+    monkeypatch.setitem(sys.modules, f"{render_mesh.__name__}.identity", MagicMock())
     for name in ("ticks", "writes"):
         monkeypatch.setattr(render_mesh, name, MagicMock(), raising=False)
     edits, scene = SimpleNamespace(**runpy.run_module(f"{render_mesh.__name__}.edits")), bpy.context.scene
