@@ -47,6 +47,8 @@ for scene in (day, night):
         name = f"shot-{scene.name}-{camera.name.replace(', ', '_')}-{layer.name}"
         for other in scene.view_layers:
             other.use = other == layer
+        if scene == day:
+            day.node_tree.nodes["Render Layers"].layer = layer.name
         scene.camera, scene.render.filepath, node.base_path = (
             camera,
             f"//../alone/{name}.",

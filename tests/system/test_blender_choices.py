@@ -122,6 +122,7 @@ def test_a_linked_scene_is_rendered_although_the_file_has_its_own_of_that_name(b
         ("backdrops", camera("Side"), True),
         ("backdrops", {"camera": "Side"}, False),
         ("graded", layer("Set"), False),
+        ("graded", layer("Set") | {"passes": ("depth",)}, True),
         ("mist", layer("Hero"), False),
         ("mist", layer("Set"), True),
         ("combined", layer("Set"), False),
@@ -152,6 +153,9 @@ def test_layers_that_are_combined_are_reported_by_what_the_job_still_writes(plan
     assert not any("frames" in note for note in in_frame.notes)
     assert "only File Output nodes get 'Masks', so the frames themselves will be empty" in in_file.notes[-1]
     assert "so the frames of 'Preview' would be empty" in str(*unused.problems)
+    with_layers = plan("combined", **layer("Preview"), passes=("depth",))
+    assert not with_layers.problems
+    assert "their Composite layer will be empty" in with_layers.notes[-1]
 
 
 def test_without_a_main_output_only_blender_5_writes_empty_frames(plan):

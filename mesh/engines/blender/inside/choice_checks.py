@@ -12,8 +12,9 @@ import bpy
 from .compositor_follow import Followed, shares_cameras
 from .compositor_inputs import CompositorInputs, LayerInput, node_label
 from .identity import active_cameras, scene_name
+from .outputs import writes_layers
 from .sequencer import is_sequence
-from .settle import scene_called, writes_layers
+from .settle import scene_called
 from .volumes import WINDOWS
 
 _AS_LAYERS = "use --file-format exr-layers to get the layers themselves."
@@ -84,9 +85,14 @@ class ChoiceCheck:
         """Return a reason to refuse the job, or else a warning, if its frames would not show its view layers."""
         scene = self._scene
         is_only_layer = len(scene.view_layers) == 1
-        if is_only_layer or inputs.main is None or writes_layers(scene) or any(map(_has_data, inputs.main)):
+        if is_only_layer or inputs.main is None or any(map(_has_data, inputs.main)):
             return "", ""
         chosen = _quoted(self._wishes["view_layers"])
+        if writes_layers(scene):
+            return (
+                "",
+                f"the frames have the passes of {chosen}, but their Composite layer will be empty or show other things",
+            )
         if not inputs.used:
             return "", f"the compositor reads no view layer of this scene, so the frames do not show {chosen}"
         if any(map(_has_data, inputs.used)):

@@ -8,7 +8,7 @@ from typing import Any
 
 from .compositor_inputs import CompositorInputs, LayerInput, node_label
 from .identity import active_cameras
-from .outputs import compositing_nodes
+from .outputs import compositing_nodes, writes_layers
 from .overrides import overridden, override
 
 
@@ -69,10 +69,10 @@ def follow_layer(scene: Any, layer: Any, followed: Followed) -> None:
 
 
 def _moved_by_0_4(scene: Any) -> set[Any]:
-    """That release moves the connected Render Layers nodes, if all of them read the same layer."""
+    """That release moves the connected Render Layers nodes, if all of them read the same layer and the frame has no layers."""
     own = (node for node in compositing_nodes(scene) if node.type == "R_LAYERS" and node.scene == scene)
     nodes = {node for node in own if any(socket.is_linked for socket in node.outputs)}
-    return nodes if len({node.layer for node in nodes}) == 1 else set()
+    return nodes if len({node.layer for node in nodes}) == 1 and not writes_layers(scene) else set()
 
 
 def _move(node: Any, scene: Any, layer: str) -> None:

@@ -98,6 +98,11 @@ def redirect(scene: Any, folder: str) -> dict[str, str]:
     return moved
 
 
+def writes_layers(scene: Any) -> bool:
+    """Whether each frame is a multilayer EXR, which has the rendered layers beside the compositor's result."""
+    return bool(scene.render.image_settings.file_format == "OPEN_EXR_MULTILAYER")
+
+
 def write_all(scene: Any) -> None:
     """Have Blender write every file, with an extension. Only then is a node's file delivered as an image."""
     render = scene.render

@@ -12,7 +12,7 @@ from .appearance import add_passes, set_colors
 from .compositor_follow import Followed, follow_camera, follow_layer, set_camera
 from .handlers import replacing_handlers
 from .identity import cameras_of, find
-from .outputs import compositing_nodes
+from .outputs import compositing_nodes, writes_layers
 from .overrides import override
 
 _RENDERERS = {"cycles": "CYCLES", "workbench": "BLENDER_WORKBENCH"}
@@ -87,14 +87,9 @@ def settle(
     if file_format == "exr-layers":  # for whoever goes on with them: nothing of the passes may be lost
         chosen.render.image_settings.color_depth, chosen.render.image_settings.exr_codec = "32", "ZIP"
     set_colors(chosen, view, look, exposure)
-    if composite_layer and len(view_layers) == 1 and not writes_layers(chosen):
+    if composite_layer and len(view_layers) == 1:
         follow_layer(chosen, chosen.view_layers[view_layers[0]], followed)
     return chosen
-
-
-def writes_layers(scene: Any) -> bool:
-    """Whether each frame is a multilayer EXR, which has the rendered layers whatever the compositor does."""
-    return bool(scene.render.image_settings.file_format == _FORMATS["exr-layers"])
 
 
 def set_samples(scene: Any, samples: int) -> None:
