@@ -18,6 +18,7 @@ from .settle import scene_called
 from .volumes import WINDOWS
 
 _AS_LAYERS = "use --file-format exr-layers to get the layers themselves."
+_EMPTY = "will be empty or show other things"
 
 
 class ChoiceFacts(TypedDict):
@@ -44,8 +45,13 @@ class ChoiceCheck:
         problem, notes = "", []
         if not is_sequence(scene):
             inputs = CompositorInputs(scene)
-            problem, warning = self._against_layers(inputs) if self._wishes.get("view_layers") else ("", "")
-            notes += [*self._changes(), *([] if problem else _empty_inputs(inputs)), warning]
+            notes += self._changes()
+            if self._frames_lack_layers(inputs):
+                warning = self._why_still_useful(inputs)
+                problem = "" if warning else self._refusal(inputs)
+                notes += [*_empty_inputs(inputs), warning] if warning else ()
+            else:
+                notes += _empty_inputs(inputs)
             notes += self._kept_cameras(inputs) if self._wishes.get("camera") else ()
         elif self._wishes.get("camera") or self._wishes.get("view_layers"):
             notes.append(
@@ -53,7 +59,7 @@ class ChoiceCheck:
             )
         return ChoiceFacts(
             problem=problem,
-            notes=list(dict.fromkeys(filter(None, notes))),
+            notes=list(dict.fromkeys(notes)),
             follows_layer=bool(followed.replaced_layer),
             follows_camera=bool(followed.scenes),
             is_corrected=followed.is_new or not self._is_first_of_its_name(),
@@ -81,47 +87,42 @@ class ChoiceCheck:
         for scene in followed.scenes:
             yield f"the scene {scene_name(scene)!r}, which the compositor shows, gets the job's camera too"
 
-    def _against_layers(self, inputs: CompositorInputs) -> tuple[str, str]:
-        """Return a reason to refuse the job, or else a warning, if its frames would not show its view layers."""
-        scene = self._scene
-        is_only_layer = len(scene.view_layers) == 1
-        if is_only_layer or inputs.main is None or any(map(_has_data, inputs.main)):
-            return "", ""
+    def _frames_lack_layers(self, inputs: CompositorInputs) -> bool:
+        """Whether the user has chosen among the view layers, and the composited picture shows none of those."""
+        is_choice = bool(self._wishes.get("view_layers")) and len(self._scene.view_layers) > 1
+        return is_choice and inputs.main is not None and not any(map(_has_data, inputs.main))
+
+    def _why_still_useful(self, inputs: CompositorInputs) -> str:
+        """Return a warning if such a job writes something useful, and otherwise an empty string."""
         chosen = _quoted(self._wishes["view_layers"])
-        if writes_layers(scene):
-            return (
-                "",
-                f"the frames have the passes of {chosen}, but their Composite layer will be empty or show other things",
-            )
-        if not inputs.used:
-            return "", f"the compositor reads no view layer of this scene, so the frames do not show {chosen}"
+        if writes_layers(self._scene):
+            return f"the frames have the passes of {chosen}, but their Composite layer {_EMPTY}"
         if any(map(_has_data, inputs.used)):
-            return (
-                "",
-                f"only File Output nodes get {chosen}, so the frames themselves will be empty or show other things",
-            )
-        nodes = " and ".join(dict.fromkeys(node_label(read.node) for read in inputs.main or inputs.used))
+            return f"only File Output nodes get {chosen}, so the frames themselves {_EMPTY}"
+        if not inputs.used:
+            return f"the compositor reads no view layer of this scene, so the frames do not show {chosen}"
+        return ""
+
+    def _refusal(self, inputs: CompositorInputs) -> str:
+        chosen, reads = _quoted(self._wishes["view_layers"]), inputs.main or inputs.used
+        nodes = " and ".join(dict.fromkeys(node_label(read.node) for read in reads))
         if lacking := [read.pass_name for read in inputs.used if read.is_rendered]:
             return (
                 f"Its compositor node {nodes} reads {_quoted(lacking)}, which {chosen} does not render, so the frames "
                 f"would be empty. Enable that pass in Blender, or {_AS_LAYERS}"
-            ), ""
+            )
         if self._wishes.get("composite_layer"):
             return (
                 f"Its compositor combines other view layers, in the nodes {nodes}, so the frames of {chosen} "
                 f"would be empty. Leave that layer out, or {_AS_LAYERS}"
-            ), ""
-        read = {read.layer for read in inputs.main or inputs.used}
-        words = [
-            word for layer in scene.view_layers if layer.name in read for word in ("--view-layer", layer.name)
-        ]
-        flags = (
-            list2cmdline(words) if WINDOWS else shlex.join(words)
-        )  # this process cannot know the user's shell
+            )
+        layers = dict.fromkeys(read.layer for read in reads)
+        words = [word for layer in layers for word in ("--view-layer", layer)]
+        quote = list2cmdline if WINDOWS else shlex.join  # this process cannot know the user's shell
         return (
             "Its compositor reads none of the requested view layers, so the frames would be empty. "
-            f"Add {flags}, or {_AS_LAYERS}"
-        ), ""
+            f"Add {quote(words)}, or {_AS_LAYERS}"
+        )
 
     def _kept_cameras(self, inputs: CompositorInputs) -> Iterator[str]:
         camera = self._scene.camera
