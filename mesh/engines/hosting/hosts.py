@@ -124,11 +124,14 @@ class EngineHosts:
         for host in self._hosts:
             host.end_unused()
 
-    def free_cards_for(self, manifest: Manifest) -> None:
-        """End the idle renderers on the graphics cards, if a live view with its own hosts needs those."""
-        if self._uses_gpu(manifest):
-            for host in self._hosts:
-                host.free_card()
+    def free_cards(self) -> bool:
+        """End the idle renderers on the graphics cards. Returns whether there was any renderer on them."""
+        freed = [host.free_card() for host in self._hosts]
+        return any(freed) or self.renders_on_card
+
+    @property
+    def renders_on_card(self) -> bool:
+        return any(self.uses_gpu(task.manifest) for task in self._tasks.values())
 
     def start_early(self, guess: Manifest, scene_dir: Path, submitter: NodeId) -> None:
         for lane in range(self.device_count(guess)):
@@ -138,17 +141,17 @@ class EngineHosts:
         """Return how many devices the job uses separately. The processor is one, and so are cards that render together."""
         return max(1, len(places_for(manifest, build_of(self._builds, manifest).lanes)))
 
-    def _uses_gpu(self, manifest: Manifest) -> bool:
+    def uses_gpu(self, manifest: Manifest) -> bool:
         return engine(manifest.engine).uses_gpu(build_of(self._builds, manifest), manifest.needs)
 
     def max_renderers(self, manifest: Manifest, on_card: int) -> int:
         """Each needs a thread."""
         most = max(1, self.threads // self.device_count(manifest))
-        return min(most, on_card) if self._uses_gpu(manifest) else most
+        return min(most, on_card) if self.uses_gpu(manifest) else most
 
     def may_add_renderers(self, manifest: Manifest) -> bool:
         """Whether a job may get them without the owner's word. With reuse, a frame is most often copied from the one before."""
-        is_alone = self._uses_gpu(manifest) or manifest.traits.reuses
+        is_alone = self.uses_gpu(manifest) or manifest.traits.reuses
         return engine(manifest.engine).runs_side_by_side and not is_alone
 
     @property

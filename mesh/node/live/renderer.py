@@ -38,6 +38,11 @@ _REQUEST_SECONDS = 4.0
 """A range that takes longer than planned ends early after this long."""
 _STOP_SECONDS = 120.0
 """How long an outdated request may keep the renderer, before it is killed and the scene has to be opened again."""
+_CARD_POLL_SECONDS = 0.25
+_WAITS_FOR_FRAME = (
+    "a graphics card has no room for this view beside a job's frame, so its machine finishes that frame first"
+)
+_OTHER_VIEWS = "other live views are open on that machine, and may be using its graphics card"
 
 _Request = ev.OpenLiveScene | ev.RenderLive | ev.DenoiseLive
 
@@ -64,6 +69,9 @@ class SessionRenderer:
         self.host.limit(config.render_threads, config.machine.memory)
         self._scene: _Scene
         self._requests: dict[Attempt, _Request] = {}
+        self._has_shared_card = False
+        """Whether a job has been on the graphics card since that was last full."""
+        self._waits_for_card = False
         self._scope = trio.CancelScope()
         self._start, self._started = trio.open_memory_channel[tuple[_Request, Callable[[], Awaitable[None]]]](
             math.inf
@@ -96,12 +104,14 @@ class SessionRenderer:
 
     def render(self, request: ev.RenderLive | ev.DenoiseLive) -> None:
         self._requests[request.attempt] = request
-        if isinstance(request, ev.DenoiseLive):
+        if self._waits_for_card:
+            self._start.send_nowait((request, partial(self._render_after_frames, request)))
+        elif isinstance(request, ev.DenoiseLive):
             self._start.send_nowait((request, partial(self._denoise, request)))
-            return
-        target = request.target
-        work = SampleView(target.view, request.deltas, target.total, _REQUEST_SECONDS, target.denoise)
-        self._ask(request, work, request.start, request.stop)
+        else:
+            target = request.target
+            work = SampleView(target.view, request.deltas, target.total, _REQUEST_SECONDS, target.denoise)
+            self._ask(request, work, request.start, request.stop)
 
     def stop(self, attempt: Attempt) -> None:
         self._requests.pop(attempt, None)
@@ -112,8 +122,29 @@ class SessionRenderer:
     ) -> None:
         manifest, folder = self._scene.manifest, self._scene.folder
         unit = Unit(manifest.frames[0], start, stop)
-        self._node.rendering.host.free_cards_for(manifest)
+        self._has_shared_card |= self._node.rendering.give_cards_to(manifest)
         self.host.render(request.attempt, manifest, unit, folder, pieces, self._session.viewer, work)
+
+    def _on_card_full(self, request: ev.RenderLive | ev.DenoiseLive, reason: str) -> None:
+        """A failure would end the loan. The machine would then start another frame, and the view would never get the card."""
+        rendering = self._node.rendering
+        if rendering.give_cards_to(self._scene.manifest) or self._has_shared_card:
+            self._waits_for_card, self._has_shared_card = True, False
+            self.render(request)
+            if rendering.host.renders_on_card:
+                self._answer(ev.LiveWarned(self._session, _WAITS_FOR_FRAME, about_delta=False))
+            return
+        if len(rendering.live_hosts()) > 1:
+            reason = f"{_OTHER_VIEWS}. {reason}"
+        self._finish(ev.LiveFailed(self._session, request.attempt, reason))
+
+    async def _render_after_frames(self, request: ev.RenderLive | ev.DenoiseLive) -> None:
+        jobs = self._node.rendering.host
+        while request.attempt in self._requests and jobs.renders_on_card:  # noqa: ASYNC110 - it has no event for that
+            await trio.sleep(_CARD_POLL_SECONDS)
+        if request.attempt in self._requests:
+            self._waits_for_card = False
+            self.render(request)
 
     async def _guarded(self, request: _Request, step: Callable[[], Awaitable[None]]) -> None:
         reason = "the node had an internal error"
@@ -162,6 +193,8 @@ class SessionRenderer:
                     self._answer(
                         ev.LiveWarned(self._session, one.sentence, one.sentence.startswith(NOT_APPLIED))
                     )
+                case EngineFailed(card_full=True) if isinstance(request, ev.RenderLive | ev.DenoiseLive):
+                    self._on_card_full(request, one.reason)
                 case EngineFailed():
                     if one.missing and isinstance(request, ev.RenderLive) and request.deltas:
                         # Another frame needs other files, which only a new copy of the scene brings.

@@ -29,6 +29,8 @@ class RunningAttempt:
     """As in `EngineHosts.device_count`, or 0 if it has fallen back to the processor."""
     may_fall_back: bool = False
     """It is on a graphics card, but its job also allows the processor."""
+    may_share_card: bool = False
+    """A live view may have been on its graphics card too."""
     is_rendered: bool = False
     unpack_seconds: float = 0.0
     log: Digest | None = None

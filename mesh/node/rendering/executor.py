@@ -128,6 +128,8 @@ class RenderExecutor:
         """Returns the scene folders that live sessions use."""
         self.live_hosts: Callable[[], list[EngineHosts]] = list
         self.is_lent = False
+        self._had_live_view = False
+        """Whether a live view has used the graphics cards. A driver frees memory late, so only a full card resets it."""
 
     def offer(self, engines: Sequence[Installed]) -> None:
         """Replace the set of available engine builds."""
@@ -201,6 +203,15 @@ class RenderExecutor:
 
     def with_card(self, manifest: Manifest) -> Manifest:
         return with_card(manifest, build_of(self._builds, manifest).offers)
+
+    def give_cards_to(self, view: Manifest) -> bool:
+        """End the idle renderers on the graphics cards, if a live view needs those. Returns whether a job was on them."""
+        if not self.host.uses_gpu(view):
+            return False
+        self._had_live_view = True
+        for running in self._running.values():
+            running.may_share_card = True
+        return self.host.free_cards()
 
     def folder_of(self, manifest: Manifest, submitter: NodeId) -> Path:
         return scene_folder(self._scenes, manifest, submitter)
@@ -306,7 +317,7 @@ class RenderExecutor:
             for piece in pieces:
                 discard(piece)
             return
-        running.started = True
+        running.started, running.may_share_card = True, self._had_live_view
         manifest, unit = effect.manifest, effect.unit
         if isinstance(running.work, FinishSums):
             unit = Unit(unit.frame, 0, manifest.picture.positions)
@@ -437,7 +448,8 @@ class RenderExecutor:
     def _on_card_full(self, news: EngineFailed, running: RunningAttempt) -> None:
         """The unit has failed only if this machine has no other device for it."""
         job, frame = running.job, running.unit.frame
-        if self.is_lent:  # a live view may be on the card too
+        if running.may_share_card:
+            self._had_live_view = bool(self.live_hosts())
             self._try_again(running, news.reason)
             return
         self._card_history.record_overflow(job, news.card, frame)
