@@ -8,12 +8,15 @@ import pytest
 import trio
 import trio.testing
 
+from mesh.engines.blender import Blender
 from mesh.engines.blender.program import BlenderFailed
 from mesh.engines.blender.session import failure_of
+from mesh.engines.blender.settings import Device, Options
 from mesh.engines.contract import CardFull
 from mesh.engines.hosting import host as hosting
 from mesh.engines.hosting.events import EngineDone, EnginePreparing
 from mesh.engines.hosting.hosts import EngineHosts, Sharing
+from mesh.engines.options import pack
 from mesh.model.units import Unit
 from tests.engines.test_hosts import build, job, with_cards
 from tests.support.real_nodes import PATIENCE
@@ -81,10 +84,34 @@ def test_an_idle_animation_leaves_the_card_and_a_still_stays_until_a_live_view_n
         await until(lambda: loaded(hosts) == ["cpu"])
         await render(STILL)
         await until(lambda: hosts.lanes[0]._idle_seconds > 1)
-        hosts.free_cards_for(ON_CPU)
         assert loaded(hosts) == ["cpu still"]
-        hosts.free_cards_for(OTHER)
+        assert [hosts.free_cards(), hosts.free_cards()] == [True, False]
         assert loaded(hosts) == ["cpu"]
+
+    run(body)
+
+
+def simulating(manifest, name):
+    options = Options(device=Device.GPU, simulates=True)
+    return replace(
+        manifest, name=name, frames=(1, 4, 5), options=pack(options), traits=Blender().traits(options)
+    )
+
+
+def test_a_simulation_is_not_baked_again_after_another_job_has_had_the_card(run):
+    cloth, smoke = simulating(SHOT, "cloth"), simulating(SHOT, "smoke")
+
+    async def body(hosts, render):
+        for manifest, frame in ((cloth, 1), (smoke, 1), (cloth, 4)):
+            assert isinstance(await render(manifest, frame=frame), EngineDone), (
+                "a second bake would warn first"
+            )
+        assert (await render(SHOT, frame=2)).card_full
+        assert not hosts.free_cards()
+        assert isinstance(await render(cloth, frame=5), EngineDone)
+
+        await render(simulating(EEVEE, "eevee"))
+        assert hosts.free_cards(), "Eevee leaves its scene on the card"
 
     run(body)
 

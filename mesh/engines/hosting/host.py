@@ -238,7 +238,7 @@ class EngineHost:
         return bool(idle)
 
     def _idle_on_card(self, card: int | None = None) -> list[OpenJob]:
-        on_card = (job for job in self._open.jobs if job.is_on_card(card))
+        on_card = (job for job in self._open.jobs if job.stays_on_card(card))
         return [job for job in on_card if all(task.stopping for task in self._given(job.renderer))]
 
     def processes(self) -> list[psutil.Process]:
@@ -266,7 +266,7 @@ class EngineHost:
             self._waiting.popleft()
 
     def _turn_to(self, task: Task) -> OpenJob:
-        before = [job for job in self._open.jobs if job.uses_gpu]
+        before = [job for job in self._open.jobs if job.stays_on_card()]
         job = self._open.turn_to(task.manifest, task.scene_dir, task.submitter, task.divisor)
         if job.uses_gpu:
             freed = [host.free_card(job.card, keep=job.manifest) for host in self._hosts or (self,)]

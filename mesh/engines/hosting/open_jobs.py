@@ -26,6 +26,7 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import NodeId
 from mesh.model.lanes import OPEN_JOBS, places_for
 from mesh.model.manifest import Manifest
+from mesh.model.needs import CARD_KINDS, GPU
 from mesh.system import resources
 
 SERIES_SCENES = 8
@@ -62,8 +63,15 @@ class OpenJob:
     def uses_gpu(self) -> bool:
         return self.place[1]
 
-    def is_on_card(self, card: int | None) -> bool:
-        """None stands for any card."""
+    def stays_on_card(self, card: int | None = None) -> bool:
+        """Whether its scene stays on that card, or on any, between its units.
+
+        A simulation is rendered without Persistent Data, so Cycles frees the card after each frame. Ending its process
+        would only lose the bake.
+        """
+        needs = self.manifest.needs
+        if self.manifest.traits.in_order and any(kind in needs for kind in (GPU, *CARD_KINDS)):
+            return False
         return self.uses_gpu and (card is None or self.card in (None, card))
 
     def has(self, manifest: Manifest, scene_dir: Path) -> bool:
