@@ -88,10 +88,14 @@ def accepts(manifest: Manifest, build: str) -> bool:
     return build == manifest.build or (mixes(manifest) and is_same_series(manifest, build))
 
 
+def chosen_card(manifest: Manifest) -> str:
+    """Return the kind of card that was chosen for a still when it was submitted, unless its scene needs that anyway."""
+    return "" if manifest.picture.device in manifest.needs else manifest.picture.device
+
+
 def needs_of(manifest: Manifest) -> tuple[str, ...]:
     """Return everything that a machine must offer, including the kind of card that was chosen for a still."""
-    device = manifest.picture.device
-    return (*manifest.needs, device) if device and device not in manifest.needs else manifest.needs
+    return (*manifest.needs, card) if (card := chosen_card(manifest)) else manifest.needs
 
 
 def build_for(manifest: Manifest, offered: Iterable[Offered]) -> Offered | None:

@@ -4,21 +4,30 @@ from dataclasses import replace
 
 import pytest
 
+from mesh.api.bodies.core import JobPlan
+from mesh.api.bodies.jobs import ResubmitRequest
+from mesh.api.terms import JobTerms
 from mesh.engines.blender import Blender
 from mesh.engines.blender.cards import devices_for, piece_side
 from mesh.engines.blender.settings import Device, Options
+from mesh.engines.options import pack
 from mesh.model.builds import build_for, with_mixing
 from mesh.model.controls import JobControls
 from mesh.model.extensible import features_of
 from mesh.model.features import SUPPORTED, Feature
+from mesh.model.ids import short
 from mesh.model.policy import JobPolicy
 from mesh.model.traits import Traits
 from mesh.model.units import Grid, Unit
 from mesh.node.rendering.card_stills import fit_to_cards
 from mesh.node.rendering.devices import CardHistory, with_card
+from mesh.node.status.wait_reasons import WaitReasons
+from mesh.sched.events import SetCapacity
+from mesh.services.jobs import successor
 from mesh.wire.ledger import Entry, FailureFact
 from tests.engines.test_blender import PIECES, looked  # noqa: F401 - a fixture
 from tests.node.test_job_machines import CUT, SHOT, blenders, farm_of, machines, peer
+from tests.support.statuses import mesh_status
 
 ANY = Options(device=Device.ANY)
 STILL = replace(SHOT, frames=(1,), needs=("gpu",), picture=replace(CUT, device="gpu"))
@@ -208,3 +217,37 @@ def test_a_split_still_that_its_cards_cannot_render_gets_one_proposal_that_helps
     status = machines(*peers, job=fitted(STILL, "hip hip"), policy=policy, entries=entries)
 
     assert [fix.text for fix in status.fixes if "submit" in fix.text + fix.command] == [expected]
+
+
+@pytest.mark.parametrize(
+    ("at_first", "later", "card"),
+    [
+        ("hip cpu", "cpu", "graphics"),
+        ("hip cpu", "hip+held cpu", "graphics"),
+        ("hip hip cpu", "cpu cpu", "hip"),
+        ("hip hip optix", "hip+held hip+held optix", "hip"),
+    ],
+)
+def test_a_still_for_any_device_that_has_lost_its_cards_says_so_and_starts_if_it_is_resubmitted(
+    at_first, later, card, monkeypatch
+):
+    still = fitted(replace(ANY_STILL, options=pack(ANY)), at_first)
+    peers = list(farm(later))
+    bench = farm_of(*peers)
+    bench.tell(SetCapacity(0, ()))
+    views, job = bench.machine.views, bench.submit(still)
+    reasons = WaitReasons(lambda node: node.decode().strip(), views.job)
+
+    assert reasons.why(views.job(job)).endswith(f"let it use other devices with: mesh resubmit {short(job)}")
+    status = machines(*peers, job=still, policy=JobPolicy(on=tuple(one.node for one in peers)))
+    assert f"no {card} card (the still was assigned to such cards" in status.text
+    assert "no support" not in status.text
+
+    monkeypatch.setattr(successor, "choose_build", lambda *_: still.build)
+    request = successor.successor_request(
+        JobPlan(job, still, ()), JobTerms(), ResubmitRequest(), mesh_status()
+    )
+    again = replace(still, picture=request.picture, needs=request.needs, traits=request.traits)
+    again = fit_to_cards(again, JobPolicy(), views)
+
+    assert len(views.could_render(again, JobPolicy())) == sum(not one.held for one in peers)

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from mesh.model.builds import BLENDER, is_same_series, mixes, series_of
+from mesh.model.builds import BLENDER, chosen_card, is_same_series, mixes, series_of
 from mesh.model.ids import NodeId
 from mesh.model.job_machines import IF_RUNNING, MAX_LISTED, Fix, JobMachines, UnableMachines
 from mesh.model.status import Stage
 from mesh.model.words import listed, plural
 from mesh.node.status.fixes import Fixes, missing_needs
 from mesh.node.status.install_fixes import InstallAdvisor
-from mesh.node.status.wait_reasons import WaitReasons, gigabytes
+from mesh.node.status.wait_reasons import WaitReasons, gigabytes, no_chosen_card
 from mesh.sched.eligibility import NodeGroup
 from mesh.sched.view_types import JobView, Obstacle
 
@@ -74,7 +74,10 @@ def _equipment(view: JobView, group: NodeGroup) -> str:
     """Return what the machines have or lack, as text that follows `has`. It is empty for the other obstacles."""
     manifest = view.manifest
     if group.obstacle is Obstacle.NEEDS:
-        return f"no support for {listed(missing_needs(manifest, group))}".replace("|", " or ")
+        missing = missing_needs(manifest, group)
+        if list(missing) == [card := chosen_card(manifest)]:
+            return no_chosen_card(card)
+        return f"no support for {listed(missing)}".replace("|", " or ")
     if group.obstacle is Obstacle.MEMORY:
         return f"less than {gigabytes(view.memory)} GB of memory"
     if group.obstacle not in (Obstacle.ENGINE, Obstacle.BUILD) or manifest.engine != BLENDER:

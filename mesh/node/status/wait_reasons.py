@@ -6,13 +6,14 @@ from collections.abc import Callable, Iterable, Sequence
 
 from mesh.engines.file_map import first_few
 from mesh.lazy.dataclasses import dataclass
-from mesh.model.builds import needs_of
+from mesh.model.builds import chosen_card, needs_of
 from mesh.model.controls import NO_CONTROLS, start_in_words
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.features import Feature, feature_names
 from mesh.model.frames import frames_in_words
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.kinds import Kind, kind_of
+from mesh.model.needs import GPU
 from mesh.model.sites import is_in
 from mesh.model.status import JobState
 from mesh.model.words import duration, listed, percent, plural
@@ -84,7 +85,7 @@ class WaitReasons:
         if waits.full:
             return "" if view.activities else self._full(view)
         if waits.held:
-            return "" if view.activities else self._held(waits.held)
+            return "" if view.activities else self._held(waits.held) + self._choose_again(view)
         if waits.obstacles and view.policy.site and (lost := self._within(view, self.out_of_reach())):
             return f"{lost} is unreachable; the job continues when that site is back"
         if waits.obstacles and view.on and all(map(self.removed, view.on)):
@@ -319,6 +320,8 @@ class WaitReasons:
         """Return `, or: ` and a command that makes more nodes eligible, or an empty string if there is
         none."""
         kept_out = dict(view.waits.obstacles)
+        if remedy := self._choose_again(view):
+            return remedy
         if Obstacle.CARD in kept_out:
             return f", or: close other programs that use the card, then {self.command(view, 'retry')}"
         if Obstacle.DISK in kept_out:
@@ -336,6 +339,13 @@ class WaitReasons:
             how = f"for an existing site ({others})" if others else "without --site"
             return f", or submit it again {how} and cancel this job with: {self.command(view, 'cancel')}"
         return f", or: mesh resubmit {short(view.job)}" if Obstacle.BUILD in kept_out else ""
+
+    def _choose_again(self, view: JobView) -> str:
+        """Return the remedy for a still that allows any device, but was assigned to cards that are not available now."""
+        is_assigned = view.manifest.traits.prefers_gpu and chosen_card(view.manifest)
+        if not is_assigned or Obstacle.NEEDS not in dict(view.waits.obstacles):
+            return ""
+        return f", or let it use other devices with: {self.command(view, 'resubmit')}"
 
     def _obstacles(self, view: JobView) -> str:
         return self._reasons(view, view.waits.obstacles)
@@ -363,6 +373,8 @@ class WaitReasons:
                 return f"{who} {verb} not render with the engine {manifest.engine}"
             case Obstacle.BUILD:
                 return f"{who} {'lacks' if singular else 'lack'} {manifest.engine} {manifest.build}"
+            case Obstacle.NEEDS if (card := chosen_card(manifest)) and set(manifest.needs) <= {GPU}:
+                return f"{who} {'has' if singular else 'have'} {no_chosen_card(card)}"
             case Obstacle.NEEDS:
                 first, *others = needs_of(manifest) or ("",)
                 if others:
@@ -400,6 +412,11 @@ class WaitReasons:
                 return f"{who} {'was' if singular else 'were'} banned for incorrect results"
             case Obstacle.BLOCKED:
                 return f"{who} {'is' if singular else 'are'} blocked after failures"
+
+
+def no_chosen_card(card: str) -> str:
+    """Return text that follows `has`, for a machine that is left out only by the choice of cards for a still."""
+    return f"no {'graphics' if card == GPU else card} card (the still was assigned to such cards when it was submitted)"
 
 
 def _name(view: JobView) -> str:
