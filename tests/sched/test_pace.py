@@ -22,7 +22,7 @@ from tests.support.sched_bench import ME, A, B, Bench, log_run, sent, thief
 from tests.support.soak import few
 from tools.sim.bake_scenarios import BakedShot
 from tools.sim.farm import ENGINE, manifest
-from tools.sim.farm_paces import Machine, Plan, compare, finish, start, uplinks_plan
+from tools.sim.farm_paces import Machine, Plan, cards_plan, compare, finish, start, uplinks_plan
 from tools.sim.scenarios import play
 from tools.sim.uplinks import MEGABIT, Line
 
@@ -363,6 +363,17 @@ def test_cards_do_not_wait_to_learn_that_processors_are_slow(devices, frames):
     machines = tuple(Machine() if kind == "C" else Machine(slowness=20, has_card=False) for kind in devices)
     plan = Plan(machines, frames, frame_seconds=15.0, reports_progress=False, uses_any_device=True)
     compare(plan, seed=1, allowed=1.05)
+
+
+@pytest.mark.parametrize(
+    "seed",
+    [
+        pytest.param(9112, id="a processor's claim arrives just after a keeper has read the others"),
+        pytest.param(9147, id="a card that keeps the ledger asks without a pause"),
+    ],
+)
+def test_an_idle_card_soon_repeats_a_processors_first_frame(seed):
+    compare(cards_plan(seed, nodes=10), seed, allowed=1.05)
 
 
 def test_a_card_leaves_a_frame_to_a_processor_that_has_proved_as_quick():

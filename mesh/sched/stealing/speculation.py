@@ -197,7 +197,12 @@ class Speculation:
         """Nodes whose units will take longest, by their claims, of those that may be started again."""
         core = self._core
         at, nodes = self._slow.get(job.id, (-1e9, []))
-        if core.now - at >= min(_LOOK_SECONDS, _LOOK_SECONDS_PER_CLAIM * len(job.replica.claims)):
+        due = at + min(_LOOK_SECONDS, _LOOK_SECONDS_PER_CLAIM * len(job.replica.claims))
+        if at < core.now < due:
+            core.wake(
+                (Alarm.SERVE,), due
+            )  # a claim that has arrived since then may be the last event for long
+        elif core.now >= due:
             left = {node: self._longest(job, node) for node in job.replica.claims if node in core.peers}
             nodes = nlargest(_MOST_SLOW, (node for node in left if left[node] > 0), key=left.__getitem__)
             lately = core.now - _LOOK_SECONDS

@@ -13,7 +13,7 @@ from mesh.model.ids import NodeId
 from mesh.sched.state.core import Core
 from mesh.sched.state.estimates import delivery_speed, inverse, speed_of, under_way
 from mesh.sched.state.job import Job
-from mesh.sched.state.pace import own_pace
+from mesh.sched.state.pace import has_better_device, own_pace
 from mesh.sched.state.replica import WorkClaim
 from mesh.sched.stealing.rules import worth_asking
 from mesh.wire.ledger import Hint
@@ -115,6 +115,8 @@ class WorkHints:
         }
         if not working or not core.follows(job):
             return True
+        if any(has_better_device(core, job, core.me, node) for node in working):
+            return True  # this node would render that unit again
         return not all(self._ends(job, claim, core.cost(node)) for node, claim in working.items())
 
     def _ends(self, job: Job, claim: WorkClaim, cost: float) -> bool:
