@@ -9,5 +9,8 @@ data:
   mesh.toml: |
     tags = ["kubernetes"]
 
+    [machine]
+    memory = "14 GiB"  # for renderers: keep this 2 GiB below the pods' memory limit
+
     [cache]
     limit = "20 GB"  # keep this well below the pods' ephemeral-storage

@@ -60,7 +60,7 @@ spec:
             httpGet: { path: /readyz, port: health }
             periodSeconds: 20
             timeoutSeconds: 10
-          # The worker takes its threads and memory from the limits.
+          # The worker takes its threads from the limits. If you change the memory, change it in settings.yaml too.
           resources:
             requests: { cpu: "8", memory: 16Gi, ephemeral-storage: 50Gi }
             limits: { cpu: "8", memory: 16Gi }

@@ -258,6 +258,9 @@ class Locations(Protocol):
     SHARED_FOLDERS: tuple[str, ...]
     """Folders with fonts and with the files of installed programs."""
 
+    def packaged_data(self, snap: str, flatpak: str) -> tuple[Path, ...]:
+        """Return the `share` folders in which the packages of an application would have its data."""
+
     def registered_blenders(self) -> tuple[Path, ...]:
         """Return the executables of the Blenders in the system's list of installed programs. They may be gone."""
 
@@ -444,6 +447,9 @@ class Resources(Protocol):
 
     def machine_memory(self) -> int:
         """Like `physical_memory`, but including swap space."""
+
+    def available_memory(self) -> int:
+        """Return the bytes that programs can still take without slowing the machine down."""
 
     def limit_memory(self, most: int, process: int = 0) -> None:
         """Make allocations fail that would take a process (by default this one) above `most` bytes."""

@@ -7,6 +7,7 @@ import json
 import os
 import subprocess
 import sys
+import tomllib
 from collections.abc import Iterator
 from contextlib import closing
 from http.client import HTTPConnection
@@ -16,6 +17,7 @@ import psutil
 import pytest
 import yaml  # type: ignore[import-untyped]
 
+from mesh.config.machine import read_memory_limit
 from tests.security.people import address_of, does
 from tests.support.manual_pages import page
 from tools.harness import container, kubernetes
@@ -61,6 +63,14 @@ def image(tmp_path: Path) -> Iterator[container.Image]:
         yield container.build(prepared, root)
     finally:
         subprocess.run(("umount", "--lazy", root), check=True)
+
+
+def test_renderers_leave_memory_for_the_worker() -> None:
+    renderers = tomllib.loads(SETTINGS["data"]["mesh.toml"])["machine"]["memory"]
+    assert (
+        read_memory_limit(f"{WORKER['resources']['limits']['memory']}B") - read_memory_limit(renderers)
+        == 2 << 30
+    )
 
 
 @pytest.mark.needs("openssl")

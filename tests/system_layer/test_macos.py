@@ -1,5 +1,6 @@
 """The logic of the macOS modules, with scripts in place of Apple's programs. None of this has run on a Mac."""
 
+import ctypes
 import errno
 import os
 import plistlib
@@ -132,6 +133,8 @@ def test_a_profile_allows_only_real_paths_and_keeps_their_names_as_text(tmp_path
     assert f'(subpath "{tmp_path}/a\\")) (allow default"))' in rules
     assert f'(subpath "{tmp_path}/Blender.app/Contents"))' in rules
     assert "(system-graphics)" in profile([], [], gpu=True)
+    tool = tmp_path / "Synfig.app/Contents/Resources/bin/synfig"
+    assert f'(subpath "{tmp_path}/Synfig.app/Contents"))' in profile([tool], [], gpu=False)
 
 
 @pytest.mark.parametrize("programs", [False, True])
@@ -251,6 +254,17 @@ def test_free_space_does_not_wrap_around_on_a_large_share(tmp_path, monkeypatch)
     assert resources.disk_usage(tmp_path) == (14 << 40, 5 << 40, 8 << 40)
     with pytest.raises(FileNotFoundError):
         resources.disk_usage(tmp_path / "absent")
+
+
+@pytest.mark.parametrize(("level", "has_room"), [(1, True), (2, False), (4, False)])
+def test_no_memory_is_available_under_pressure(monkeypatch, level, has_room):
+    def sysctlbyname(name, value, *_):
+        assert name == b"kern.memorystatus_vm_pressure_level"
+        ctypes.cast(value, ctypes.POINTER(ctypes.c_int))[0] = level
+
+    monkeypatch.setattr(ctypes, "CDLL", lambda _: SimpleNamespace(sysctlbyname=sysctlbyname))
+
+    assert (resources.available_memory() > 0) == has_room
 
 
 def test_refusals_that_mean_something_else_on_macos_are_translated(tmp_path, monkeypatch):

@@ -54,9 +54,8 @@ class Gauges:
 
     def memory(self) -> tuple[int, int]:
         """The bytes that renderers may have, and those that are available now."""
-        return min(
-            resources.physical_memory(), self._hosts.memory or sys.maxsize
-        ), psutil.virtual_memory().available
+        total = min(resources.physical_memory(), self._hosts.memory or sys.maxsize)
+        return total, resources.available_memory()
 
 
 @dataclass(slots=True)

@@ -31,6 +31,12 @@ STEAMS: tuple[str, ...] = (
 SHARED_FOLDERS: tuple[str, ...] = ("/usr", "/opt", "~/.local/share/fonts", "~/.fonts")
 
 
+def packaged_data(snap: str, flatpak: str) -> tuple[Path, ...]:
+    installations = (Path("/var/lib/flatpak"), Path.home() / ".local/share/flatpak")
+    flatpaks = (folder / "app" / flatpak / "current/active/files/share" for folder in installations)
+    return (*flatpaks, Path("/snap", snap, "current/usr/share"), Path("/usr/local/share"), Path("/usr/share"))
+
+
 def registered_blenders() -> tuple[Path, ...]:
     return ()
 

@@ -50,6 +50,12 @@ def machine_memory() -> int:
     return min(int(psutil.virtual_memory().total + psutil.swap_memory().total), _memory_limit())
 
 
+def available_memory() -> int:
+    import psutil
+
+    return int(psutil.virtual_memory().available)
+
+
 def _memory_limit() -> int:
     return min(_allowed(), group_limit(), allotted_memory(os.environ))
 

@@ -32,6 +32,10 @@ SHARED_FOLDERS: tuple[str, ...] = (
 )
 
 
+def packaged_data(snap: str, flatpak: str) -> tuple[Path, ...]:  # noqa: ARG001 - only Linux has such packages
+    return ()
+
+
 def registered_blenders() -> tuple[Path, ...]:
     return ()
 

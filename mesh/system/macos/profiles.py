@@ -107,4 +107,6 @@ def _with_its_bundle(path: Path) -> Path:
     for folder in (path, path.parent):
         if folder.match("*.app/Contents/MacOS"):
             return folder.parent
+        if folder.match("*.app/Contents/Resources/bin"):
+            return folder.parent.parent
     return path

@@ -6,6 +6,7 @@ import os
 import shutil
 import struct
 from collections.abc import Callable
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
@@ -15,6 +16,7 @@ _LIBRARY = "/usr/lib/libSystem.B.dylib"
 _STATFS = struct.Struct("=I4x3Q")
 """The start of `struct statfs`: the block size, and the numbers of all, free and available blocks."""
 _STATFS_ROOM = 4096
+_PRESSURE, _NORMAL_PRESSURE = b"kern.memorystatus_vm_pressure_level", 1
 
 
 def disk_usage(folder: str | Path) -> shutil._ntuple_diskusage:
@@ -53,6 +55,25 @@ def physical_memory() -> int:
 def machine_memory() -> int:
     """Swap space grows on demand, so its present size says nothing."""
     return 2 * physical_memory()
+
+
+def available_memory() -> int:
+    """macOS compresses and swaps while much memory still counts as available, so the kernel's own verdict comes first."""
+    import psutil
+
+    return 0 if _pressure_level() > _NORMAL_PRESSURE else int(psutil.virtual_memory().available)
+
+
+def _pressure_level() -> int:
+    import ctypes
+
+    level = ctypes.c_int(_NORMAL_PRESSURE)
+    size = ctypes.c_size_t(ctypes.sizeof(level))
+    with suppress(OSError):
+        ctypes.CDLL(_LIBRARY).sysctlbyname(
+            _PRESSURE, ctypes.byref(level), ctypes.byref(size), None, ctypes.c_size_t(0)
+        )
+    return level.value
 
 
 def limit_memory(most: int, process: int = 0) -> None:

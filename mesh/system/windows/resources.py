@@ -44,6 +44,12 @@ def machine_memory() -> int:
     return min(max(_totals()), _allowed())
 
 
+def available_memory() -> int:
+    import psutil
+
+    return int(psutil.virtual_memory().available)
+
+
 def _totals() -> tuple[int, int]:
     """Return the physical memory, and how much memory can be committed with the page file's present size."""
     status = (ctypes.c_uint64 * 8)(64)  # MEMORYSTATUSEX, which begins with its size
