@@ -113,6 +113,8 @@ class Feature(IntEnum):
     """The node exchanges addresses, and reports slow transfers of results (docs/design/network.md). No job needs this."""
     CARDS = 1 << 48
     """The node knows `--device any`, and renders pieces of a still on a graphics card (docs/design/cards.md)."""
+    BATCH_CORRECTIONS = 1 << 49
+    """The node renders the batches and templates correctly that 0.4.0 gets wrong (docs/design/planning.md)."""
 
 
 SUPPORTED: int = sum(Feature)

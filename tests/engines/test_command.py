@@ -259,6 +259,30 @@ GOOD: dict[str, Any] = {"run": ["povray", "+I{scene}"], "output": ".png"}
 
 
 @pytest.mark.parametrize(
+    ("words", "folders", "expected"),
+    [
+        (["-D", "+L{library}"], ("a b", "c"), ("-D", "+La b", "+Lc")),
+        (["-D", "+L{library}"], (), ("-D",)),
+        (["-I", "{library}"], ("a", "c"), ("-I", "a", "-I", "c")),
+        (["-I", "{library}", "x"], (), ("x",)),
+        (["x", "{library}"], ("a", "c"), ("x", "a", "c")),
+    ],
+)
+def test_a_word_is_repeated_for_each_library(
+    words: list[str], folders: tuple[str, ...], expected: tuple[str, ...]
+) -> None:
+    (template,) = read_templates({"a": GOOD | {"run": ["a", *words]}}).values()
+    assert template.fill_in({"library": folders}, {})[1:] == expected
+
+
+def test_an_owners_argument_named_library_keeps_its_meaning() -> None:
+    table = GOOD | {"run": ["a", "-l", "{library}"], "arguments": {"library": {"default": "wood"}}}
+    (template,) = read_templates({"a": table}).values()
+    assert template.fill_in({"library": ()}, {}) == ("a", "-l", "wood")
+    assert not template.uses("library")
+
+
+@pytest.mark.parametrize(
     ("changes", "field", "words"),
     [
         ({"run": "povray +I{scene}"}, "run", "a command as a list of strings"),
@@ -268,6 +292,8 @@ GOOD: dict[str, Any] = {"run": ["povray", "+I{scene}"], "output": ".png"}
         ({"run": ["povray", "{width:>9999999}"]}, "run", "contains an unknown placeholder or format"),
         ({"run": ["povray", "{"]}, "run", "cannot be parsed"),
         ({"output": "png"}, "output", "the file extension of the output"),
+        ({"remedies": {"(": "Ask Ann."}}, "remedies", "a sentence for each regular expression"),
+        ({"remedies": {"a": 1}}, "remedies", "a sentence for each regular expression"),
         ({"shell": True}, "shell", "there is no such setting"),
         ({"arguments": {"scene": {}}}, "arguments.scene", "its name cannot be used"),
         ({"arguments": {"size": {"from": 9, "to": 1}}}, "arguments.size", "{ from = 0, to = 11 }"),

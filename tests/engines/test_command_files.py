@@ -56,6 +56,19 @@ def test_a_file_map_cannot_change_the_command(scene_with, home, name, words):
         JobPlaces(scene_with(home, name), replace(TEMPLATE, watch=False))
 
 
+@pytest.mark.skipif(not file_access.CAN_WATCH, reason="this system cannot watch programs")
+@pytest.mark.parametrize(
+    ("library", "words"), [('a" +Ob', "cannot show"), ("../../etc", "not among"), ("a\0", "not among")]
+)
+def test_a_library_cannot_change_the_command_or_leave_the_job(scene_with, library, words):
+    scene = scene_with("/film/Küche")
+    inside = replace(scene, options=Options("a", libraries=("maps",)))
+    assert JobPlaces(inside, TEMPLATE).libraries == (str(scene.folder / "maps"),)
+
+    with pytest.raises(MeshError, match=words):
+        JobPlaces(replace(scene, options=Options("a", libraries=(library,))), TEMPLATE)
+
+
 def test_a_system_without_a_watcher_does_not_try_to_watch(scene_with, monkeypatch):
     monkeypatch.setattr(file_access, "CAN_WATCH", False)
 

@@ -35,6 +35,7 @@ from mesh.model.extensible import features_of
 from mesh.model.features import Feature
 from mesh.model.look import Look
 from mesh.model.provenance import SourceRevision
+from mesh.system import locations
 
 OWN = {"run": ["sh", "{scene}"], "output": ".png"}
 
@@ -529,6 +530,148 @@ def test_povray_is_not_given_a_name_that_it_cannot_open():
     with pytest.raises(MeshError, match="not ASCII"):
         prepared("räum.pov")
     assert prepared("räum.pov", settings={"povray": OWN}).name == "räum"
+
+
+@pytest.mark.parametrize(
+    ("text", "is_searched"),
+    [
+        ('#include "sky.inc"', True),
+        ('// 5" tall\n#include "parts/outer.inc"', True),
+        ('/* 5" */ image_map { png "wood" }', True),
+        ('image_map { png concat(str(frame_number, -3, 0), ".png") }', True),
+        ("#include Chosen", True),
+        ('#include "forgotten.inc"', True),
+        ('#include "colors.inc"\n#include "../lib/sky.inc"\nimage_map { png "../lib/wood.png" }', False),
+        ('#include "parts/circle.inc"', False),
+    ],
+)
+def test_a_povray_job_needs_new_nodes_only_if_it_may_search_a_library(monkeypatch, text, is_searched):
+    Path("shot").mkdir()
+    monkeypatch.chdir("shot")
+    touch("../lib/sky.inc", "../lib/wood.png", "../lib/001.png", "parts/outer.inc", "forgotten.inc")
+    Path("parts/outer.inc").write_text('#include "sky.inc"')
+    Path("parts/circle.inc").write_text('#include "parts/circle.inc"')
+    Path("a.pov").write_text(text)
+
+    options = prepared("a.pov", Options(extra=("parts/*.inc", "../lib/"))).plan.options
+
+    assert options.libraries == (("../lib",) if is_searched else ())
+    assert bool(features_of(options) & Feature.BATCH_CORRECTIONS) == is_searched
+
+
+def test_the_order_of_libraries_is_part_of_the_result():
+    touch("a/sky.inc", "b/sky.inc")
+    Path("a.pov").write_text('#include "sky.inc"')
+    first, second = (prepared("a.pov", Options(extra=tuple(order))).plan.options for order in ("ab", "ba"))
+
+    assert Command().result_options(first) != Command().result_options(second)
+
+
+def test_a_library_that_povray_cannot_open_is_named():
+    touch("Bäume/oak.inc")
+    Path("a.pov").write_text('#include "oak.inc"')
+
+    job = prepared("a.pov", Options(extra=("Bäume",)))
+
+    assert not job.plan.options.libraries and "Bäume is not searched" in job.warnings[0]
+
+
+@pytest.mark.parametrize(("word", "libraries"), [("{folder}", ()), ("{library}", ("lib",))])
+def test_an_owners_template_gets_libraries_only_if_it_asks(word, libraries):
+    touch("a.pov", "lib/sky.inc")
+    settings = {"povray": OWN | {"run": ["povray", word]}}
+
+    assert prepared("a.pov", Options(extra=("lib",)), settings=settings).plan.options.libraries == libraries
+
+
+def box(kind, *content):
+    return struct.pack(">I4s", 8 + sum(map(len, content)), kind) + b"".join(content)
+
+
+def track(handler, codec):
+    table = box(b"minf", box(b"stbl", box(b"stsd", bytes(8), box(codec))))
+    return box(b"trak", box(b"mdia", box(b"hdlr", bytes(8), handler), table))
+
+
+@pytest.mark.parametrize("scene", ["a.mov", "a.ffconcat"])
+@pytest.mark.parametrize(
+    ("codecs", "skipped"), [((b"mp4a", b"apac"), (1,)), ((b"apac",), ()), ((b"mp4a", b"zzzz"), ())]
+)
+def test_only_a_spatial_track_beside_other_sound_is_left_out(scene, codecs, skipped):
+    tracks = (track(b"vide", b"hvc1"), *(track(b"soun", codec) for codec in codecs))
+    Path("a.mov").write_bytes(struct.pack(">I4sQ", 1, b"mdat", 16) + box(b"moov", *tracks))
+    Path("a.ffconcat").write_text("file a.mov")
+
+    job = prepared(scene, Options("ffmpeg"))
+
+    assert job.plan.options.skipped_tracks == skipped
+    assert any("spatial" in warning for warning in job.warnings) == bool(skipped)
+
+
+@pytest.mark.parametrize("name", ["Why?.mlt", "100% final/a.mlt", "plain.mlt"])
+def test_only_an_edit_with_an_awkward_path_needs_new_nodes(name):
+    touch(name)
+    Path(name).write_text('<mlt><producer mlt_service="color"/></mlt>')
+    edit({"resource": name})
+
+    for job in (prepared(), prepared(name)):
+        assert bool(features_of(job.plan.options) & Feature.BATCH_CORRECTIONS) == (name != "plain.mlt")
+
+
+@pytest.mark.parametrize("start", ["/app", "/tmp/.mount_kdenliAb12Cd/usr"])
+def test_a_stock_wipe_is_found_in_the_editors_installation(tmp_path, monkeypatch, start):
+    monkeypatch.setenv("HOME", str(tmp_path / "ann"))
+    name = "share/kdenlive/lumas/HD/unusual.pgm"
+    wipe = tmp_path / "ann/.local/share/flatpak/app/org.kde.kdenlive/current/active/files" / name
+    edit({"mlt_service": "color"}, {"luma": f"{start}/{name}"})
+    with pytest.raises(MeshError, match=f"cannot be found: {start}"):
+        prepared()
+
+    touch(wipe)
+
+    assert prepared(allow_outside=True).files[1].local == wipe
+
+
+def test_a_wipe_that_melt_generates_is_not_missing():
+    edit({"mlt_service": "color"}, {"luma": "/app/share/mlt-7/lumas/16_9/luma07.pgm"})
+
+    assert copied(prepared())["luma"] == "%luma07.pgm"
+
+
+def test_melt_needs_no_window_on_a_mac(monkeypatch):
+    monkeypatch.setattr(locations, "SYSTEM", "macos")
+
+    assert known_templates({})["mlt"].env == {"QT_QPA_PLATFORM": "offscreen"}
+
+
+@pytest.mark.parametrize(
+    ("system", "name", "words"),
+    [("windows", "povray", "pvengine64.exe"), ("macos", "synfig", "brew install")],
+)
+def test_a_program_that_is_known_not_to_work_is_explained(monkeypatch, system, name, words):
+    monkeypatch.setattr(locations, "SYSTEM", system)
+
+    with pytest.raises(MeshError, match=words):
+        Command().add_template(name, "./absent", {})
+
+
+@pytest.mark.parametrize(
+    ("name", "line", "words"),
+    [
+        ("mlt", '[producer_xml] failed to load transition "frei0r.cairoblend"', "frei0r-plugins"),
+        ("mlt", '[producer_xml] failed to load filter "ladspa.1433"', "LADSPA"),
+        ("mlt", '[producer_xml] failed to load transition "qtblend"', "Qt module"),
+        ("mlt", "[consumer avformat] video codec libx264 unrecognised - ignoring", "full build"),
+        ("povray", "Parse Error: Cannot open include file colors.inc.", "povray-includes"),
+        ("povray", "Parse Error: Cannot open include file sky.inc.", "--with"),
+        ("ffmpeg", "Unknown encoder 'libx264'", "full build"),
+    ],
+)
+def test_a_failure_names_what_to_install(name, line, words):
+    template = known_templates({})[name]
+
+    assert words in template.with_remedy(line)
+    assert template.with_remedy("It crashed.") == "It crashed."
 
 
 def test_files_above_the_scene_follow_the_rules_for_the_project(film):

@@ -139,6 +139,41 @@ def test_povray_renders_the_parts_of_an_animation_on_two_nodes(farm, film, tmp_p
     assert "'Nope' found instead" in message and "sandbox" not in message, message
 
 
+def test_povray_searches_library_folders_in_their_order_and_updates_follow_them(farm, film, tmp_path):
+    texts = {
+        "shots/lit.pov": '#version 3.7; global_settings { assumed_gamma 1 }\n#include "sky.inc"',
+        "my models/sky.inc": '#include "deep/hue.inc"\nbackground { Hue }',
+        "my models/deep/hue.inc": '#include "value.inc"',
+        "first/value.inc": "#declare Hue = rgb <0, 0, 1>;",
+        "second/value.inc": "#declare Hue = rgb <0, 1, 0>;",
+    }
+    for name, text in texts.items():
+        (film / name).parent.mkdir(exist_ok=True)
+        (film / name).write_text(text)
+    farm("ada", "engines", "add", "povray")
+
+    def colour(*folders):
+        libraries = [f"--with=../{folder}" for folder in ("my models", *folders)]
+        farm(
+            "ada",
+            "submit",
+            film / "shots/lit.pov",
+            *libraries,
+            "--resolution=8x8",
+            "--update",
+            "-o",
+            tmp_path,
+        )
+        return tuple(pixels(tmp_path)[0][1][:3])
+
+    assert colour("first", "second") == (0, 0, 255)
+    assert colour("second", "first") == (0, 255, 0)
+    (film / "second/value.inc").write_text("#declare Hue = rgb <1, 0, 0>;")
+    assert colour("second", "first") == (255, 0, 0)
+    (film / "my models/value.inc").write_text("#declare Hue = rgb <1, 1, 0>;")
+    assert colour("second", "first") == (255, 255, 0)
+
+
 def test_synfig_renders_a_canvas_with_its_own_frames_size_and_images(farm, film, tmp_path):
     scene = film / "shots/grow.sifz"
     (film / "art/s.lst").write_text("FPS 24\ns01.png\ns02.png\ns03.png\n")
@@ -238,3 +273,59 @@ def test_ffmpeg_joins_a_list_of_clips_and_converts_a_movie(farm, film, tmp_path)
         )
         == 2
     )
+
+
+def test_melt_is_not_added_without_frei0r(tmp_path):
+    (tmp_path / "mesh.toml").write_text('[engines.command.mlt]\nenv = { FREI0R_PATH = "/nowhere" }\n')
+
+    refused = mesh_command(tmp_path, "engines", "add", "mlt")
+
+    assert refused.returncode and "frei0r-plugins" in refused.stderr, refused.stderr
+    assert not (tmp_path / "engines/templates/mlt").exists()
+
+
+def test_melt_renders_projects_with_url_characters_and_a_flatpaks_wipe(farm, film, tmp_path):
+    text = """<mlt><profile width="96" height="54" progressive="1"/><producer id="a" out="4" mlt_service="xml" resource="{inner}"/>
+    <producer id="b" out="4" mlt_service="qimage" resource="logo.png"/><tractor><track producer="a"/><track producer="b"/>
+    <transition out="4" a_track="0" b_track="1" mlt_service="luma" resource="/app/share/mlt-7/lumas/16_9/luma07.pgm"/></tractor></mlt>"""
+    for folder, outer, inner in (
+        (film / "100% final", "Why?.mlt", "Who?.mlt"),
+        (film / "plain", "a.mlt", "b.mlt"),
+    ):
+        folder.mkdir()
+        alone(film, "cp", "clips/a.mp4", "art/logo.png", folder)
+        (folder / outer).write_text(text.format(inner=inner))
+        (folder / inner).write_text('<mlt><producer out="9" mlt_service="avformat" resource="a.mp4"/></mlt>')
+    farm("ada", "engines", "add", "mlt")
+
+    farm("ada", "submit", film / "100% final/Why?.mlt", "--on", "ada", "-o", tmp_path / "farm")
+
+    settings = "real_time=-1 threads=1 vcodec=libx264 crf=18 pix_fmt=yuv420p acodec=aac ab=256k"
+    alone(tmp_path, "melt", f"xml:{film}/plain/a.mlt", "-consumer", "avformat:alone.mp4", *settings.split())
+    assert list(map(decoded, (tmp_path / "farm").glob("*.mp4"))) == [decoded(tmp_path / "alone.mp4")]
+
+
+def test_ffmpeg_converts_a_clip_without_its_spatial_track(farm, film, tmp_path):
+    alone(
+        film,
+        "ffmpeg",
+        "-i",
+        "clips/a.mp4",
+        "-map",
+        "0",
+        "-map",
+        "0:a",
+        "-c",
+        "copy",
+        "-c:a:1",
+        "alac",
+        "phone.mov",
+    )
+    (film / "phone.mov").write_bytes((film / "phone.mov").read_bytes().replace(b"alac", b"apac"))
+    farm("ada", "engines", "add", "ffmpeg")
+
+    farm("ada", "submit", film / "phone.mov", "--template", "ffmpeg", "--on", "ada", "-o", tmp_path)
+
+    settings = "-map 0:v -map 0:a:0 -threads 1 -crf 18 -b:a 256k alone.mp4"
+    alone(tmp_path, "ffmpeg", "-i", film / "phone.mov", *settings.split())
+    assert decoded(tmp_path / "phone.mp4") == decoded(tmp_path / "alone.mp4")

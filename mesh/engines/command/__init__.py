@@ -121,6 +121,11 @@ class Command(Engine[Options]):
             return f"the nodes have their own template {options.template}, which is used in place of the shipped one"
         return ""
 
+    def result_options(self, options: Options) -> Mapping[str, object]:
+        """The order of several libraries decides between files of the same name."""
+        order = {"with": options.libraries} if len(options.libraries) > 1 else {}
+        return {**super().result_options(options), **order}
+
     def traits(self, options: Options) -> Traits:  # noqa: ARG002 - nothing is known of any
         return Traits()
 

@@ -31,7 +31,7 @@ from mesh.model.ids import Digest
 from mesh.model.manifest import Manifest
 from mesh.model.traits import Picture, Traits
 from mesh.model.units import Unit
-from mesh.system import files
+from mesh.system import files, locations
 from mesh.system.staging import staging_folder
 from mesh.wire.effects import Attempt
 
@@ -62,7 +62,7 @@ def add_template(name: str, program: str | None, settings: Mapping[str, Mapping[
     if found is None:
         wanted = program or shipped()[name]["run"][0]
         reason = f"The program {wanted} was not found. Install it, or specify its path with --program."
-        raise TemplateNotAdded(name=name, reason=reason)
+        raise TemplateNotAdded(name=name, reason=_with_hint(name, reason))
     found = os.path.abspath(found)
     template = known_templates(table, {name: found})[name]
     templates = enabled_templates(table) | {name: template}
@@ -75,7 +75,7 @@ def add_template(name: str, program: str | None, settings: Mapping[str, Mapping[
         with staging_folder(record.parent) as folder:
             environment = node_environment(paths, settings)
             if reason := trio.run(_render_test_frame, name, build, template.output, folder, environment):
-                raise TemplateNotAdded(name=name, reason=f"Its test frame failed: {reason}")
+                raise TemplateNotAdded(name=name, reason=_with_hint(name, f"Its test frame failed: {reason}"))
             (folder / name).write_bytes(os.fsencode(found))
             files.replace(folder / name, record)
     except OSError as error:
@@ -91,6 +91,10 @@ def remove_template(name: str, settings: Mapping[str, Mapping[str, object]]) -> 
         files.remove(record_of(name))
     except OSError as error:
         raise TemplateNotRemoved(name=name, reason=f"{record_of(name)}: {error.strerror}.") from error
+
+
+def _with_hint(name: str, reason: str) -> str:
+    return f"{reason} {shipped()[name].get('hints', {}).get(locations.SYSTEM, '')}".rstrip()
 
 
 def _owners_table(name: str, table: Mapping[str, object]) -> str:

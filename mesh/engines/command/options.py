@@ -6,11 +6,13 @@ import os
 import re
 from collections.abc import Sequence
 from pathlib import PurePath
+from typing import Annotated
 
 from mesh.engines.command.templates import BadArgument
 from mesh.engines.options import option
 from mesh.errors import ExitCode, MeshError
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.bounds import Range
 from mesh.model.extensible import added
 from mesh.model.features import Feature
 
@@ -65,6 +67,12 @@ class Options:
     """Whether the scene finds its files only through the file map. It keeps older nodes from taking the job."""
     whole: bool = added(False, Feature.SHIPPED_TEMPLATES)
     """Whether the job is a single movie."""
+    libraries: tuple[str, ...] = added((), Feature.BATCH_CORRECTIONS)
+    """The values of {library}, relative to the scene's folder."""
+    skipped_tracks: tuple[Annotated[int, Range(0, 1000)], ...] = added((), Feature.BATCH_CORRECTIONS)
+    """The values of {skipped_track}, as positions among the sound tracks."""
+    needs_plain_paths: bool = added(False, Feature.BATCH_CORRECTIONS)
+    """Whether melt can open one of the job's projects only at its `plain_path`."""
 
 
 def is_shipped(build: str) -> bool:

@@ -6,13 +6,16 @@ import glob
 import json
 import os
 import posixpath
+from collections.abc import Collection
 from dataclasses import replace
 from pathlib import Path, PurePath
 
 from mesh.config.node_files import node_file_test
 from mesh.engines.command.options import BadArguments, Options, animation_of, chosen, template_name
 from mesh.engines.command.scenes import has_frames, scan_scene
-from mesh.engines.command.scenes.scan import SceneScan
+from mesh.engines.command.scenes.povray import may_search
+from mesh.engines.command.scenes.scan import SceneScan, plain_path
+from mesh.engines.command.scenes.tracks import spatial_tracks
 from mesh.engines.command.shipped import is_replaced, known_templates, shipped
 from mesh.engines.command.templates import GIVEN, BadArgument, Template
 from mesh.engines.contract import Needed, Plan, Playback, Wish
@@ -102,7 +105,9 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
     if template.scan and (cut_off := list(filter(scan.is_cut_off, (str(scene), *scan.files)))):
         problems.append(ClipsCutOff(scene=scene.name, names=listed(cut_off)))
     sent = dict.fromkeys((str(scene), *by_hand, *scan.files, *(() if wish.allow_missing else missing)))
-    home = posixpath.commonpath({posixpath.dirname(paths.portable(file)) for file in sent})
+    libraries = [] if problems else _libraries(scene, wish.options.extra, options, template, sent)
+    tops = (*map(os.path.dirname, sent), *libraries)
+    home = posixpath.commonpath(set(map(paths.portable, tops)))
     tree, project = TreeNames(home, (COPIES_FILE,)), project_of(scene, _ABOVE)
     files = tuple(
         Needed(
@@ -113,8 +118,21 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
         )
         for file in sent
     )
-    if options.shipped and shipped()[name].get("ascii_paths") and not files[0].name.isascii():
-        problems.append(NameNotAscii(template=name, path=files[0].name))
+    if options.shipped and shipped()[name].get("ascii_paths"):
+        if not files[0].name.isascii():
+            problems.append(NameNotAscii(template=name, path=files[0].name))
+        for folder in [one for one in libraries if not paths.portable(one).removeprefix(home).isascii()]:
+            libraries.remove(folder)
+            notes.append(f"{folder} is not searched as a library folder, because its name is not ASCII")
+    if template.uses("skipped_track") and (tracks := _skipped_tracks(scene, scan)):
+        options = replace(options, skipped_tracks=tracks)
+        notes.append("the spatial sound track is left out, because ffmpeg cannot decode it")
+    options = replace(
+        options,
+        needs_view=bool(tree.stored or scan.copies or "/" in files[0].name),
+        libraries=tuple(Path(os.path.relpath(folder, scene.parent)).as_posix() for folder in libraries),
+        needs_plain_paths=any(plain_path(document) != document for document in scan.copies),
+    )
     generated = {COPIES_FILE: json.dumps(scan.copies).encode()} if scan.copies else {}
     if scan.rate:
         generated[PLAYBACK_FILE] = encode_playback(Playback(scan.rate))
@@ -128,7 +146,7 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
         files,
         frames,
         Picture(*(wish.size or scan.size or _SIZE), files=(f"*{template.output}",)),
-        replace(options, needs_view=bool(tree.stored or scan.copies or "/" in files[0].name)),
+        options,
         project=project,
         notes=tuple(notes),
         problems=tuple(problems),
@@ -139,7 +157,8 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
             paths.portable(str(project)),
             stored=tree.stored,
             absent=list(map(paths.portable, missing)),
-            inventory=inventory | take_inventory(one for one in folders if is_inside(project, one)),
+            inventory=inventory
+            | take_inventory([*(one for one in folders if is_inside(project, one)), *libraries]),
         ),
         generated=generated,
         originals=(scene, *map(Path, scan.files)) if template.scan or template.whole else (),
@@ -199,6 +218,26 @@ def _check(
         reason = f"the template {options.template} has neither {{first}} nor {{last}}"
         problems.append(NotForTemplate(option="--animation", reason=reason))
     return problems
+
+
+def _libraries(
+    scene: Path, extra: tuple[str, ...], options: Options, template: Template, sent: Collection[str]
+) -> list[str]:
+    """Return the folders among the values of --with, in their order, if the program may search them."""
+    if not template.uses("library"):
+        return []
+    named = dict.fromkeys(os.path.normpath(scene.parent / pattern) for pattern in extra)
+    folders = [folder for folder in named if os.path.isdir(folder)]
+    if options.shipped:  # POV-Ray, which searches the scene's folder anyway
+        folders = [folder for folder in folders if folder != str(scene.parent)]
+        return folders if folders and may_search(scene, folders, sent) else []
+    return folders
+
+
+def _skipped_tracks(scene: Path, scan: SceneScan) -> tuple[int, ...]:
+    """A list of clips has the tracks of its first clip."""
+    clip = next((file for file in (str(scene), *scan.files) if not file.lower().endswith(".ffconcat")), "")
+    return spatial_tracks(clip) if scan.is_boxed(clip) else ()
 
 
 def _place(scene: Path, pattern: str) -> str:

@@ -14,7 +14,7 @@ import re
 from pathlib import Path
 
 from mesh.engines.command.options import Options
-from mesh.engines.command.scenes.scan import DISK
+from mesh.engines.command.scenes.scan import DISK, plain_path
 from mesh.engines.command.templates import Template
 from mesh.engines.contract import Scene
 from mesh.engines.file_map import COPIES_FILE, BadFileMap, FilesNotUploaded, normalized
@@ -42,6 +42,7 @@ class JobPlaces:
         self.folder = str(scene.folder)
         self._trees = (self.folder, without_links(self.folder))
         self._view: SceneView | None = None
+        self.libraries: tuple[str, ...] = ()
         if self.map is None:
             return
         has_copies = (scene.folder / COPIES_FILE).exists()
@@ -57,11 +58,18 @@ class JobPlaces:
             needs_view = has_copies or not self.is_watched or self.map.scene in self.map.stored
             if needs_view or (shown.isascii() and '"' not in shown):
                 self.scene = shown
-        if '"' in self.scene and any('"' in word for word in template.run):
-            raise PathRefused(
-                path=printable(self.map.scene), reason="its command cannot take a quotation mark"
-            )
         self.folder = os.path.dirname(self.scene)
+        is_shown = self.scene == self.place(self.map.scene)
+        folder = posixpath.dirname(self.map.scene)
+        libraries = [normalized(f"{folder}/{library}") for library in scene.options.libraries]
+        self.libraries = tuple(map(self.place if is_shown else self._place_in_tree, libraries))
+        if not all(self.libraries) or "\0" in "".join(self.libraries):
+            raise BadFileMap(reason="a library folder is not among its files")
+        for original, place in zip((self.map.scene, *libraries), (self.scene, *self.libraries), strict=True):
+            if '"' in place and any('"' in word for word in template.run):
+                raise PathRefused(path=printable(original), reason="its command cannot take a quotation mark")
+        if has_copies and os.path.isfile(plain := self.place(plain_path(self.map.scene))):
+            self.scene = plain
 
     def original(self, path: str) -> str | None:
         """Return the submitter's path for a path that starts in the view or the tree, and None for any other."""
@@ -80,8 +88,9 @@ class JobPlaces:
 
     def place(self, original: str) -> str:
         """Return where a file of the submitter is if it was uploaded. It is empty if it cannot be here."""
-        if self._view:
-            return self._view.place(original)
+        return self._view.place(original) if self._view else self._place_in_tree(original)
+
+    def _place_in_tree(self, original: str) -> str:
         home = self.map.home.rstrip("/") if self.map else None
         is_below = home is not None and f"{original}/".startswith(f"{home}/")
         return self._trees[0] + original.removeprefix(home or "") if is_below else ""
@@ -96,10 +105,11 @@ def _write_copies(file: Path, view: SceneView) -> None:
         for path, text in json.loads(file.read_bytes()).items():
             if path != normalized(path) or not os.path.isfile(view.place(path)):
                 raise ValueError(f"{printable(path)} is not one of its files")
-            place = view.writable(posixpath.dirname(path)) / posixpath.basename(path)
             data = text.replace(DISK, root).encode(errors="surrogateescape")
-            files.remove(place)
-            place.write_bytes(gzip.compress(data, 1) if path.lower().endswith(".sifz") else data)
+            for shown in {path, plain_path(path)}:
+                place = view.writable(posixpath.dirname(shown)) / posixpath.basename(shown)
+                files.remove(place)
+                place.write_bytes(gzip.compress(data, 1) if path.lower().endswith(".sifz") else data)
     except (ValueError, AttributeError, TypeError, RecursionError) as error:
         raise BadFileMap(reason=error) from error
 

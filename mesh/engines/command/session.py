@@ -12,7 +12,7 @@ from mesh.engines.command.advice import advice, refusal_warning, relative_warnin
 from mesh.engines.command.options import BadArguments, Options, animation_of, chosen, is_shipped
 from mesh.engines.command.process import ProgramRun, frame_number
 from mesh.engines.command.scene_files import STEM, JobPlaces
-from mesh.engines.command.templates import BadArgument, Template, program_name, template_of
+from mesh.engines.command.templates import BadArgument, Template, Value, program_name, template_of
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
 from mesh.engines.file_map import ABSENT_NOTICE
 from mesh.engines.payloads.complete import is_broken_image
@@ -98,6 +98,7 @@ class CommandSession(Session):
             if not isinstance(error, FailedHere):
                 raise
             reason, *lines = map(self._files.with_original_paths, (str(error), *run.log))
+            reason = self._template.with_remedy(reason)
             if is_confined():
                 # A shipped template has rendered its test frame in this sandbox.
                 is_suspect = not is_shipped(self._scene.build.name) or bool(run.observer.refused_data())
@@ -134,7 +135,7 @@ class CommandSession(Session):
 
     def _command(self, frames: range, folder: Path) -> tuple[str, ...]:
         scene = self._scene
-        given: dict[str, str | int] = {
+        given: dict[str, Value] = {
             "scene": self._files.scene,
             "folder": self._files.folder,
             "output": str(folder / f"{STEM}{self._template.output}"),
@@ -146,6 +147,8 @@ class CommandSession(Session):
             "width": scene.picture.width,
             "height": scene.picture.height,
             "threads": scene.threads,
+            "library": self._files.libraries,
+            "skipped_track": tuple(f"-0:a:{track}" for track in scene.options.skipped_tracks),
         }
         try:
             return self._template.fill_in(given, chosen(scene.options))

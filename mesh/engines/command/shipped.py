@@ -16,7 +16,7 @@ from mesh.engines.command.options import SHIPPED_VERSION
 from mesh.engines.command.templates import Template, read_templates
 from mesh.system import locations
 
-_OWN_KEYS = ("programs", "settings", "linux", "ascii_paths", "test")
+_OWN_KEYS = ("programs", "settings", "linux", "macos", "hints", "ascii_paths", "test")
 
 
 @cache

@@ -18,6 +18,7 @@ import string
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, field
+from itertools import product
 from pathlib import PurePath
 from typing import Any
 
@@ -55,12 +56,14 @@ _KEYS = (
     "relative_paths",
     "fails_on",
     "options_for",
+    "remedies",
 )
 
 _RESERVED = ("scene", "folder", "output", "frame", "width", "height", "threads")
 _FRAMES = ("frame", "start", "end", "first", "last")
-GIVEN = (*_RESERVED, *_FRAMES[1:])
+GIVEN = (*_RESERVED, *_FRAMES[1:], "library", "skipped_track")
 """The built-in placeholders. An owner's argument takes precedence over one that is not reserved."""
+Value = str | int | tuple[str, ...]
 
 
 class BadArgument(ValueError):
@@ -126,16 +129,23 @@ class Template:
     """Words that follow the program if the scene has this file extension."""
     relative_paths: bool = False
     """Uploaded files also appear in the working folder, where many programs look for settings and code."""
+    remedies: Mapping[str, str] = field(default_factory=dict)
+    """Advice for failures, by a regular expression that their message contains."""
 
     def uses(self, placeholder: str) -> bool:
         """Return whether the command has this built-in placeholder."""
         names = (name for word in self.run[1:] for _, name, _, _ in string.Formatter().parse(word))
         return placeholder not in self.arguments and placeholder in names
 
-    def fill_in(self, given: Mapping[str, str | int], chosen: Mapping[str, str]) -> tuple[str, ...]:
+    def with_remedy(self, reason: str) -> str:
+        """Return the message of a failure, followed by the first advice that fits."""
+        fitting = (text for sign, text in self.remedies.items() if re.search(sign, reason))
+        return f"{reason} {next(fitting, '')}".rstrip()
+
+    def fill_in(self, given: Mapping[str, Value], chosen: Mapping[str, str]) -> tuple[str, ...]:
         """The command. `given` are values for `GIVEN`, `chosen` the job's own. Raises KeyError for an argument that is not
         there, BadArgument for what it may not be."""
-        values: dict[str, str | int] = dict(given)
+        values = dict(given)
         for name, argument in self.arguments.items():
             value = chosen.get(name, argument.default)
             if value is None:
@@ -151,7 +161,22 @@ class Template:
                 f"it has no argument named {', '.join(sorted(unknown))} (its arguments: {there})"
             )
         options = self.options_for.get(PurePath(str(given.get("scene"))).suffix.lower(), ())
-        return (self.run[0], *options, *(word.format_map(values) for word in self.run[1:]))
+        return (self.run[0], *options, *_filled(self.run[1:], values))
+
+
+def _filled(words: Sequence[str], values: Mapping[str, Value]) -> list[str]:
+    """A word with a list is repeated for each item. If it is only the placeholder, so is an option before it."""
+    lists = {name: value for name, value in values.items() if isinstance(value, tuple)}
+    filled: list[str] = []
+    for before, word in zip(("", *words), words, strict=False):
+        names = list(
+            {name: None for _, name, _, _ in string.Formatter().parse(word) if name and name in lists}
+        )
+        is_value = bool(names) and word == f"{{{names[0]}}}" and before.startswith("-") and "{" not in before
+        option = [filled.pop()] if is_value else []
+        for items in product(*(lists[name] for name in names)):
+            filled += (*option, word.format_map({**values, **dict(zip(names, items, strict=True))}))
+    return filled
 
 
 def read_templates(settings: Mapping[str, object]) -> dict[str, Template]:
@@ -257,6 +282,7 @@ def _read_template(name: str, table: object, *, sandboxed: bool) -> Template:
         fails_on=reader.value("fails_on", _expression, ""),
         options_for=reader.value("options_for", _words_by_extension, {}),
         relative_paths=reader.value("relative_paths", flag, default=False),
+        remedies=reader.value("remedies", _texts_by_expression, {}),
     )
     if template.batch > 1 and not template.uses("end"):
         raise reader.wrong("batch", "`run` has no {end}", "a command that renders from {start} to {end}")
@@ -268,6 +294,13 @@ def _expression(value: object) -> str:
         if isinstance(value, str):
             return re.compile(value).pattern
     raise ValueError("a regular expression, such as 'ERROR|cannot load'")
+
+
+def _texts_by_expression(value: object) -> dict[str, str]:
+    with suppress(ValueError):
+        if isinstance(value, dict) and all(isinstance(text, str) for text in value.values()):
+            return {_expression(sign): text for sign, text in value.items()}
+    raise ValueError("""a sentence for each regular expression, such as { 'no licen[cs]e' = "Ask Ann." }""")
 
 
 def _words_by_extension(value: object) -> dict[str, list[str]]:

@@ -1,10 +1,13 @@
 """Reads the scenes of templates with `scan = true`, to find the files that they name.
 
-scan       what a scan finds, and how paths are resolved
-mlt        Kdenlive and Shotcut projects
-kdenlive   the length of a Kdenlive timeline
-synfig     Synfig canvases
-ffconcat   ffmpeg's lists of clips
+scan           what a scan finds, and how paths are resolved
+mlt            Kdenlive and Shotcut projects
+kdenlive       the length of a Kdenlive timeline
+editor_files   the wipes that come with an editor
+synfig         Synfig canvases
+ffconcat       ffmpeg's lists of clips
+tracks         sound tracks that ffmpeg cannot decode
+povray         whether a scene needs its library folders
 """
 
 from __future__ import annotations

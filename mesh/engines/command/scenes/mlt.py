@@ -10,9 +10,11 @@ import re
 from collections.abc import Iterator
 from xml.etree.ElementTree import Element, SubElement, tostring
 
+from mesh.engines.command.scenes.editor_files import built_in_wipe, installed_places
 from mesh.engines.command.scenes.kdenlive import end_with_last_clip
 from mesh.engines.command.scenes.scan import (
     DISK,
+    MLT_DOCUMENTS,
     SceneScan,
     UnreadableEdit,
     parse_xml,
@@ -40,7 +42,6 @@ _RESOURCE = re.compile(
 """A path can have a speed or a service before it, and a speed or options after it."""
 _NUMBERS = re.compile(r"[-+\d.,:;=~|/x%e\s]*")
 _DECIMAL_COMMA = re.compile(r"(?<=\d),(?=\d)")
-_DOCUMENTS = (".mlt", ".kdenlive", ".xml")
 _WORKING_SUBTITLES = re.compile(r"(?:.*[/\\])?\d{12,}(\{[^}/\\]+\})?(-\d{1,3}(?=[-.]))?[^/\\]*(\.srt|\.ass)")
 """Kdenlive's temporary copy: the document's id, a sequence, a track and a session. The saved file is named after the project."""
 
@@ -141,6 +142,11 @@ def _relocate(service: Element, scan: SceneScan, file: str, root: str, originals
                 continue
         elif _NO_FILE.fullmatch(path) and not scan.exists(path, file, root):
             continue
+        if (places := installed_places(path)) and not scan.exists(path, file, root):
+            path = next((place for place in places if scan.exists(place, file)), path)
+        if not is_clip and (wipe := built_in_wipe(path)) and not scan.exists(path, file, root):
+            _set(service, key, wipe)
+            continue
         is_subtitle_track = kind == "avfilter.subtitles" and "internal_added" in values
         if is_subtitle_track and (working := _WORKING_SUBTITLES.fullmatch(path)):
             path = file + "".join(working.groups(""))
@@ -150,7 +156,7 @@ def _relocate(service: Element, scan: SceneScan, file: str, root: str, originals
         if original and is_clip:
             path = original
             _forget_proxy(service, values, original)
-        is_document = path.lower().endswith(_DOCUMENTS) and (is_clip or key.endswith("resource"))
+        is_document = path.lower().endswith(MLT_DOCUMENTS) and (is_clip or key.endswith("resource"))
         if place := scan.add(path, file, root, read_project if is_document else None):
             before = _DECIMAL_COMMA.sub(".", parts["before"])
             _set(service, key, before + place + _DECIMAL_COMMA.sub(".", parts["after"] or ""))
@@ -172,7 +178,7 @@ def _forget_proxy(clip: Element, values: dict[str, str], original: str) -> None:
     measured = re.compile(r"meta\..*|aspect_ratio")
     clip[:] = [one for one in clip if not measured.fullmatch(one.get("name", ""))]
     if values.get("mlt_service") != "timewarp":
-        is_document = original.lower().endswith(_DOCUMENTS)
+        is_document = original.lower().endswith(MLT_DOCUMENTS)
         if kind := "xml" if is_document else values.get("kdenlive:original.mlt_service"):
             _set(clip, "mlt_service", kind.removesuffix("-novalidate"))
 

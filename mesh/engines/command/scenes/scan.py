@@ -6,12 +6,14 @@ import codecs
 import glob
 import gzip
 import os
+import posixpath
 import re
 import struct
 import zlib
 from collections.abc import Callable
 from contextlib import suppress
 from fractions import Fraction
+from hashlib import blake2b
 from pathlib import Path
 from typing import Any
 from xml.etree import ElementTree
@@ -26,6 +28,7 @@ from mesh.system import paths
 DISK = "/@mesh-disk@"
 """In a copy, this stands for the root of the submitter's file system. A node replaces it by the root of its view."""
 MAX_DOCUMENT_BYTES = 64 << 20
+MLT_DOCUMENTS = (".mlt", ".kdenlive", ".xml")
 _FULL_PATH = re.compile(r"[/\\]|[A-Za-z]:[/\\]")
 _URL = re.compile(r"[A-Za-z][A-Za-z0-9+.-]+://")
 _NUMBER = re.compile(r"%\d*[diu]")
@@ -36,6 +39,14 @@ _MAX_BLANK_BYTES = 4096
 
 class UnreadableEdit(MeshError):
     """{file} cannot be rendered: {reason}. Open it in its editor, correct it and save it again."""
+
+
+def plain_path(path: str) -> str:
+    """Return the portable path at which a node shows a document's copy. melt reads a project's path as a URL, and nothing escapes `?`."""
+    if not (path.lower().endswith(MLT_DOCUMENTS) and re.search("[%?]", path)):
+        return path
+    digest = blake2b(path.encode(errors="backslashreplace"), digest_size=6).hexdigest()
+    return f"/.mesh-documents/{digest}/{re.sub('[%?]', '_', posixpath.basename(path))}"
 
 
 class SceneScan:
@@ -65,9 +76,13 @@ class SceneScan:
         )
         return [text]
 
+    def is_boxed(self, file: str) -> bool:
+        """Return whether this is an MP4 or QuickTime file that the scene may read."""
+        return file.lower().endswith(_BOXED) and self._may_read(file) and os.path.isfile(file)
+
     def is_cut_off(self, file: str) -> bool:
         """Return whether an MP4 or QuickTime file is shorter than its boxes state. melt would render a freeze frame."""
-        if not (file.lower().endswith(_BOXED) and self._may_read(file) and os.path.isfile(file)):
+        if not self.is_boxed(file):
             return False
         with suppress(OSError, struct.error), open(file, "rb") as opened:
             size, end = os.path.getsize(file), 0
@@ -113,6 +128,7 @@ class SceneScan:
                     self._passed_over |= {} if is_same else {place: None}
                 if reader and files == [place] and self._may_read(place):
                     self.follow(place, reader)
+                    return DISK + plain_path(paths.portable(place))
                 return DISK + paths.portable(place)
             self.patterns[glob.escape(place)] = None
         self.missing[places[-1]] = written
