@@ -107,10 +107,10 @@ class FileWatch(Protocol):
     """Why the program is not being watched, as a continuation of `because `. Empty if it is."""
 
     def starting(self) -> AbstractContextManager[tuple[tuple[str, ...], tuple[int, ...]]]:
-        """Start the program within this block, with the command prefix and inheriting the descriptors that it yields.
+        """Start the program within this block, with the command prefix and inheriting the descriptors that it yields."""
 
-        The prefix renames each variable MESH_PROGRAM_NAME to NAME, so that one such as LD_PRELOAD affects only the program.
-        """
+    def starting_directly(self) -> AbstractContextManager[Callable[[], None] | None]:
+        """Start the program within this block, with the `before_exec` that it yields. This saves the prefix's Python process."""
 
 
 class FileAccess(Protocol):
@@ -390,10 +390,12 @@ class Processes(Protocol):
         cwd: Path | None = None,
         detached: bool = False,
         inherit: Sequence[int] = (),
+        before_exec: Callable[[], None] | None = None,
     ) -> subprocess.Popen[bytes]:
         """Start a child process that inherits the descriptors in `inherit`.
 
-        A `detached` child leads its own process group, and Ctrl-C in the terminal does not reach it.
+        A `detached` child leads its own process group, and Ctrl-C in the terminal does not reach it. `before_exec` comes from a
+        `FileWatch`, and is called in the child.
         """
 
     def start_renderer(

@@ -12,3 +12,6 @@ class Unwatched:
 
     def starting(self) -> AbstractContextManager[tuple[tuple[str, ...], tuple[int, ...]]]:
         return nullcontext(((), ()))
+
+    def starting_directly(self) -> AbstractContextManager[None]:
+        return nullcontext()

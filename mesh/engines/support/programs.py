@@ -12,7 +12,7 @@ import subprocess
 import sys
 import threading
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -26,8 +26,6 @@ from mesh.system import commands, processes
 if TYPE_CHECKING:
     from mesh.system.interface import FileWatch
 
-_AFTER_PREFIX = "MESH_PROGRAM_"
-"""See `FileWatch.starting`."""
 _LOOK_SECONDS = 0.1
 """Between two looks whether the unit is still wanted."""
 _LAST_WORDS_SECONDS = 5.0
@@ -67,18 +65,15 @@ def run(
     """
     name = Path(command[0]).name
     try:
-        # Behind the watch's prefix, a program that does not exist would be mistaken for one that crashed.
-        starting = watch.starting() if watch and os.path.exists(command[0]) else nullcontext(((), ()))
-        with starting as (prefix, inherited):
-            own = {(_AFTER_PREFIX if prefix else "") + key: value for key, value in (variables or {}).items()}
+        with watch.starting_directly() if watch else nullcontext() as before_exec:
             process = processes.start(
-                (*prefix, *commands.runnable(command)),
+                commands.runnable(command),
                 cwd=folder,
-                env={**os.environ, **own} if own else None,
+                env={**os.environ, **variables} if variables else None,
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.PIPE,
                 stderr=subprocess.STDOUT,
-                inherit=inherited,
+                before_exec=before_exec,
             )
     except OSError as error:
         raise ProgramMissing(program=name, reason=error.strerror or error) from error
@@ -94,10 +89,12 @@ def run(
         while process.poll() is None:
             if control.limit() <= unit.start or is_over():
                 raise GivenUp
-            try:
-                process.wait(_LOOK_SECONDS)
-            except subprocess.TimeoutExpired:
-                continue
+            # `wait` polls with growing pauses, but the end of the output is noticed at once.
+            if reader.is_alive():
+                reader.join(_LOOK_SECONDS)
+            else:
+                with suppress(subprocess.TimeoutExpired):
+                    process.wait(_LOOK_SECONDS)
     finally:
         _end(process, may_end_all=control.limit() <= unit.start or not is_over())
         reader.join(_LAST_WORDS_SECONDS)

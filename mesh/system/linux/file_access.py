@@ -16,12 +16,13 @@ import socket
 import struct
 import sys
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from mesh.system.linux import file_access_filter, processes
-from mesh.system.linux.file_access_filter import AT_EMPTY_PATH, CALLS, WatchedCall
+from mesh.system.linux.file_access_filter import AT_EMPTY_PATH, CALLS, Filter, WatchedCall
 from mesh.system.linux.seccomp import checked, libc
 
 if TYPE_CHECKING:
@@ -49,6 +50,7 @@ _READ_MEMORY, _WRITE_MEMORY, _NEWFSTATAT, _STATX = 310, 311, 262, 332
 _STAT_SIZE, _STATX_SIZE, _STATX_BASIC = 144, 256, 0x7FF
 _AT_FDCWD = -100
 _PATH_MAX = 4096
+_filter = cache(Filter)
 
 
 def watch(observer: FileObserver) -> SeccompWatch:
@@ -65,19 +67,40 @@ class SeccompWatch:
 
     @contextmanager
     def starting(self) -> Iterator[tuple[tuple[str, ...], tuple[int, ...]]]:
+        with self._listening() as theirs:
+            script = file_access_filter.__file__
+            yield (sys.executable, "-I", "-S", script, str(theirs.fileno())), (theirs.fileno(),)
+
+    @contextmanager
+    def starting_directly(self) -> Iterator[Callable[[], None]]:
+        with self._listening() as theirs:
+            yield partial(_filter().install, theirs)
+
+    @contextmanager
+    def _listening(self) -> Iterator[socket.socket]:
+        """Yield the socket for the child's listener. The thread starts first, because `Popen` may open a file after the filter
+        is installed, and returns only once that call has been answered."""
         ours, theirs = socket.socketpair()
-        with ours:
-            with theirs:
-                script = file_access_filter.__file__
-                yield (sys.executable, "-I", "-S", script, str(theirs.fileno())), (theirs.fileno(),)
-            reason, listeners, _, _ = socket.recv_fds(ours, 1024, 1, socket.MSG_CMSG_CLOEXEC)
-        if not listeners:
-            self.problem = f"the system refuses a seccomp listener ({reason.decode() or 'no reason given'})"
-            return
+        received = threading.Event()
+        thread = threading.Thread(target=self._listen, args=(ours, received), name="file access", daemon=True)
+        with theirs:
+            processes.start_with_access_to_children(thread)
+            yield theirs
+        received.wait()
+
+    def _listen(self, child: socket.socket, received: threading.Event) -> None:
+        try:
+            with child:
+                reason, listeners, _, _ = socket.recv_fds(child, 1024, 1, socket.MSG_CMSG_CLOEXEC)
+            if not listeners:
+                why = reason.decode() or "no reason given"
+                self.problem = f"the system refuses a seccomp listener ({why})"
+                return
+        finally:
+            received.set()
         with suppress(OSError):  # Linux 6.6 can switch between the two processes on one core
             fcntl.ioctl(listeners[0], _SET_FLAGS, _SYNC_WAKE_UP)
-        thread = threading.Thread(target=self._serve, args=listeners, name="file access", daemon=True)
-        processes.start_with_access_to_children(thread)
+        self._serve(listeners[0])
 
     def _serve(self, listener: int) -> None:
         """Answer calls until the child and its descendants have exited."""

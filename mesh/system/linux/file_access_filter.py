@@ -1,11 +1,11 @@
-"""Runs a command with a seccomp filter that reports its file access: `python -I -S THIS_FILE SOCKET COMMAND...`.
+"""Installs the seccomp filter that reports a program's file access, just before the program is executed.
 
-It sends the filter's listener through the inherited socket, or else the reason why there is none. The command runs in
-both cases. This script imports nothing from `mesh`, so that it starts quickly.
+It is also a command prefix: `python -I -S THIS_FILE SOCKET COMMAND...`. It imports nothing from `mesh`, so that it starts quickly.
 """
 
 from __future__ import annotations
 
+import array  # noqa: F401 - `send_fds` imports it, and would wait forever once the filter is installed
 import ctypes
 import errno
 import os
@@ -38,7 +38,6 @@ CALLS = {
 """The reported calls, by their x86-64 numbers."""
 AT_EMPTY_PATH = 0x1000
 
-_FOR_PROGRAM = "MESH_PROGRAM_"
 _X86_64 = 0xC000003E
 _SECCOMP, _SET_MODE_FILTER, _SET_NO_NEW_PRIVS = 317, 1, 38
 _NEW_LISTENER, _WAIT_KILLABLE = 1 << 3, 1 << 5
@@ -56,37 +55,49 @@ def _program() -> bytes:
     return b"".join(struct.pack("HBBI", *step) for step in (*steps, allow))
 
 
-def _install() -> int:
-    """Install the filter and return its listener. Raises OSError."""
-    if os.uname().machine != "x86_64":
-        raise OSError(errno.ENOSYS, "only x86-64 is supported")
-    if tuple(int(part) for part in os.uname().release.split("-")[0].split(".")[:2]) < (5, 9):
-        raise OSError(errno.ENOSYS, "it needs Linux 5.9")
-    libc, steps = ctypes.CDLL(None, use_errno=True), _program()
-    code = ctypes.create_string_buffer(steps)
-    program = struct.pack("HxxxxxxP", len(steps) // 8, ctypes.addressof(code))
-    libc.prctl(_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
-    for flags in (_NEW_LISTENER | _WAIT_KILLABLE, _NEW_LISTENER):  # the first needs Linux 5.19
-        if (listener := libc.syscall(_SECCOMP, _SET_MODE_FILTER, flags, program)) >= 0:
-            return int(listener)
-    raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+class Filter:
+    """Create it before a fork. The child of a process with threads must not load libraries."""
 
+    def __init__(self) -> None:
+        libc, steps = ctypes.CDLL(None, use_errno=True), _program()
+        self._prctl, self._syscall = libc.prctl, libc.syscall
+        self._code = ctypes.create_string_buffer(steps)
+        self._program = struct.pack("HxxxxxxP", len(steps) // 8, ctypes.addressof(self._code))
+        self._obstacle = _obstacle()
 
-def main(descriptor: str, *command: str) -> None:
-    import array  # noqa: F401 - `send_fds` imports it, and would wait forever once the filter is installed
-
-    with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM, 0, int(descriptor)) as parent:
+    def install(self, parent: socket.socket) -> None:
+        """Install the filter and send its listener to the parent, or else the reason why there is none."""
         try:
-            listener = _install()
+            listener = self._new_listener()
         except OSError as error:
             parent.sendall(str(error.strerror).encode())
         else:
             socket.send_fds(parent, [b"listener"], [listener])
             os.close(listener)
+
+    def _new_listener(self) -> int:
+        if self._obstacle:
+            raise OSError(errno.ENOSYS, self._obstacle)
+        self._prctl(_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
+        for flags in (_NEW_LISTENER | _WAIT_KILLABLE, _NEW_LISTENER):  # the first needs Linux 5.19
+            if (listener := self._syscall(_SECCOMP, _SET_MODE_FILTER, flags, self._program)) >= 0:
+                return int(listener)
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+
+
+def _obstacle() -> str:
+    if os.uname().machine != "x86_64":
+        return "only x86-64 is supported"
+    if tuple(int(part) for part in os.uname().release.split("-")[0].split(".")[:2]) < (5, 9):
+        return "it needs Linux 5.9"
+    return ""
+
+
+def main(descriptor: str, *command: str) -> None:
+    with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM, 0, int(descriptor)) as parent:
+        Filter().install(parent)
     for number in (signal.SIGPIPE, signal.SIGXFSZ):  # Python ignores them, and the command would inherit that
         signal.signal(number, signal.SIG_DFL)
-    for name in [name for name in os.environ if name.startswith(_FOR_PROGRAM)]:
-        os.environ[name.removeprefix(_FOR_PROGRAM)] = os.environ.pop(name)
     try:
         os.execvp(command[0], command)
     except OSError as error:

@@ -53,7 +53,10 @@ class Launcher:
         self._thread.submit(thread.start).result()
 
     def start(
-        self, popen: Callable[..., subprocess.Popen[Any]], inherit: Sequence[int]
+        self,
+        popen: Callable[..., subprocess.Popen[Any]],
+        inherit: Sequence[int],
+        before_exec: Callable[[], None] | None,
     ) -> subprocess.Popen[Any]:
         """Call `popen` with the arguments `pass_fds` and `preexec_fn` that confine the program. Raises OSError."""
         # `Popen` closes unknown descriptors after `preexec_fn`, so reserve a number for the one that must stay open.
@@ -62,6 +65,8 @@ class Launcher:
             def confine_child() -> None:
                 os.dup2(allow_own_process(inner, self._thread_rights), reserved.fileno())
                 inner.enforce()
+                if before_exec:
+                    before_exec()
 
             kept = (*inherit, reserved.fileno())
             try:

@@ -6,7 +6,7 @@ import os
 import subprocess
 import threading
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -55,6 +55,7 @@ def start(
     cwd: Path | None = None,
     detached: bool = False,
     inherit: Sequence[int] = (),
+    before_exec: Callable[[], None] | None = None,
 ) -> subprocess.Popen[bytes]:
     popen: partial[subprocess.Popen[Any]] = partial(
         subprocess.Popen,
@@ -66,7 +67,9 @@ def start(
         cwd=cwd,
         start_new_session=detached,
     )
-    return _launchers[-1].start(popen, inherit) if _launchers else popen(pass_fds=inherit)
+    if _launchers:
+        return _launchers[-1].start(popen, inherit, before_exec)
+    return popen(pass_fds=inherit, preexec_fn=before_exec)
 
 
 def kill(process: subprocess.Popen[bytes]) -> None:

@@ -6,7 +6,7 @@ import errno
 import os
 import signal
 import subprocess
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -35,6 +35,7 @@ def start(
     cwd: Path | None = None,
     detached: bool = False,
     inherit: Sequence[int] = (),
+    before_exec: Callable[[], None] | None = None,  # noqa: ARG001 - no watch of this system has one
 ) -> subprocess.Popen[bytes]:
     return subprocess.Popen(
         command,

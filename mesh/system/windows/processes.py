@@ -12,7 +12,7 @@ import signal
 import subprocess
 import sys
 import weakref
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, suppress
 from ctypes.wintypes import HANDLE
 from pathlib import Path
@@ -54,6 +54,7 @@ def start(
     cwd: Path | None = None,
     detached: bool = False,
     inherit: Sequence[int] = (),
+    before_exec: Callable[[], None] | None = None,  # noqa: ARG001 - no watch of this system has one
 ) -> subprocess.Popen[bytes]:
     command, env = _without_launcher(command, os.environ if env is None else env)
     flags = SUSPENDED | subprocess.CREATE_NEW_PROCESS_GROUP if detached else 0
