@@ -2,6 +2,8 @@
 
 Two new nodes of one thread each are compared with two bare Blenders that have half of the frames each, and with Slurm on a shared disk.
 The clock runs from the command to the last file. All must produce the same pixels.
+
+It also compares frames of a shell script with release 0.3.0 (`_template_frames.py`).
 """
 
 from __future__ import annotations
@@ -19,6 +21,7 @@ from pathlib import Path
 from statistics import median
 
 from mesh.engines.blender.inside.threads import THREADS
+from tools.bench import _template_frames
 from tools.bench.blender import blender_command, submit_job
 from tools.bench.peers import slurm_array
 from tools.bench.report import Case, cost
@@ -49,16 +52,35 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--runs", type=int, default=3, help="report the median of this many (default: %(default)s)"
     )
+    parser.add_argument(
+        "--only", choices=("peers", "release"), help="compare only with Blender and Slurm, or only with 0.3.0"
+    )
+    parser.add_argument(
+        "--frames",
+        type=int,
+        nargs="+",
+        default=(100, 1000),
+        help="the sizes of the jobs that are compared with 0.3.0 (default: 100 1000)",
+    )
 
 
 def run(options: argparse.Namespace) -> list[Case]:
+    cases = []
+    if options.only != "release":
+        cases += _compare_with_peers(options.runs)
+    if options.only != "peers":
+        cases += _template_frames.compare(sorted(set(options.frames)), options.runs)
+    return cases
+
+
+def _compare_with_peers(runs: int) -> list[Case]:
     measured = defaultdict(list)
-    for _ in range(options.runs):
+    for _ in range(runs):
         with tempfile.TemporaryDirectory() as folder:
             for name, seconds in _measure(Path(folder)):
                 print(f"{name}: {seconds:.2f} s", file=sys.stderr)
                 measured[name].append(seconds)
-    took, frames = {name: median(runs) for name, runs in measured.items()}, f"{FRAMES} tiny frames"
+    took, frames = {name: median(times) for name, times in measured.items()}, f"{FRAMES} tiny frames"
     cases = [
         cost(frames, took["first"], 1.5 * took["bare"], "1.5 times two bare Blenders", "s"),
         cost(f"{frames}, again", took["again"], took["bare"], "two bare Blenders", "s"),

@@ -119,6 +119,7 @@ def running_mesh(
     environment: Mapping[str, str] | None = None,
     environments: Mapping[str, Mapping[str, str]] | None = None,
     program: str = "mesh.cli",
+    python: Path = Path(sys.executable),
 ) -> Iterator[dict[str, NodeProcess]]:
     """A mesh of real nodes on loopback, all of which know each other. The first founds it; `options` are more
     arguments of `mesh join`, and `environments` more of the environment, by node."""
@@ -130,7 +131,7 @@ def running_mesh(
             more = (*arguments, *LOOPBACK, *options.get(name, ()))
             variables = {**(environment or {}), **(environments or {}).get(name, {})}
             node = nodes[name] = start_node(
-                name, folder / name, *more, code=code, environment=variables, program=program
+                name, folder / name, *more, code=code, environment=variables, program=program, python=python
             )
             stack.callback(node.end)
             return node
