@@ -277,6 +277,9 @@ class NodeService:
             await self._node.disk.remember(mark, stored)
         return stored
 
+    async def small_result(self, root: Digest, job: JobId) -> bytes | None:
+        return await self._payloads.read_small(root, job)
+
     async def get_blob(self, root: Digest, job: JobId, seconds: float) -> AsyncIterator[bytes]:
         """The bytes of a result, a log or a file of the scene. Raises BlobUnavailable, LogUnavailable, BlobOnItsWay."""
         async for chunk in self._payloads.read(root, self._view(job), seconds):

@@ -141,6 +141,8 @@ def _bind(route: Route, service: MeshService) -> StarletteRoute:
         if route.method != "GET":
             await service.saved()
         if route.answer is BYTES:
+            if isinstance(answer, bytes):
+                return Response(answer, headers=_NO_SNIFFING, media_type="application/octet-stream")
             if not isinstance(answer, Content):
                 answer = Content(cast(AsyncGenerator[bytes, None], answer))
             if answer.is_small:

@@ -1,6 +1,6 @@
 """What the control API does for each request: it has the service do it, and puts the answer into its form.
 
-A handler takes a `Call` and answers a dataclass, or an iterator of bytes. It raises MeshErrors. `routes.py` says which
+A handler takes a `Call` and answers a dataclass, bytes, or an iterator of bytes. It raises MeshErrors. `routes.py` says which
 requests are for which.
 """
 
@@ -146,9 +146,11 @@ async def known_blobs(call: Call) -> KnownBlobs:
     return KnownBlobs(tuple(None if stored is None else StoredBlob(*stored) for stored in found))
 
 
-async def get_blob(call: Call) -> AsyncIterator[bytes]:
-    job = call.job()
-    return call.service.get_blob(Digest(bytes.fromhex(call.path["digest"])), job, call.query["wait"])
+async def get_blob(call: Call) -> bytes | AsyncIterator[bytes]:
+    root, job = Digest(bytes.fromhex(call.path["digest"])), call.job()
+    if (data := await call.service.small_result(root, job)) is not None:
+        return data
+    return call.service.get_blob(root, job, call.query["wait"])
 
 
 async def pixels(call: Call) -> AsyncIterator[bytes]:

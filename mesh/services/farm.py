@@ -37,6 +37,10 @@ class Farm(Protocol):
         """
         ...
 
+    async def small_result(self, root: Digest, job: JobId) -> bytes | None:
+        """A quick alternative to `get_blob`. Returns None unless the blob is a small result that this node has."""
+        ...
+
     def get_blob(self, root: Digest, job: JobId, seconds: float) -> AsyncIterator[bytes]:
         """A blob's bytes, fetched from `job`'s holders first where not here. Raises BlobUnavailable, and BlobOnItsWay where
         it is not here after so many `seconds`."""

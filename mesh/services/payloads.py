@@ -12,7 +12,7 @@ from mesh.blocks.split import FRAMES_FILE, VOLUMES_FILE
 from mesh.blocks.tree import TreeEntry
 from mesh.engines.file_map import COPIES_FILE, MAP_FILE
 from mesh.engines.playback_files import PLAYBACK_FILE, VIEW_TABLE
-from mesh.model.ids import Digest, NodeId, short
+from mesh.model.ids import Digest, JobId, NodeId, short
 from mesh.model.manifest import Manifest
 from mesh.model.status import ENDED, JobState
 from mesh.model.words import listed
@@ -25,6 +25,7 @@ from mesh.sched.view_types import JobView
 from mesh.services.frame_files import FrameNotRendered, FramesArePixels, file_in
 
 _GENERATED = (PLAYBACK_FILE, VIEW_TABLE, FRAMES_FILE, VOLUMES_FILE, COPIES_FILE)
+_SMALL_BYTES = 256 << 10
 _GONE = "no online machine has it in its cache or as an unchanged file"
 _NOT_CACHED = "files of it are missing from the cache"
 _IF_EVICTED = "If a full disk has evicted it since the job ended, submit its scene file again."
@@ -51,6 +52,15 @@ class Payloads:
         file_map = files.pop(MAP_FILE, None)
         generated = tuple(files.pop(name) for name in _GENERATED if name in files)
         return JobPlan(view.job, manifest, tuple(files.values()), file_map=file_map, generated=generated)
+
+    async def read_small(self, root: Digest, job: JobId) -> bytes | None:
+        """Return a small result that is stored here, and None for anything else. For these, `read` costs more than the rendering."""
+        result, disk = self._node.jobs.result_of(job, root), self._node.disk
+        if result is None or result.size > _SMALL_BYTES or self._node.me not in result.holders:
+            return None
+        if (data := await disk.read_small(root, result.size)) is not None:
+            disk.leases.end(root)
+        return data
 
     async def read(self, root: Digest, view: JobView, seconds: float) -> AsyncGenerator[bytes, None]:
         """The bytes of a result or a log, fetched from its holders first where not here, or of a scene's file after

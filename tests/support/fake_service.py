@@ -246,6 +246,9 @@ class FakeService:
         self.blobs[digest] = data
         return digest
 
+    async def small_result(self, _root: Digest, _job: JobId) -> bytes | None:
+        return None
+
     async def get_blob(self, root: Digest, job: JobId, seconds: float) -> AsyncIterator[bytes]:
         assert job in self.details
         assert seconds > 0

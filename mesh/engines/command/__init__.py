@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from pathlib import Path
 
 from mesh.engines.command.options import (
     TEMPLATE_FOR,
@@ -123,6 +124,9 @@ class Command(Engine[Options]):
 
     def traits(self, options: Options) -> Traits:  # noqa: ARG002 - nothing is known of any
         return Traits()
+
+    def load(self, cache: Path) -> None:  # noqa: ARG002 - programs have their own kernels
+        import mesh.engines.command.session  # noqa: F401 - once for all renderers
 
     def open(self, scene: Scene[Options]) -> Session:
         from mesh.engines.command.session import CommandSession

@@ -14,7 +14,6 @@ import re
 from pathlib import Path
 
 from mesh.engines.command.options import Options
-from mesh.engines.command.scenes.scan import DISK
 from mesh.engines.command.templates import Template
 from mesh.engines.contract import Scene
 from mesh.engines.file_map import COPIES_FILE, BadFileMap, FilesNotUploaded, normalized
@@ -89,6 +88,8 @@ class JobPlaces:
 
 def _write_copies(file: Path, view: SceneView) -> None:
     """Replace documents in the view by their copies, which another node has written."""
+    from mesh.engines.command.scenes.scan import DISK  # loads the readers of all scene formats
+
     root = view.root.replace(os.sep, "/")
     if re.search("[&<>\"']", root):  # each format escapes these in its own way
         raise PathRefused(path=root, reason="the path of the node's data folder contains one of & < > \" '")

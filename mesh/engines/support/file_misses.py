@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import stat
 
 from mesh.model.bounds import cut_to_bytes
 
@@ -14,13 +15,15 @@ _MAX_PATH = 1000
 
 def is_available(path: str, *, opens: bool) -> bool:
     """Return whether this machine has the path. The sandbox lets programs examine files that they cannot open."""
-    if not opens or not (os.path.isfile(path) or os.path.isdir(path)):
-        return os.access(path, os.F_OK)
     try:
-        with os.scandir(path) if os.path.isdir(path) else open(path, "rb"):
-            return True
+        mode = os.stat(path).st_mode
+        if opens and stat.S_ISDIR(mode):
+            os.scandir(path).close()
+        elif opens and stat.S_ISREG(mode):
+            os.close(os.open(path, os.O_RDONLY))
     except OSError:
         return False
+    return True
 
 
 def printable(text: str) -> str:

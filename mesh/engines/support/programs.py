@@ -16,8 +16,6 @@ from contextlib import nullcontext, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-import psutil
-
 from mesh.engines.contract import Control, FailedHere, GivenUp
 from mesh.engines.support.exit_status import describe_exit
 from mesh.model.units import Unit
@@ -108,6 +106,8 @@ def _end(process: subprocess.Popen[bytes], *, may_end_all: bool) -> None:
     """It and all that it started: many a renderer is a script that starts another. A confined process is not told whom that
     started; then all of them end with it, and the next unit gets a new one."""
     if process.poll() is None:
+        import psutil  # most programs end by themselves
+
         try:
             family = [*psutil.Process(process.pid).children(recursive=True), psutil.Process(process.pid)]
         except psutil.NoSuchProcess:

@@ -90,7 +90,7 @@ class RendererCounts:
             return ALONE
         state = self._jobs.setdefault(job, _JobRenderers(manifest))
         count = self._fixed_count(state) or state.count
-        return Sharing(count, count if self._divides_threads else 1)
+        return Sharing(count, count if count > 1 and self._divides_threads else 1)
 
     @property
     def _divides_threads(self) -> bool:

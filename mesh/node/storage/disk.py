@@ -346,6 +346,22 @@ class NodeDisk:
             await trio.to_thread.run_sync(unpack, limiter=self._unpackers)
         self.upkeep.tidy_soon()
 
+    async def read_small(self, root: Digest, size: int) -> bytes | None:
+        """Read a blob of `size` bytes with one call to a thread. Returns None if it is not intact here, or has another size."""
+
+        def read() -> bytes | None:
+            data = b""
+            try:
+                for chunk in self.store.read_blob(root):
+                    data += chunk
+                    if len(data) > size:
+                        return None
+            except (BlockAbsent, BlockCorrupt, BadRecipe, DiskFault):
+                return None
+            return data if len(data) == size else None
+
+        return await trio.to_thread.run_sync(read, limiter=self._limiter)
+
     async def read_blob(self, root: Digest) -> AsyncGenerator[bytes, None]:
         """Yield the bytes of a locally stored blob. Raises BlockAbsent, BlockCorrupt or BadRecipe."""
         source = self.store.read_blob(root)

@@ -139,6 +139,8 @@ class Dispatcher:
         # Existing hooks expect files, and a package is a folder.
         if deliverer.due or deliverer.record.package or self._host.views.manifest(job) is None:
             return False
+        if not self._host.views.has_ended(job):  # a status is too expensive for every turn
+            return False
         return self._describe(self._host.status(job)).verdict is Verdict.CURRENT
 
     async def _run_hook(self, deliverer: Deliverer) -> None:

@@ -14,6 +14,7 @@ import signal
 import struct
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 
 _SET_SECCOMP, _SET_NO_NEW_PRIVS, _FILTER = 22, 38, 2
@@ -264,6 +265,7 @@ def end(pid: int) -> None:
             libc().syscall(_TGKILL, pid, pid, int(signal.SIGKILL))
 
 
+@cache
 def libc() -> ctypes.CDLL:
     return ctypes.CDLL(None, use_errno=True)
 
