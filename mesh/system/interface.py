@@ -109,8 +109,8 @@ class FileWatch(Protocol):
     def starting(self) -> AbstractContextManager[tuple[tuple[str, ...], tuple[int, ...]]]:
         """Start the program within this block, with the command prefix and inheriting the descriptors that it yields."""
 
-    def starting_directly(self) -> AbstractContextManager[Callable[[], None] | None]:
-        """Start the program within this block, with the `before_exec` that it yields. This saves the prefix's Python process."""
+    def listening(self) -> AbstractContextManager[socket.socket | None]:
+        """Call `start_program` within this block, with the watcher that it yields. This saves the prefix's Python process."""
 
 
 class FileAccess(Protocol):
@@ -371,6 +371,18 @@ class RendererProcess(Protocol):
         """Wait for the process to end, and return its exit status."""
 
 
+class Program(Protocol):
+    """The part of `subprocess.Popen` that a running program needs."""
+
+    @property
+    def pid(self) -> int: ...
+    @property
+    def stdout(self) -> IO[bytes] | None: ...
+    def poll(self) -> int | None: ...
+    def kill(self) -> None: ...
+    def wait(self, timeout: float | None = None) -> int: ...
+
+
 class Processes(Protocol):
     STOP_SIGNALS: tuple[signal.Signals, ...]
     """The signals that ask a program to stop."""
@@ -390,12 +402,23 @@ class Processes(Protocol):
         cwd: Path | None = None,
         detached: bool = False,
         inherit: Sequence[int] = (),
-        before_exec: Callable[[], None] | None = None,
     ) -> subprocess.Popen[bytes]:
         """Start a child process that inherits the descriptors in `inherit`.
 
-        A `detached` child leads its own process group, and Ctrl-C in the terminal does not reach it. `before_exec` comes from a
-        `FileWatch`, and is called in the child.
+        A `detached` child leads its own process group, and Ctrl-C in the terminal does not reach it.
+        """
+
+    def start_program(
+        self,
+        command: Sequence[str],
+        *,
+        cwd: Path,
+        env: Mapping[str, str],
+        watcher: socket.socket | None = None,
+    ) -> Program:
+        """Start a child without input, whose output and errors share one pipe. `watcher` comes from `FileWatch.listening`.
+
+        In a sandbox, this is cheaper than `start` if it is called many times.
         """
 
     def start_renderer(
@@ -406,7 +429,7 @@ class Processes(Protocol):
         This is used where there is no `forking`. Keep the result for as long as the group may run.
         """
 
-    def kill(self, process: subprocess.Popen[bytes]) -> None:
+    def kill(self, process: Program) -> None:
         """Kill a child process. This also works inside the sandbox."""
 
     def kill_group(self, leader: int) -> None:

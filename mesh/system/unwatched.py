@@ -13,5 +13,5 @@ class Unwatched:
     def starting(self) -> AbstractContextManager[tuple[tuple[str, ...], tuple[int, ...]]]:
         return nullcontext(((), ()))
 
-    def starting_directly(self) -> AbstractContextManager[None]:
+    def listening(self) -> AbstractContextManager[None]:
         return nullcontext()

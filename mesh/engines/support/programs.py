@@ -22,7 +22,7 @@ from mesh.model.units import Unit
 from mesh.system import commands, processes
 
 if TYPE_CHECKING:
-    from mesh.system.interface import FileWatch
+    from mesh.system.interface import FileWatch, Program
 
 _LOOK_SECONDS = 0.1
 """Between two looks whether the unit is still wanted."""
@@ -63,15 +63,10 @@ def run(
     """
     name = Path(command[0]).name
     try:
-        with watch.starting_directly() if watch else nullcontext() as before_exec:
-            process = processes.start(
-                commands.runnable(command),
-                cwd=folder,
-                env={**os.environ, **variables} if variables else None,
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.PIPE,
-                stderr=subprocess.STDOUT,
-                before_exec=before_exec,
+        with watch.listening() if watch else nullcontext() as watcher:
+            env = {**os.environ, **(variables or {})}
+            process = processes.start_program(
+                commands.runnable(command), cwd=folder, env=env, watcher=watcher
             )
     except OSError as error:
         raise ProgramMissing(program=name, reason=error.strerror or error) from error
@@ -96,13 +91,13 @@ def run(
     finally:
         _end(process, may_end_all=control.limit() <= unit.start or not is_over())
         reader.join(_LAST_WORDS_SECONDS)
-    status = process.returncode
+    status = process.wait()
     if status:
         words = f": {said[0].rstrip('.')}" if said[0] else ""
         raise ProgramFailed(program=name, how=describe_exit(status), words=words)
 
 
-def _end(process: subprocess.Popen[bytes], *, may_end_all: bool) -> None:
+def _end(process: Program, *, may_end_all: bool) -> None:
     """It and all that it started: many a renderer is a script that starts another. A confined process is not told whom that
     started; then all of them end with it, and the next unit gets a new one."""
     if process.poll() is None:
@@ -125,7 +120,7 @@ def _end(process: subprocess.Popen[bytes], *, may_end_all: bool) -> None:
         process.wait()
 
 
-def _read(process: subprocess.Popen[bytes], heard: Callable[[str], None]) -> None:
+def _read(process: Program, heard: Callable[[str], None]) -> None:
     """Lines end with a carriage return too: so programs tell how far they are."""
     assert process.stdout is not None
     rest = b""

@@ -16,13 +16,12 @@ import socket
 import struct
 import sys
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from mesh.system.linux import file_access_filter, processes
-from mesh.system.linux.file_access_filter import AT_EMPTY_PATH, CALLS, Filter, WatchedCall
+from mesh.system.linux.file_access_filter import AT_EMPTY_PATH, CALLS, WatchedCall
 from mesh.system.linux.seccomp import checked, libc
 
 if TYPE_CHECKING:
@@ -50,7 +49,6 @@ _READ_MEMORY, _WRITE_MEMORY, _NEWFSTATAT, _STATX = 310, 311, 262, 332
 _STAT_SIZE, _STATX_SIZE, _STATX_BASIC = 144, 256, 0x7FF
 _AT_FDCWD = -100
 _PATH_MAX = 4096
-_filter = cache(Filter)
 
 
 def watch(observer: FileObserver) -> SeccompWatch:
@@ -67,17 +65,12 @@ class SeccompWatch:
 
     @contextmanager
     def starting(self) -> Iterator[tuple[tuple[str, ...], tuple[int, ...]]]:
-        with self._listening() as theirs:
+        with self.listening() as theirs:
             script = file_access_filter.__file__
             yield (sys.executable, "-I", "-S", script, str(theirs.fileno())), (theirs.fileno(),)
 
     @contextmanager
-    def starting_directly(self) -> Iterator[Callable[[], None]]:
-        with self._listening() as theirs:
-            yield partial(_filter().install, theirs)
-
-    @contextmanager
-    def _listening(self) -> Iterator[socket.socket]:
+    def listening(self) -> Iterator[socket.socket]:
         """Yield the socket for the child's listener. The thread starts first, because `Popen` may open a file after the filter
         is installed, and returns only once that call has been answered."""
         ours, theirs = socket.socketpair()

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import os
+import socket
 import subprocess
 import threading
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -25,7 +26,7 @@ from mesh.system.posix.processes import (
 )
 
 if TYPE_CHECKING:
-    from mesh.system.interface import Redirect
+    from mesh.system.interface import Program, Redirect
     from mesh.system.linux.launcher import Launcher
 
 
@@ -55,7 +56,6 @@ def start(
     cwd: Path | None = None,
     detached: bool = False,
     inherit: Sequence[int] = (),
-    before_exec: Callable[[], None] | None = None,
 ) -> subprocess.Popen[bytes]:
     popen: partial[subprocess.Popen[Any]] = partial(
         subprocess.Popen,
@@ -67,12 +67,28 @@ def start(
         cwd=cwd,
         start_new_session=detached,
     )
+    return _launchers[-1].start(popen, inherit) if _launchers else popen(pass_fds=inherit)
+
+
+def start_program(
+    command: Sequence[str], *, cwd: Path, env: Mapping[str, str], watcher: socket.socket | None = None
+) -> Program:
     if _launchers:
-        return _launchers[-1].start(popen, inherit, before_exec)
-    return popen(pass_fds=inherit, preexec_fn=before_exec)
+        return _launchers[-1].start_program(command, cwd, env, watcher)
+    from mesh.system.linux.file_access_filter import Filter  # loads ctypes, which commands do not need
+
+    return subprocess.Popen(
+        command,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        env=env,
+        cwd=cwd,
+        preexec_fn=partial(Filter().install, watcher) if watcher else None,  # noqa: PLW1509 - it takes no lock
+    )
 
 
-def kill(process: subprocess.Popen[bytes]) -> None:
+def kill(process: Program) -> None:
     """Its descendants end too, if the sandbox allows finding them."""
     import psutil
 

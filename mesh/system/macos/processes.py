@@ -5,8 +5,9 @@ from __future__ import annotations
 import errno
 import os
 import signal
+import socket
 import subprocess
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -22,7 +23,7 @@ from mesh.system.posix.processes import (
 )
 
 if TYPE_CHECKING:
-    from mesh.system.interface import Redirect
+    from mesh.system.interface import Program, Redirect
 
 
 def start(
@@ -35,7 +36,6 @@ def start(
     cwd: Path | None = None,
     detached: bool = False,
     inherit: Sequence[int] = (),
-    before_exec: Callable[[], None] | None = None,  # noqa: ARG001 - no watch of this system has one
 ) -> subprocess.Popen[bytes]:
     return subprocess.Popen(
         command,
@@ -49,7 +49,16 @@ def start(
     )
 
 
-def kill(process: subprocess.Popen[bytes]) -> None:
+def start_program(
+    command: Sequence[str], *, cwd: Path, env: Mapping[str, str], watcher: socket.socket | None = None
+) -> Program:
+    assert watcher is None, "this system cannot watch programs"
+    return start(
+        command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=env, cwd=cwd
+    )
+
+
+def kill(process: Program) -> None:
     process.kill()
 
 

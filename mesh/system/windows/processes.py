@@ -9,10 +9,11 @@ import msvcrt
 import os
 import re
 import signal
+import socket
 import subprocess
 import sys
 import weakref
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, suppress
 from ctypes.wintypes import HANDLE
 from pathlib import Path
@@ -24,7 +25,7 @@ from mesh.system.windows.console import Redirected
 from mesh.system.windows.spawning import SUSPENDED, RestrictedProcess, use_fast_cores
 
 if TYPE_CHECKING:
-    from mesh.system.interface import Redirect
+    from mesh.system.interface import Program, Redirect
 
 STOP_SIGNALS: tuple[signal.Signals, ...] = (signal.SIGINT, signal.SIGBREAK, signal.SIGTERM)
 SYSTEM_VARIABLES: tuple[str, ...] = (
@@ -54,7 +55,6 @@ def start(
     cwd: Path | None = None,
     detached: bool = False,
     inherit: Sequence[int] = (),
-    before_exec: Callable[[], None] | None = None,  # noqa: ARG001 - no watch of this system has one
 ) -> subprocess.Popen[bytes]:
     command, env = _without_launcher(command, os.environ if env is None else env)
     flags = SUSPENDED | subprocess.CREATE_NEW_PROCESS_GROUP if detached else 0
@@ -130,7 +130,16 @@ def _without_launcher(command: Sequence[str], env: Mapping[str, str]) -> tuple[l
     return [str(program), *options, *command[1:]], variables
 
 
-def kill(process: subprocess.Popen[bytes]) -> None:
+def start_program(
+    command: Sequence[str], *, cwd: Path, env: Mapping[str, str], watcher: socket.socket | None = None
+) -> Program:
+    assert watcher is None, "this system cannot watch programs"
+    return start(
+        command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=env, cwd=cwd
+    )
+
+
+def kill(process: Program) -> None:
     process.kill()
 
 
