@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import subprocess
 import sys
 import threading
 import time
@@ -22,6 +23,7 @@ from mesh.engines.protocol import Existing
 from mesh.engines.support.programs import ProgramFailed
 from mesh.errors import BadConfig, ExitCode, MeshError
 from mesh.model.units import Unit
+from mesh.system import file_access
 from tests.integration.test_commands import mesh_command
 from tests.support.command_lab import as_toml, settings_for, write_program
 from tests.support.real_nodes import PATIENCE
@@ -382,3 +384,20 @@ def test_what_is_called_after_a_frame_is_no_program_and_no_other_frame(
     payload = tmp_path / "payload"
     payload.write_bytes(b"".join(pack([File(name, b"bytes")])))
     assert unpack([payload], tmp_path / "shot.1", Existing.REFUSE, ("*.vrimg",)) == {tmp_path / written: True}
+
+
+@pytest.mark.skipif(not file_access.CAN_WATCH, reason="this system cannot watch programs")
+def test_a_watched_frame_starts_only_its_program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    node = {"scribble": {"run": ["/bin/sh", "-c", "echo done > $0", "{output}"], "output": ".txt"}}
+    session = opened(tmp_path, node, planned(tmp_path, node, "this"))
+    popen, watch, programs, watches = subprocess.Popen, file_access.watch, [], []
+    monkeypatch.setattr(
+        subprocess, "Popen", lambda words, **options: programs.append(words[0]) or popen(words, **options)
+    )
+    monkeypatch.setattr(file_access, "watch", lambda observer: watches.append(watch(observer)) or watches[-1])
+
+    session.render(FRAME, Watched())
+
+    assert [Path(program).resolve() for program in programs] == [Path("/bin/sh").resolve()]
+    assert watches[0].calls > 0
+    assert watches[0].problem == ""

@@ -60,6 +60,11 @@ def test_submitting_loads_nothing_of_a_node(node, tmp_path):
     check(log, "mesh.jobs.planning.planner", ONLY_IN_NODES | {"rich.console"})
 
 
+def test_a_renderer_for_templates_loads_no_scene_reader(node):
+    log = log_of(node, "-c", "import mesh.engines.worker.starter, mesh.engines.command.session")
+    check(log, "mesh.engines.command.process", ONLY_IN_NODES | {"mesh.engines.command.scenes", "psutil"})
+
+
 def test_a_renderer_for_blender_loads_neither_a_node_nor_a_client(node):
     log = log_of(node, "-c", "import mesh.engines.worker.starter, mesh.engines.blender.session")
     check(log, "mesh.engines.worker.child", ONLY_IN_NODES | {"click", "mesh.api.client"})

@@ -123,6 +123,19 @@ def test_a_file_comes_back_as_it_was_sent(client: Client, service: FakeService, 
     assert b"".join(client.get_blob(stored.blob, job)) == content
 
 
+def test_a_small_result_is_answered_without_a_stream(
+    client: Client, service: FakeService, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def small_result(root: bytes, _job: bytes) -> bytes:
+        return service.blobs[root]
+
+    job, blob = client.submit(request_for()).job.hex(), service.keep(b"a frame")
+    monkeypatch.setattr(service, "small_result", small_result)
+    monkeypatch.setattr(service, "get_blob", None)
+
+    assert list(client.get_blob(blob, job)) == [b"a frame"]
+
+
 def test_an_empty_file_is_a_blob_too(client: Client, tmp_path: Path) -> None:
     (tmp_path / "empty").touch()
     assert client.put_blob(tmp_path / "empty", "empty").size == 0

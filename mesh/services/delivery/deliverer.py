@@ -120,8 +120,8 @@ class Deliverer:
     @property
     def is_foreign(self) -> bool:
         """Whether another machine submitted the job, as a successor of one from here. Only that machine reports on it."""
-        view = self._host.views.job(self.record.job, shares=False)
-        return view is not None and view.submitter != self._host.me
+        views, job = self._host.views, self.record.job
+        return views.manifest(job) is not None and views.submitter(job) != self._host.me
 
     @property
     def reason(self) -> str:
