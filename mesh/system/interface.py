@@ -371,7 +371,7 @@ class RendererProcess(Protocol):
         """Wait for the process to end, and return its exit status."""
 
 
-class Program(Protocol):
+class RunningProgram(Protocol):
     """The part of `subprocess.Popen` that a running program needs."""
 
     @property
@@ -415,7 +415,7 @@ class Processes(Protocol):
         cwd: Path,
         env: Mapping[str, str],
         watcher: socket.socket | None = None,
-    ) -> Program:
+    ) -> RunningProgram:
         """Start a child without input, whose output and errors share one pipe. `watcher` comes from `FileWatch.listening`.
 
         In a sandbox, this is cheaper than `start` if it is called many times.
@@ -429,7 +429,7 @@ class Processes(Protocol):
         This is used where there is no `forking`. Keep the result for as long as the group may run.
         """
 
-    def kill(self, process: Program) -> None:
+    def kill(self, process: RunningProgram) -> None:
         """Kill a child process. This also works inside the sandbox."""
 
     def kill_group(self, leader: int) -> None:

@@ -20,7 +20,7 @@ def is_available(path: str, *, opens: bool) -> bool:
         if opens and stat.S_ISDIR(mode):
             os.scandir(path).close()
         elif opens and stat.S_ISREG(mode):
-            os.close(os.open(path, os.O_RDONLY))
+            open(path, "rb", buffering=0).close()
     except OSError:
         return False
     return True

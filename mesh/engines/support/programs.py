@@ -22,7 +22,7 @@ from mesh.model.units import Unit
 from mesh.system import commands, processes
 
 if TYPE_CHECKING:
-    from mesh.system.interface import FileWatch, Program
+    from mesh.system.interface import FileWatch, RunningProgram
 
 _LOOK_SECONDS = 0.1
 """Between two looks whether the unit is still wanted."""
@@ -97,7 +97,7 @@ def run(
         raise ProgramFailed(program=name, how=describe_exit(status), words=words)
 
 
-def _end(process: Program, *, may_end_all: bool) -> None:
+def _end(process: RunningProgram, *, may_end_all: bool) -> None:
     """It and all that it started: many a renderer is a script that starts another. A confined process is not told whom that
     started; then all of them end with it, and the next unit gets a new one."""
     if process.poll() is None:
@@ -120,7 +120,7 @@ def _end(process: Program, *, may_end_all: bool) -> None:
         process.wait()
 
 
-def _read(process: Program, heard: Callable[[str], None]) -> None:
+def _read(process: RunningProgram, heard: Callable[[str], None]) -> None:
     """Lines end with a carriage return too: so programs tell how far they are."""
     assert process.stdout is not None
     rest = b""

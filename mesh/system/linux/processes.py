@@ -26,7 +26,7 @@ from mesh.system.posix.processes import (
 )
 
 if TYPE_CHECKING:
-    from mesh.system.interface import Program, Redirect
+    from mesh.system.interface import Redirect, RunningProgram
     from mesh.system.linux.launcher import Launcher
 
 
@@ -72,7 +72,7 @@ def start(
 
 def start_program(
     command: Sequence[str], *, cwd: Path, env: Mapping[str, str], watcher: socket.socket | None = None
-) -> Program:
+) -> RunningProgram:
     if _launchers:
         return _launchers[-1].start_program(command, cwd, env, watcher)
     from mesh.system.linux.file_access_filter import Filter  # loads ctypes, which commands do not need
@@ -88,7 +88,7 @@ def start_program(
     )
 
 
-def kill(process: Program) -> None:
+def kill(process: RunningProgram) -> None:
     """Its descendants end too, if the sandbox allows finding them."""
     import psutil
 

@@ -23,7 +23,7 @@ from mesh.system.posix.processes import (
 )
 
 if TYPE_CHECKING:
-    from mesh.system.interface import Program, Redirect
+    from mesh.system.interface import Redirect, RunningProgram
 
 
 def start(
@@ -51,14 +51,14 @@ def start(
 
 def start_program(
     command: Sequence[str], *, cwd: Path, env: Mapping[str, str], watcher: socket.socket | None = None
-) -> Program:
+) -> RunningProgram:
     assert watcher is None, "this system cannot watch programs"
     return start(
         command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=env, cwd=cwd
     )
 
 
-def kill(process: Program) -> None:
+def kill(process: RunningProgram) -> None:
     process.kill()
 
 

@@ -25,7 +25,7 @@ from mesh.system.windows.console import Redirected
 from mesh.system.windows.spawning import SUSPENDED, RestrictedProcess, use_fast_cores
 
 if TYPE_CHECKING:
-    from mesh.system.interface import Program, Redirect
+    from mesh.system.interface import Redirect, RunningProgram
 
 STOP_SIGNALS: tuple[signal.Signals, ...] = (signal.SIGINT, signal.SIGBREAK, signal.SIGTERM)
 SYSTEM_VARIABLES: tuple[str, ...] = (
@@ -132,14 +132,14 @@ def _without_launcher(command: Sequence[str], env: Mapping[str, str]) -> tuple[l
 
 def start_program(
     command: Sequence[str], *, cwd: Path, env: Mapping[str, str], watcher: socket.socket | None = None
-) -> Program:
+) -> RunningProgram:
     assert watcher is None, "this system cannot watch programs"
     return start(
         command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=env, cwd=cwd
     )
 
 
-def kill(process: Program) -> None:
+def kill(process: RunningProgram) -> None:
     process.kill()
 
 
