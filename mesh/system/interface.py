@@ -107,10 +107,10 @@ class FileWatch(Protocol):
     """Why the program is not being watched, as a continuation of `because `. Empty if it is."""
 
     def starting(self) -> AbstractContextManager[tuple[tuple[str, ...], tuple[int, ...]]]:
-        """Start the program within this block, with the command prefix and inheriting the descriptors that it yields.
+        """Start the program within this block, with the command prefix and inheriting the descriptors that it yields."""
 
-        The prefix renames each variable MESH_PROGRAM_NAME to NAME, so that one such as LD_PRELOAD affects only the program.
-        """
+    def listening(self) -> AbstractContextManager[socket.socket | None]:
+        """Call `start_program` within this block, with the watcher that it yields. This saves the prefix's Python process."""
 
 
 class FileAccess(Protocol):
@@ -374,6 +374,18 @@ class RendererProcess(Protocol):
         """Wait for the process to end, and return its exit status."""
 
 
+class RunningProgram(Protocol):
+    """The part of `subprocess.Popen` that a running program needs."""
+
+    @property
+    def pid(self) -> int: ...
+    @property
+    def stdout(self) -> IO[bytes] | None: ...
+    def poll(self) -> int | None: ...
+    def kill(self) -> None: ...
+    def wait(self, timeout: float | None = None) -> int: ...
+
+
 class Processes(Protocol):
     STOP_SIGNALS: tuple[signal.Signals, ...]
     """The signals that ask a program to stop."""
@@ -399,6 +411,19 @@ class Processes(Protocol):
         A `detached` child leads its own process group, and Ctrl-C in the terminal does not reach it.
         """
 
+    def start_program(
+        self,
+        command: Sequence[str],
+        *,
+        cwd: Path,
+        env: Mapping[str, str],
+        watcher: socket.socket | None = None,
+    ) -> RunningProgram:
+        """Start a child without input, whose output and errors share one pipe. `watcher` comes from `FileWatch.listening`.
+
+        In a sandbox, this is cheaper than `start` if it is called many times.
+        """
+
     def start_renderer(
         self, command: Sequence[str], streams: Sequence[int], env: Mapping[str, str], cwd: Path, niceness: int
     ) -> RendererProcess:
@@ -407,7 +432,7 @@ class Processes(Protocol):
         This is used where there is no `forking`. Keep the result for as long as the group may run.
         """
 
-    def kill(self, process: subprocess.Popen[bytes]) -> None:
+    def kill(self, process: RunningProgram) -> None:
         """Kill a child process. This also works inside the sandbox."""
 
     def kill_group(self, leader: int) -> None:

@@ -12,11 +12,9 @@ import subprocess
 import sys
 import threading
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
-
-import psutil
 
 from mesh.engines.contract import Control, FailedHere, GivenUp
 from mesh.engines.support.exit_status import describe_exit
@@ -24,10 +22,8 @@ from mesh.model.units import Unit
 from mesh.system import commands, processes
 
 if TYPE_CHECKING:
-    from mesh.system.interface import FileWatch
+    from mesh.system.interface import FileWatch, RunningProgram
 
-_AFTER_PREFIX = "MESH_PROGRAM_"
-"""See `FileWatch.starting`."""
 _LOOK_SECONDS = 0.1
 """Between two looks whether the unit is still wanted."""
 _LAST_WORDS_SECONDS = 5.0
@@ -67,18 +63,10 @@ def run(
     """
     name = Path(command[0]).name
     try:
-        # Behind the watch's prefix, a program that does not exist would be mistaken for one that crashed.
-        starting = watch.starting() if watch and os.path.exists(command[0]) else nullcontext(((), ()))
-        with starting as (prefix, inherited):
-            own = {(_AFTER_PREFIX if prefix else "") + key: value for key, value in (variables or {}).items()}
-            process = processes.start(
-                (*prefix, *commands.runnable(command)),
-                cwd=folder,
-                env={**os.environ, **own} if own else None,
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.PIPE,
-                stderr=subprocess.STDOUT,
-                inherit=inherited,
+        with watch.listening() if watch else nullcontext() as watcher:
+            env = {**os.environ, **(variables or {})}
+            process = processes.start_program(
+                commands.runnable(command), cwd=folder, env=env, watcher=watcher
             )
     except OSError as error:
         raise ProgramMissing(program=name, reason=error.strerror or error) from error
@@ -94,23 +82,27 @@ def run(
         while process.poll() is None:
             if control.limit() <= unit.start or is_over():
                 raise GivenUp
-            try:
-                process.wait(_LOOK_SECONDS)
-            except subprocess.TimeoutExpired:
-                continue
+            # `wait` polls with growing pauses, but the end of the output is noticed at once.
+            if reader.is_alive():
+                reader.join(_LOOK_SECONDS)
+            else:
+                with suppress(subprocess.TimeoutExpired):
+                    process.wait(_LOOK_SECONDS)
     finally:
         _end(process, may_end_all=control.limit() <= unit.start or not is_over())
         reader.join(_LAST_WORDS_SECONDS)
-    status = process.returncode
+    status = process.wait()
     if status:
         words = f": {said[0].rstrip('.')}" if said[0] else ""
         raise ProgramFailed(program=name, how=describe_exit(status), words=words)
 
 
-def _end(process: subprocess.Popen[bytes], *, may_end_all: bool) -> None:
+def _end(process: RunningProgram, *, may_end_all: bool) -> None:
     """It and all that it started: many a renderer is a script that starts another. A confined process is not told whom that
     started; then all of them end with it, and the next unit gets a new one."""
     if process.poll() is None:
+        import psutil  # most programs end by themselves
+
         try:
             family = [*psutil.Process(process.pid).children(recursive=True), psutil.Process(process.pid)]
         except psutil.NoSuchProcess:
@@ -128,7 +120,7 @@ def _end(process: subprocess.Popen[bytes], *, may_end_all: bool) -> None:
         process.wait()
 
 
-def _read(process: subprocess.Popen[bytes], heard: Callable[[str], None]) -> None:
+def _read(process: RunningProgram, heard: Callable[[str], None]) -> None:
     """Lines end with a carriage return too: so programs tell how far they are."""
     assert process.stdout is not None
     rest = b""

@@ -65,19 +65,35 @@ class SeccompWatch:
 
     @contextmanager
     def starting(self) -> Iterator[tuple[tuple[str, ...], tuple[int, ...]]]:
+        with self.listening() as theirs:
+            script = file_access_filter.__file__
+            yield (sys.executable, "-I", "-S", script, str(theirs.fileno())), (theirs.fileno(),)
+
+    @contextmanager
+    def listening(self) -> Iterator[socket.socket]:
+        """Yield the socket for the child's listener. The thread starts first, because `Popen` may open a file after the filter
+        is installed, and returns only once that call has been answered."""
         ours, theirs = socket.socketpair()
-        with ours:
-            with theirs:
-                script = file_access_filter.__file__
-                yield (sys.executable, "-I", "-S", script, str(theirs.fileno())), (theirs.fileno(),)
-            reason, listeners, _, _ = socket.recv_fds(ours, 1024, 1, socket.MSG_CMSG_CLOEXEC)
-        if not listeners:
-            self.problem = f"the system refuses a seccomp listener ({reason.decode() or 'no reason given'})"
-            return
+        received = threading.Event()
+        thread = threading.Thread(target=self._listen, args=(ours, received), name="file access", daemon=True)
+        with theirs:
+            processes.start_with_access_to_children(thread)
+            yield theirs
+        received.wait()
+
+    def _listen(self, child: socket.socket, received: threading.Event) -> None:
+        try:
+            with child:
+                reason, listeners, _, _ = socket.recv_fds(child, 1024, 1, socket.MSG_CMSG_CLOEXEC)
+            if not listeners:
+                why = reason.decode() or "no reason given"
+                self.problem = f"the system refuses a seccomp listener ({why})"
+                return
+        finally:
+            received.set()
         with suppress(OSError):  # Linux 6.6 can switch between the two processes on one core
             fcntl.ioctl(listeners[0], _SET_FLAGS, _SYNC_WAKE_UP)
-        thread = threading.Thread(target=self._serve, args=listeners, name="file access", daemon=True)
-        processes.start_with_access_to_children(thread)
+        self._serve(listeners[0])
 
     def _serve(self, listener: int) -> None:
         """Answer calls until the child and its descendants have exited."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import socket
 import subprocess
 import threading
 import time
@@ -25,7 +26,7 @@ from mesh.system.posix.processes import (
 )
 
 if TYPE_CHECKING:
-    from mesh.system.interface import Redirect
+    from mesh.system.interface import Redirect, RunningProgram
     from mesh.system.linux.launcher import Launcher
 
 
@@ -69,7 +70,25 @@ def start(
     return _launchers[-1].start(popen, inherit) if _launchers else popen(pass_fds=inherit)
 
 
-def kill(process: subprocess.Popen[bytes]) -> None:
+def start_program(
+    command: Sequence[str], *, cwd: Path, env: Mapping[str, str], watcher: socket.socket | None = None
+) -> RunningProgram:
+    if _launchers:
+        return _launchers[-1].start_program(command, cwd, env, watcher)
+    from mesh.system.linux.file_access_filter import Filter  # loads ctypes, which commands do not need
+
+    return subprocess.Popen(
+        command,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        env=env,
+        cwd=cwd,
+        preexec_fn=partial(Filter().install, watcher) if watcher else None,  # noqa: PLW1509 - it takes no lock
+    )
+
+
+def kill(process: RunningProgram) -> None:
     """Its descendants end too, if the sandbox allows finding them."""
     import psutil
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import errno
 import os
 import signal
+import socket
 import subprocess
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -22,7 +23,7 @@ from mesh.system.posix.processes import (
 )
 
 if TYPE_CHECKING:
-    from mesh.system.interface import Redirect
+    from mesh.system.interface import Redirect, RunningProgram
 
 
 def start(
@@ -48,7 +49,16 @@ def start(
     )
 
 
-def kill(process: subprocess.Popen[bytes]) -> None:
+def start_program(
+    command: Sequence[str], *, cwd: Path, env: Mapping[str, str], watcher: socket.socket | None = None
+) -> RunningProgram:
+    assert watcher is None, "this system cannot watch programs"
+    return start(
+        command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=env, cwd=cwd
+    )
+
+
+def kill(process: RunningProgram) -> None:
     process.kill()
 
 

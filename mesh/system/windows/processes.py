@@ -9,6 +9,7 @@ import msvcrt
 import os
 import re
 import signal
+import socket
 import subprocess
 import sys
 import weakref
@@ -24,7 +25,7 @@ from mesh.system.windows.console import Redirected
 from mesh.system.windows.spawning import SUSPENDED, RestrictedProcess, use_fast_cores
 
 if TYPE_CHECKING:
-    from mesh.system.interface import Redirect
+    from mesh.system.interface import Redirect, RunningProgram
 
 STOP_SIGNALS: tuple[signal.Signals, ...] = (signal.SIGINT, signal.SIGBREAK, signal.SIGTERM)
 SYSTEM_VARIABLES: tuple[str, ...] = (
@@ -129,7 +130,16 @@ def _without_launcher(command: Sequence[str], env: Mapping[str, str]) -> tuple[l
     return [str(program), *options, *command[1:]], variables
 
 
-def kill(process: subprocess.Popen[bytes]) -> None:
+def start_program(
+    command: Sequence[str], *, cwd: Path, env: Mapping[str, str], watcher: socket.socket | None = None
+) -> RunningProgram:
+    assert watcher is None, "this system cannot watch programs"
+    return start(
+        command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=env, cwd=cwd
+    )
+
+
+def kill(process: RunningProgram) -> None:
     process.kill()
 
 
