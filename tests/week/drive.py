@@ -37,6 +37,8 @@ class SimulatedDrive:
         """`fails` or `hangs`."""
         self.open_files: set[Path] = set()
         """A viewer keeps these from being replaced."""
+        self.touched: set[str] = set()
+        """The paths at which it would have held up a caller if it hung."""
         self._unplugged = mount.with_name(".unplugged")
         self._patches = ExitStack()
         mount.mkdir()
@@ -90,6 +92,7 @@ class SimulatedDrive:
         text = os.fspath(path) if isinstance(path, str | Path) else ""
         if not f"{text}/".startswith(f"{self.mount}/"):
             return path
+        self.touched.add(text)
         while self.trouble == "hangs":
             time.sleep(1.0)
         if self.trouble == "fails":

@@ -25,10 +25,12 @@ from mesh.jobs.kinds.bake.results import as_submitted, fetch_caches, write_baked
 from mesh.jobs.kinds.bake.submitting import CannotBake, prepare_bake, submit_bake
 from mesh.jobs.planning.wishes import single_wish
 from mesh.jobs.results.digests import read_digest
+from mesh.jobs.results.drives import Drives
 from mesh.jobs.submission import JobWish, Prepared, engine_of
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId
 from mesh.model.litter import is_litter
+from mesh.system.real_paths import mount_point, real_path
 
 
 class BadBakeOutput(MeshError):
@@ -161,10 +163,12 @@ def _target(file: Path, given: dict[str, Any]) -> _Target:
 
 
 def _check(target: _Target, scene: Path, *, overwrite: bool) -> None:
-    """Raises BadBakeOutput."""
+    """Raises BadBakeOutput, NotMounted."""
     path, reason = target.path, ""
+    with telling(f"Waiting for the drive or server that holds {path}."):
+        Drives(Paths.locate()).check_mounted(str(path))
     if not target.is_scene:
-        if path.exists() and not (path.is_dir() and all(is_litter(one.name) for one in path.iterdir())):
+        if path.exists() and not (path.is_dir() and all(is_litter(file.name) for file in path.iterdir())):
             reason = "it is not an empty folder"
     elif path.is_dir() or path.suffix != scene.suffix:
         reason = f"give -o the name of a {scene.suffix} file"
@@ -206,6 +210,7 @@ def _write(
                 write_baked_scene(client, prepared, jobs, target.path, source)
     except OSError as error:
         raise BakeNotWritten(path=target.path, reason=error.strerror or error) from error
+    Drives(Paths.locate()).remember(mount_point(real_path(target.path)))
     what = "The baked scene is" if target.is_scene else "The caches are"
     report.say("written", f"{what} written to {target.path}.", output=str(target.path.absolute()))
 
