@@ -305,7 +305,7 @@ def _prepare(job: JobWish) -> Prepared:
         if not job.allow_outside and job.confined_to is None:
             extras = set(found.extras)
             by_scene = [file for file in files if file.tree_path not in extras or file is files[0]]
-            check_outside(by_scene, plan.project, job.libraries)
+            check_outside(by_scene, plan.project, job.libraries, job.chosen_libraries)
         plan = job.engine.examine(wish, plan, {file.tree_path: file.local for file in files})
     lacking: tuple[MeshError, ...] = ()
     try:

@@ -22,16 +22,23 @@ def project_of(scene: Path, above: int = 0) -> Path:
 
 def is_inside(folder: Path, path: str) -> bool:
     """Return whether `path` is below `folder` and not hidden. Links count as what they lead to."""
-    place, real = without_links(folder).rstrip(os.sep), without_links(path)
+    place = without_links(folder).rstrip(os.sep)
+    real = without_links(path)
     return (real + os.sep).startswith(place + os.sep) and f"{os.sep}." not in real[len(place) :]
 
 
 def holds_anything(folder: Path) -> bool:
     """Whether things of all kinds come together there, as in the user's home, his downloads, or on a whole disk. Links count as
     what they lead to."""
+    real = without_links(folder)
+    return os.path.ismount(real) or real in map(without_links, general_folders())
+
+
+def general_folders() -> tuple[str | Path, ...]:
+    """Return the temporary folders, the user's home with the folders above it, and standard folders such as Downloads."""
     import platformdirs  # slow to load, and seldom wanted
 
-    known: tuple[str | Path, ...] = (
+    return (
         *(tempfile.gettempdir(), "/tmp", "/var/tmp"),
         Path.home(),
         *Path.home().parents,
@@ -43,5 +50,3 @@ def holds_anything(folder: Path) -> bool:
         platformdirs.user_pictures_path(),
         platformdirs.user_videos_path(),
     )
-    real = without_links(folder)
-    return os.path.ismount(real) or any(real == without_links(one) for one in known)

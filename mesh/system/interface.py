@@ -257,6 +257,8 @@ class Locations(Protocol):
     """The folders in which Steam may be installed."""
     SHARED_FOLDERS: tuple[str, ...]
     """Folders with fonts and with the files of installed programs."""
+    SYSTEM_FOLDERS: tuple[str, ...]
+    """Folders with the system's own programs, settings and secrets."""
 
     def registered_blenders(self) -> tuple[Path, ...]:
         """Return the executables of the Blenders in the system's list of installed programs. They may be gone."""
@@ -435,6 +437,9 @@ class Resources(Protocol):
 
     def disk_usage(self, folder: str | Path) -> shutil._ntuple_diskusage:
         """Like `shutil.disk_usage`, but also correct for very large volumes. Raises OSError."""
+
+    def mount_points(self) -> list[str]:
+        """Return the folders on which a server may be mounted. It touches none of them, so it does not block if one hangs."""
 
     def allow_many_files(self) -> None:
         """Raise the limit on open files as far as needed and permitted. A relay alone can exceed the default."""

@@ -2,6 +2,7 @@
 
 import json
 import os
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
@@ -26,7 +27,9 @@ from mesh.jobs.submission import prepare
 from mesh.model.ids import JobId
 from mesh.services.requests.presses import read_press
 from mesh.services.requests.specs import spec_of
+from mesh.system import locations
 from tests.support.command_lab import settings_for
+from tests.week.drive import SimulatedDrive
 
 
 @pytest.fixture
@@ -140,31 +143,70 @@ def test_no_setting_lets_a_watched_folder_or_an_upload_choose_libraries():
 
 
 @pytest.mark.parametrize(
-    "folder", ["~", "~/..", "~/Downloads", "/", "/tmp", "~/.ssh", "~/.ssh/keys", "~/link", "maps"]
+    "folder",
+    [
+        *("~", "~/..", "~/Downloads", "~/Bilder", "/", "/tmp", "/mnt", "/media/ada", "maps"),
+        *("~/.ssh", "~/.ssh/keys", "~/link", "~/Library/Keychains", "~/AppData"),
+        *("/etc", "/etc/ssl", "/usr", "/var"),
+    ],
 )
-def test_the_add_on_and_the_program_refuse_hidden_and_broad_folders(home, installation, monkeypatch, folder):
+def test_the_add_on_and_the_program_refuse_hidden_broad_and_system_folders(
+    home, installation, monkeypatch, folder
+):
     monkeypatch.chdir(home)
+    (home / ".config").mkdir()
+    (home / ".config/user-dirs.dirs").write_text('XDG_PICTURES_DIR="$HOME/Bilder"\n')
     folder = os.path.expanduser(folder)
 
-    with pytest.raises(ValueError, match="cannot be a library folder"):
+    with pytest.raises(ValueError, match="cannot be a library folder") as refused:
         installation.libraries.add(folder)
-    with pytest.raises(BadLibrary):
-        prepared(home, replace(pressed(home, installation, "film/shot.txt"), libraries=(folder,)))
+    with pytest.raises(BadLibrary) as raised:
+        prepared(home, replace(pressed(home, installation, "maps/wood.png"), libraries=(folder,)))
+    assert raised.value.details["reason"] in str(refused.value)
     assert installation.libraries.read() == []
 
 
-@pytest.mark.parametrize(
-    ("folder", "is_refused"),
-    [
-        ("~/Library/Keychains", True),
-        ("~/AppData", True),
-        ("/mnt", True),
-        ("~/Library/CloudStorage/Dropbox/maps", False),
-    ],
-)
-@pytest.mark.usefixtures("home")
-def test_the_program_knows_the_hidden_folders_of_other_systems(folder, is_refused):
-    assert bool(library_problem(os.path.expanduser(folder))) == is_refused
+@pytest.mark.parametrize("name", ["Library/CloudStorage/Dropbox/maps", "Downloads/maps", "etc"])
+def test_the_add_on_and_the_program_accept_the_same_folders(home, installation, name):
+    (home / name).mkdir(parents=True)
+
+    installation.libraries.add(str(home / name))
+
+    assert (installation.libraries.read(), library_problem(str(home / name))) == ([str(home / name)], "")
+
+
+def test_the_add_on_knows_the_system_folders_of_the_program():
+    assert sorted(system.system_folders()) == sorted(locations.SYSTEM_FOLDERS)
+
+
+def test_a_library_that_has_become_a_link_to_a_hidden_folder_allows_no_late_file(home, installation):
+    spec = replace(pressed(home, installation, "film/shot.txt"), libraries=(f"{home}/link",))
+
+    assert look_up(f"{home}/link/keys/a", prepared(home, spec).source, ()).is_outside
+
+
+@pytest.mark.parametrize("file", ["film/prop.txt", "maps/wood.png"])
+def test_a_library_that_no_file_needs_is_not_touched(home, installation, file):
+    (home / "film/prop.txt").write_text("content")
+    with closing(SimulatedDrive(home / "archive")) as server:
+        (server.mount / "maps").mkdir()
+        for folder in (server.mount / "maps", home / "maps"):
+            installation.libraries.add(str(folder))
+        server.touched.clear()
+
+        job = prepared(home, pressed(home, installation, file))
+        late = look_up(f"{home}/maps/late.png", job.source, ())
+
+        assert (job.files[1].local, late.is_outside, server.touched) == (home / file, False, set())
+
+
+def test_a_library_counts_as_its_target(home, installation):
+    (home / "textures").symlink_to(home / "maps")
+    installation.libraries.add(f"{home}/textures")
+
+    assert (
+        prepared(home, pressed(home, installation, "maps/wood.png")).files[1].local == home / "maps/wood.png"
+    )
 
 
 def test_a_path_that_starts_at_the_open_file_is_refused(home, installation):

@@ -1,6 +1,7 @@
 """A later take does not silently change or cancel an earlier one."""
 
 import os
+import sys
 import time
 from unittest.mock import MagicMock, Mock
 
@@ -89,6 +90,20 @@ def test_the_remaining_frames_replace_only_files_that_are_older_than_the_job(
 
     assert (farm.node.post.call_args and farm.node.post.call_args.args[1]["frames"]) == rendered
     assert ("have changed" in trouble) == (rendered not in ("2-3", "1-3"))
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="other systems also report when the file was created")
+def test_a_frame_that_only_has_a_new_change_time_is_replaced(tmp_path):
+    farm, sent = MagicMock(), time.time() - 3600
+    (tmp_path / "a.01.png").write_text("image")
+    os.utime(tmp_path / "a.01.png", (sent - 1,) * 2)
+    names = {"folder": tmp_path, "stem": "a.##", "extensions": [".png"]}
+    farm.node.get.return_value = {**names, "destination": {"overwrite": True}}
+    farm.installation.control = str(tmp_path)
+
+    trouble = Remainder(farm, {"job": "old", "name": "a", "frames": "1-2", "submitted_ms": 1000 * sent}).do()
+
+    assert (farm.node.post.call_args.args[1]["frames"], trouble) == ("1-2", "")
 
 
 def test_a_movie_of_some_frames_may_get_the_name_of_the_whole_one():

@@ -14,6 +14,7 @@ from .farm import AGAIN
 from .frames import frame_files, frames_left
 from .inbox import Request
 from .node import NoNode, Refused
+from .system import created_seconds
 from .words import ENDED, SETTINGS, UNDER_WAY, UPDATE, cut_short_words, delivery_words
 
 _STALE = "Some files are not up to date, because the farm may not replace them. The notes below name them."
@@ -224,10 +225,10 @@ def frames_due(job, delivery):
 
 
 def _is_newer(path: str, job: dict) -> bool:
-    """Whether a file was written or moved here after the job was sent. Blender's empty placeholders do not count."""
+    """Whether a file was written or created after the job was sent. Blender's empty placeholders do not count."""
     with suppress(OSError):
         found = os.stat(path)
-        return found.st_size > 0 and 1000 * max(found.st_mtime, found.st_ctime) > job["submitted_ms"]
+        return found.st_size > 0 and 1000 * max(found.st_mtime, created_seconds(found)) > job["submitted_ms"]
     return False
 
 

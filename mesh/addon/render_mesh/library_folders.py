@@ -10,9 +10,11 @@ import tempfile
 from contextlib import suppress
 from pathlib import Path
 
+from . import system
+
 VARIABLE = "MESH_ADDON_LIBRARIES"
 """See `mesh/jobs/files/libraries.py`."""
-_IN_HOME = ("Desktop", "Documents", "Downloads", "Movies", "Music", "Pictures", "Videos")
+_ABOVE_DRIVES = ("/mnt", "/media", "/media/{user}", "/run", "/run/media", "/run/media/{user}", "/Volumes")
 
 
 class LibraryFolders:
@@ -50,17 +52,38 @@ class LibraryFolders:
 
 
 def _problem(folder: str) -> str:
-    """The program checks each press again, and also knows standard folders that were renamed or moved."""
+    """The program applies the same rules to each press, in `mesh/jobs/files/libraries.py`."""
     # In Blender, "//" stands for the folder of the open file.
     if folder.startswith("//") or not Path(folder).is_absolute():
         return "it is not an absolute path"
-    if not os.path.isdir(folder):
-        return "it is not a folder"
-    real, home = Path(os.path.realpath(folder)), Path.home()
-    if any(part.startswith(".") for part in real.parts):
+    real = _real(folder)
+    if any(part.startswith(".") for part in real.parts) or _is_hidden_in_home(real):
         return "it is hidden"
-    general = [tempfile.gettempdir(), "/tmp", "/var/tmp", home, *home.parents, *home.resolve().parents]
-    general += (home / name for name in _IN_HOME)
-    if os.path.ismount(real) or any(str(real) == os.path.realpath(str(one)) for one in general):
+    if os.path.ismount(real) or real in map(_real, _general_folders()):
         return "it is a whole disk or a general-purpose folder. Choose a folder inside it"
-    return ""
+    if any(
+        real.is_relative_to(place) or place.is_relative_to(real)
+        for place in map(_real, system.system_folders())
+    ):
+        return "it has files of the operating system"
+    return "" if os.path.isdir(folder) else "it is not a folder"
+
+
+def _real(path: str | Path) -> Path:
+    return Path(os.path.realpath(path))
+
+
+def _is_hidden_in_home(real: Path) -> bool:
+    """macOS and Windows hide these folders by an attribute. A Mac keeps its cloud folders in one."""
+    home = _real(Path.home())
+    is_in_cloud = any(
+        home / "Library" / name in real.parents for name in ("CloudStorage", "Mobile Documents")
+    )
+    return not is_in_cloud and any(real.is_relative_to(home / name) for name in ("Library", "AppData"))
+
+
+def _general_folders() -> list[str | Path]:
+    home = Path.home()
+    temporary = (tempfile.gettempdir(), "/tmp", "/var/tmp")
+    above_drives = (place.format(user=home.name) for place in _ABOVE_DRIVES)
+    return [*temporary, *above_drives, home, *home.parents, *_real(home).parents, *system.standard_folders()]

@@ -10,10 +10,16 @@ import socket
 import subprocess
 import sys
 import tempfile
+from contextlib import suppress
 
 WINDOWS = sys.platform == "win32"
 TERMINAL = "PowerShell" if WINDOWS else "a terminal"
 _MAX_SOCKET_PATH = 100
+_SHELL_FOLDERS = r"Software\Microsoft\Windows\CurrentVersion\Explorer\Shell Folders"
+_DOWNLOADS = "{374DE290-123F-4565-9164-39C4925E467B}"
+_USER_FOLDER = re.compile(
+    r'^XDG_(?:DESKTOP|DOCUMENTS|DOWNLOAD|MUSIC|PICTURES|VIDEOS)_DIR="(.+)"', re.MULTILINE
+)
 
 
 def data_folder():
@@ -22,6 +28,43 @@ def data_folder():
         return os.path.join(os.environ.get("LOCALAPPDATA") or os.path.expanduser(r"~\AppData\Local"), "mesh")
     usual = "~/Library/Application Support" if sys.platform == "darwin" else "~/.local/share"
     return os.path.join(os.environ.get("XDG_DATA_HOME", "").strip() or os.path.expanduser(usual), "mesh")
+
+
+def system_folders() -> list[str]:
+    """Return the node's `locations.SYSTEM_FOLDERS`."""
+    if WINDOWS:
+        shared = os.environ.get("PROGRAMDATA", r"C:\ProgramData")
+        return [os.environ.get("SYSTEMROOT", r"C:\Windows"), os.path.join(shared, "Microsoft")]
+    if sys.platform == "darwin":
+        own = ["/Library/Keychains", "/Library/Preferences", "/System/Library", "/var/db"]
+    else:
+        own = ["/boot", "/proc", "/sys", "/var/lib"]
+    return [*own, "/dev", "/etc", "/usr", "/var/log"]
+
+
+def standard_folders() -> list[str]:
+    """Return the user's folders such as Downloads, also if they were renamed or moved."""
+    home = os.path.expanduser("~")
+    names = ("Desktop", "Documents", "Downloads", "Movies", "Music", "Pictures", "Videos")
+    folders = [os.path.join(home, name) for name in names]
+    if sys.platform == "win32":
+        import winreg
+
+        for name in ("Desktop", "Personal", _DOWNLOADS, "My Music", "My Pictures", "My Video"):
+            with suppress(OSError), winreg.OpenKey(winreg.HKEY_CURRENT_USER, _SHELL_FOLDERS) as key:
+                folders.append(winreg.QueryValueEx(key, name)[0])
+        return folders
+    settings = os.path.join(
+        os.environ.get("XDG_CONFIG_HOME") or os.path.join(home, ".config"), "user-dirs.dirs"
+    )
+    with suppress(OSError, ValueError), open(settings, encoding="utf-8") as file:
+        folders += (path.replace("$HOME", home) for path in _USER_FOLDER.findall(file.read()))
+    return folders
+
+
+def created_seconds(status: os.stat_result) -> float:
+    """Return when a file was created or copied, or 0 if that is unknown. Except on Windows, even a read can change `st_ctime`."""
+    return getattr(status, "st_birthtime", status.st_ctime if WINDOWS else 0.0)
 
 
 def python_of(environment):

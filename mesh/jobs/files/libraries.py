@@ -1,23 +1,26 @@
 """The library folders that an artist has chosen in the Blender add-on. They count like `libraries` in mesh.toml, for one request.
 
 The add-on passes them in a variable, which earlier releases ignore. They would refuse an unknown option.
+The add-on has a copy of the rules, in `library_folders.py`.
 """
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+import os
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
 from mesh.errors import ExitCode, MeshError, Mistakes
-from mesh.scenes.project import holds_anything
+from mesh.scenes.project import general_folders
+from mesh.system import locations
 from mesh.system.real_paths import without_links
 
 VARIABLE = "MESH_ADDON_LIBRARIES"
 """A JSON list of absolute paths."""
-_BROAD = ("/mnt", "/media", "/run/media", "/Volumes")
-"""They hold every mounted drive."""
+_ABOVE_DRIVES = ("/mnt", "/media", "/media/{user}", "/run", "/run/media", "/run/media/{user}", "/Volumes")
+_TOO_BROAD = "it is a whole disk or a general-purpose folder"
 
 
 class BadLibrary(MeshError):
@@ -37,24 +40,8 @@ def chosen_libraries(environment: Mapping[str, str]) -> tuple[str, ...]:
 
 
 def library_problem(folder: str) -> str:
-    """The reason why a folder cannot be chosen, or an empty string. A link counts as its target."""
-    if not Path(folder).is_absolute() or "\0" in folder:
-        return "it is not an absolute path"
-    real = Path(without_links(folder))
-    if any(part.startswith(".") for part in real.parts) or _is_hidden_in_home(real):
-        return "it is hidden"
-    if holds_anything(Path(folder)) or any(real == Path(without_links(broad)) for broad in _BROAD):
-        return "it is a whole disk or a general-purpose folder"
-    return ""
-
-
-def _is_hidden_in_home(real: Path) -> bool:
-    """macOS and Windows hide these folders by an attribute. A Mac keeps its cloud folders in one."""
-    home = Path(without_links(Path.home()))
-    is_in_cloud = any(
-        home / "Library" / name in real.parents for name in ("CloudStorage", "Mobile Documents")
-    )
-    return not is_in_cloud and any(real.is_relative_to(home / name) for name in ("Library", "AppData"))
+    """The reason why a folder cannot be chosen, or an empty string. A link counts as its target. It blocks while the drive hangs."""
+    return _problem(folder, without_links) or (_TOO_BROAD if os.path.ismount(without_links(folder)) else "")
 
 
 def check_libraries(folders: Iterable[str]) -> None:
@@ -64,3 +51,33 @@ def check_libraries(folders: Iterable[str]) -> None:
         if reason := library_problem(folder):
             mistakes.add(BadLibrary(folder=folder, reason=reason))
     mistakes.tell()
+
+
+def check_library_names(folders: Iterable[str]) -> None:
+    """Like `check_libraries`, but a folder with an acceptable name is not touched, because its server may hang."""
+    check_libraries(folder for folder in folders if _problem(folder, os.path.abspath))
+
+
+def _problem(folder: str, resolve: Callable[[str | Path], str]) -> str:
+    if not Path(folder).is_absolute() or "\0" in folder:
+        return "it is not an absolute path"
+    path = Path(resolve(folder))
+    if any(part.startswith(".") for part in path.parts) or _is_hidden_in_home(
+        path, Path(resolve(Path.home()))
+    ):
+        return "it is hidden"
+    above_drives = (place.format(user=Path.home().name) for place in _ABOVE_DRIVES)
+    if path in (Path(resolve(broad)) for broad in (*general_folders(), *above_drives)):
+        return _TOO_BROAD
+    system_folders = (Path(resolve(place)) for place in locations.SYSTEM_FOLDERS)
+    if any(path.is_relative_to(place) or place.is_relative_to(path) for place in system_folders):
+        return "it has files of the operating system"
+    return ""
+
+
+def _is_hidden_in_home(path: Path, home: Path) -> bool:
+    """macOS and Windows hide these folders by an attribute. A Mac keeps its cloud folders in one."""
+    is_in_cloud = any(
+        home / "Library" / name in path.parents for name in ("CloudStorage", "Mobile Documents")
+    )
+    return not is_in_cloud and any(path.is_relative_to(home / name) for name in ("Library", "AppData"))

@@ -50,7 +50,7 @@ def look_up(path: str, source: Source | None, libraries: Collection[str]) -> Loc
     libraries = (*libraries, *source.libraries) if source else ()
     known = (source.project, *libraries) if source else ()
     if _is_on_share(named_here) and not any(
-        Path(one).drive.lower() == named_here.drive.lower() for one in known
+        Path(folder).drive.lower() == named_here.drive.lower() for folder in known
     ):
         # Merely looking would log the user in at any server that another member names.
         return LocalMatch({path: str(named_here)}, is_outside=True)
@@ -58,7 +58,8 @@ def look_up(path: str, source: Source | None, libraries: Collection[str]) -> Loc
         local = str(on_disk(Path(named_here.anchor), below_root))
     except OSError:
         return LocalMatch({})
-    files = files_below(local, FILES_MAX + 1, node_file_test(*known)) if os.path.exists(local) else []
+    projects = (source.project,) if source else ()
+    files = files_below(local, FILES_MAX + 1, node_file_test(*projects)) if os.path.exists(local) else []
     if not files:
         return LocalMatch({})
     named = {path + file[len(local) :].replace(os.sep, "/"): file for file in files}
@@ -68,7 +69,8 @@ def look_up(path: str, source: Source | None, libraries: Collection[str]) -> Loc
     is_small = len(files) <= MAX_FOLDER_FILES and local != source.project and is_inside(project, local)
     return LocalMatch(
         named,
-        is_outside=not source.allow_outside and bool(files_outside(files, project, libraries)),
+        is_outside=not source.allow_outside
+        and bool(files_outside(files, project, libraries, source.libraries)),
         is_large_folder=files != [local] and not is_small,
     )
 

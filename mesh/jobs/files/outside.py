@@ -14,7 +14,7 @@ from pathlib import Path
 from mesh.config.node_files import node_file_test
 from mesh.config.paths import Paths
 from mesh.errors import MeshError, Mistakes
-from mesh.jobs.files.libraries import library_problem
+from mesh.jobs.files.libraries import check_libraries, library_problem
 from mesh.scenes.pack import SceneFile, counted, listed
 from mesh.scenes.project import holds_anything, project_of
 from mesh.system import locations
@@ -41,19 +41,22 @@ class HiddenFiles(FilesOutside):
     kind = "FilesOutside"
 
 
-def check_outside(files: Sequence[SceneFile], project: Path | None, libraries: Iterable[str]) -> None:
+def check_outside(
+    files: Sequence[SceneFile], project: Path | None, libraries: Collection[str], chosen: Collection[str] = ()
+) -> None:
     """`files` are those that nobody named but the scene, which is the first. Raises FilesOutside for those that are to be asked
-    about."""
+    about, or BadLibrary. `libraries` and `chosen` are as in `inside_test`."""
     if len(files) == 1:
         return
     scene = Path(os.path.abspath(files[0].local))
     project = project or project_of(scene)
-    folders: tuple[str | Path, ...] = (project, scene, *locations.SHARED_FOLDERS, *libraries)
-    is_inside = inside_test(folders)
+    folders: tuple[str | Path, ...] = (project, scene, *locations.SHARED_FOLDERS)
+    is_inside = inside_test(folders, libraries, chosen)
     refused = {file: _real(file.local) for file in files[1:] if not is_inside(file.local)}
     if not refused:
         return
-    places = list(map(_real, folders))
+    check_libraries(chosen)
+    places = list(map(_real, (*folders, *libraries)))
     hidden = {file: real for file, real in refused.items() if _is_hidden(real, places)}
     outside = {file: real for file, real in refused.items() if file not in hidden}
 
@@ -77,8 +80,34 @@ def check_outside(files: Sequence[SceneFile], project: Path | None, libraries: I
     mistakes.tell()
 
 
-def inside_test(folders: Iterable[str | Path]) -> Callable[[str | Path], bool]:
-    """Return a test for whether one of `folders` holds a file. It resolves each folder once, because that is slow."""
+def inside_test(
+    folders: Iterable[str | Path], libraries: Collection[str] = (), chosen: Collection[str] = ()
+) -> Callable[[str | Path], bool]:
+    """Return a test for whether one of `folders` or `libraries` holds a file.
+
+    The server of a library may hang, so a library is touched only if the file's path names it, or if no other place holds the
+    file. Those that are `chosen` in the add-on hold nothing if they have a `library_problem`.
+    """
+    is_in_folders = _folders_test(folders)
+    named = {library: Path(os.path.abspath(os.path.expanduser(library))) for library in libraries}
+
+    @cache
+    def library_test(library: str) -> Callable[[str | Path], bool]:
+        is_refused = library in chosen and library_problem(library)
+        return _folders_test(() if is_refused else (library,))
+
+    def is_inside(file: str | Path) -> bool:
+        if is_in_folders(file):
+            return True
+        path = Path(os.path.abspath(file))
+        likely = [library for library in libraries if path.is_relative_to(named[library])]
+        return any(library_test(library)(file) for library in (*likely, *libraries))
+
+    return is_inside
+
+
+def _folders_test(folders: Iterable[str | Path]) -> Callable[[str | Path], bool]:
+    """It resolves each folder once, because that is slow."""
     places = list(map(_real, folders))
     is_node_file = node_file_test(*places)
 
@@ -95,9 +124,11 @@ def inside_test(folders: Iterable[str | Path]) -> Callable[[str | Path], bool]:
     return is_inside
 
 
-def files_outside(files: Iterable[str], project: Path, libraries: Iterable[str]) -> list[str]:
+def files_outside(
+    files: Iterable[str], project: Path, libraries: Collection[str], chosen: Collection[str]
+) -> list[str]:
     """Return those of `files` that are uploaded only with the user's permission."""
-    is_inside = inside_test((project, *locations.SHARED_FOLDERS, *libraries))
+    is_inside = inside_test((project, *locations.SHARED_FOLDERS), libraries, chosen)
     return [file for file in files if not is_inside(file)]
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable
+from collections.abc import Collection
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -33,14 +33,14 @@ def runs_template(engine: str) -> bool:
 
 
 def confine_plan(
-    engine: Engine[Any], wish: Wish[Any], plan: Plan[Any], folder: Path, libraries: Iterable[str]
+    engine: Engine[Any], wish: Wish[Any], plan: Plan[Any], folder: Path, libraries: Collection[str]
 ) -> Plan[Any]:
     """Return the plan with a project no larger than `folder`.
 
     Raises OutsideFolder unless each file is in `folder` or `libraries`, or is an asset that comes with the renderer. Links
     count as their targets. Missing files are treated like the others, so the error does not reveal which ones exist.
     """
-    is_inside = inside_test((folder, *libraries))
+    is_inside = inside_test((folder,), libraries)
     outside = [file for file in plan.files if not is_inside(file.local)]
     if any(file.by_hand for file in outside):
         builds = engine.builds(wish.settings) if wish.builds is None else wish.builds

@@ -13,7 +13,7 @@ from mesh.engines.options import unpack
 from mesh.engines.scene_access import SceneAccess
 from mesh.engines.support.job_names import scene_job_name
 from mesh.errors import ExitCode, MeshError
-from mesh.jobs.files.libraries import check_libraries
+from mesh.jobs.files.libraries import check_library_names
 from mesh.jobs.planning.plan import InspectedScene
 from mesh.jobs.planning.targets import SceneTarget
 from mesh.jobs.progressive import with_default_total
@@ -98,7 +98,7 @@ def job_wish(
     )
     if name and not name.lower().endswith((suffix := Path(renderer.movie_name(wish)).suffix).lower()):
         name += suffix  # a movie job is named after its file
-    check_libraries(spec.libraries)
+    check_library_names(spec.libraries)
     terms, libraries = scene.terms, (*config.libraries, *spec.libraries)
     if checkout is not None:
         terms = replace(

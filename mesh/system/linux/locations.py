@@ -29,6 +29,7 @@ STEAMS: tuple[str, ...] = (
 )
 
 SHARED_FOLDERS: tuple[str, ...] = ("/usr", "/opt", "~/.local/share/fonts", "~/.fonts")
+SYSTEM_FOLDERS: tuple[str, ...] = ("/boot", "/dev", "/etc", "/proc", "/sys", "/usr", "/var/lib", "/var/log")
 
 
 def registered_blenders() -> tuple[Path, ...]:

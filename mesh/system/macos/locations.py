@@ -30,6 +30,16 @@ SHARED_FOLDERS: tuple[str, ...] = (
     "/opt",
     "~/Library/Fonts",
 )
+SYSTEM_FOLDERS: tuple[str, ...] = (
+    "/Library/Keychains",
+    "/Library/Preferences",
+    "/System/Library",
+    "/dev",
+    "/etc",
+    "/usr",
+    "/var/db",
+    "/var/log",
+)
 
 
 def registered_blenders() -> tuple[Path, ...]:

@@ -44,6 +44,10 @@ SHARED_FOLDERS: tuple[str, ...] = (
     os.path.join(os.environ.get("SYSTEMROOT", r"C:\Windows"), "Fonts"),
     "~/AppData/Local/Microsoft/Windows/Fonts",
 )
+SYSTEM_FOLDERS: tuple[str, ...] = (
+    os.environ.get("SYSTEMROOT", r"C:\Windows"),
+    os.path.join(os.environ.get("PROGRAMDATA", r"C:\ProgramData"), "Microsoft"),
+)
 
 
 def registered_blenders() -> tuple[Path, ...]:
