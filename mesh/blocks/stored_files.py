@@ -49,7 +49,8 @@ class StoredFiles:
 
 def compressed_sha256(path: str, size: int, sha256: str) -> str:
     """A compressed `.blend` is stored uncompressed. Return its own digest if it expands to these bytes, or else an empty string."""
-    own, expanded = hashlib.sha256(), hashlib.sha256()
+    own = hashlib.sha256()
+    expanded = hashlib.sha256()
 
     class Source:
         def read(self, count: int) -> bytes:

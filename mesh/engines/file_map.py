@@ -26,6 +26,7 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.litter import is_litter
 from mesh.system import files
 from mesh.system import paths as system_paths
+from mesh.system.real_paths import mounts_below
 from mesh.system.staging import process_folder, staging_folder
 
 _TEMPORARY = "mesh-files-"
@@ -197,9 +198,13 @@ class TreeNames:
 
 
 def take_inventory(folders: Iterable[str], *, recursive: bool = True) -> dict[str, list[str]]:
-    """List these folders and those below them, nearest first, up to MAX_LISTED names. Links are not followed."""
+    """List these folders and those below them, nearest first, up to MAX_LISTED names.
+
+    Links are not followed. Neither are mounts, whose servers may hang although the scene does not need them.
+    """
     inventory: dict[str, list[str]] = {}
     queue, room = deque(folders), MAX_LISTED
+    mounts = mounts_below(queue) if recursive and queue else ()
     while queue and room > 0:
         folder = queue.popleft()
         key = _digest(system_paths.portable(folder))
@@ -214,7 +219,8 @@ def take_inventory(folders: Iterable[str], *, recursive: bool = True) -> dict[st
         if room >= 0:
             inventory[key] = sorted(_digest(fold(entry.name)) for entry in entries)
             visible = (entry for entry in entries if recursive and not entry.name.startswith("."))
-            queue += sorted(entry.path for entry in visible if entry.is_dir(follow_symlinks=False))
+            local = (entry for entry in visible if entry.path not in mounts)
+            queue += sorted(entry.path for entry in local if entry.is_dir(follow_symlinks=False))
     return inventory
 
 

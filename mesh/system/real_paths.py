@@ -5,10 +5,11 @@ from __future__ import annotations
 import os
 import time
 import unicodedata
+from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
-from mesh.system import paths
+from mesh.system import paths, resources
 
 _UNRECOGNIZED_VOLUME = 1005
 """Windows' error for drives that cannot report a final path, such as those of rclone and Cryptomator."""
@@ -70,6 +71,17 @@ def mount_point(real: str | Path) -> str:
     return str(next((folder for folder in (path, *path.parents) if os.path.ismount(folder)), path.anchor))
 
 
+def mounts_below(folders: Iterable[str]) -> set[str]:
+    """Return the mount points inside these folders, spelled from there. It does not touch those mounts."""
+    mounts = list(map(Path, resources.mount_points()))
+    found = set[str]()
+    for folder in folders:
+        real = without_links(folder)
+        below = (mount for mount in mounts if str(mount).startswith(os.path.join(real, "")))
+        found.update(os.path.join(folder, mount.relative_to(real)) for mount in below)
+    return found
+
+
 def is_mounted(mount: str, folder: str | Path) -> bool:
     """Return whether anything is mounted at the mount point that has held a folder."""
     os.path.exists(folder)  # an automounter mounts it now
@@ -90,7 +102,8 @@ def _listed_name(folder: str, name: str) -> str:
 
 
 def _list(folder: str) -> dict[str, list[str]]:
-    began, listing = time.monotonic(), dict[str, list[str]]()
+    began = time.monotonic()
+    listing: dict[str, list[str]] = {}
     with suppress(OSError):
         for name in os.listdir(folder):
             listing.setdefault(_folded(name), []).append(name)

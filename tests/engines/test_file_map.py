@@ -191,6 +191,19 @@ def test_a_script_that_lists_a_partly_uploaded_folder_is_reported(tmp_path: Path
     assert outcome(monitor) == "reported"
 
 
+def test_an_inventory_leaves_the_content_of_a_mount_to_the_submitter(tmp_path, monkeypatch) -> None:
+    for name in ("film/nas", "film/tex"):
+        (tmp_path / name).mkdir(parents=True)
+    (tmp_path / "link").symlink_to(tmp_path / "film")
+    monkeypatch.setattr(
+        "mesh.system.real_paths.resources.mount_points", lambda: ["/", f"{tmp_path}/film/nas"]
+    )
+
+    file_map = replace(FILM, inventory=take_inventory([f"{tmp_path}/link"]))
+
+    assert [file_map.lacks(f"{tmp_path}/link/{name}/a.png") for name in ("nas", "tex")] == [False, True]
+
+
 def run_watched(monitor: FileMonitor, code: str, *before: str) -> str:
     with monitor.new_watch().starting() as (prefix, inherited):
         command = (*before, *prefix, sys.executable, "-I", "-S", "-c", code)

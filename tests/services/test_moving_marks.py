@@ -64,6 +64,18 @@ def test_an_untouched_shot_is_rendered_once(film, monkeypatch, route, keys, sent
     assert reason(film) == "lib/chair.txt changed"
 
 
+def test_an_update_compares_with_the_stored_bytes_until_the_node_has_hashed_them(film, monkeypatch):
+    monkeypatch.setattr("mesh.jobs.results.recipes._READ_AT_ONCE", 0)
+    monkeypatch.setattr("mesh.jobs.results.recipes.Records.add_digests", lambda *_: None)
+    chair = film.folder / "lib/chair.txt"
+    MovingMarks(monkeypatch, film.folder / "hall.txt", chair)
+    assert submit(film, ["hall"], "--update")[0] == 0
+
+    assert reason(film) == "up to date"
+    rewrite(chair, b"7")
+    assert reason(film) == "lib/chair.txt changed"
+
+
 @pytest.mark.parametrize(
     ("change", "has_stamps", "is_refused"),
     [

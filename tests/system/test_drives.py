@@ -117,6 +117,15 @@ def node(tmp_path_factory, share):
         yield nodes["ada"]
 
 
+@contextmanager
+def stopped(process):
+    os.kill(process, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(process, signal.SIGCONT)
+
+
 def paint(scene, colour):
     scene.write_text(f'echo {colour} >"$1"\n')
 
@@ -162,23 +171,30 @@ def test_an_update_waits_for_its_drive(node, tmp_path):
 
 
 def test_a_hung_server_holds_up_only_the_commands_that_need_it(node, tmp_path):
-    project, nas = tmp_path / "project", tmp_path / "nas"
-    project.mkdir()
+    project, nas = tmp_path / "project", tmp_path / "project/links/file server"
+    nas.parent.mkdir(parents=True)
     old, local = project / "old.sh", project / "local.sh"
     paint(old, "red")
     paint(local, "red")
-    with sshfs(tmp_path, nas), ExitStack() as hanging:
+    with sshfs(tmp_path, nas):
         does(node, *update(old, nas / "done"))
         does(node, *update(old, nas / "paused"), "--paused", "--deliver")
         server = int((tmp_path / "server.pid").read_text())
-        os.kill(server, signal.SIGSTOP)
-        hanging.callback(os.kill, server, signal.SIGCONT)
 
-        does(node, *update(local, tmp_path / "out"))
+        with stopped(server):
+            does(node, *update(local, tmp_path / "out"))
         assert (tmp_path / "out" / "local.0001.txt").read_text() == "red\n"
 
-        command = [Path(sys.executable).with_name("mesh"), *update(old, nas / "done")]
-        with subprocess.Popen(command, env=node.environment, stderr=subprocess.PIPE, text=True) as waiting:
-            said = waiting.stderr.readline()
-            hanging.close()
-        assert (waiting.returncode, f"server that holds {nas}/done" in said) == (0, True), said
+        for words, place in (
+            (update(old, nas / "done"), nas / "done"),
+            ((*update(local, tmp_path / "out"), "--with=links"), nas),
+        ):
+            command = [Path(sys.executable).with_name("mesh"), *words]
+            with ExitStack() as running:
+                with stopped(server):
+                    started = subprocess.Popen(
+                        command, env=node.environment, stderr=subprocess.PIPE, text=True
+                    )
+                    said = running.enter_context(started).stderr.readline()
+                rest = started.stderr.read()
+            assert (started.returncode, f"server that holds {place}." in said) == (0, True), said + rest

@@ -12,6 +12,7 @@ from mesh.jobs.results.drives import DriveMissing, Drives
 from mesh.jobs.results.outputs import DEFAULT_FOLDER
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.system import resources
+from mesh.system.real_paths import mounts_below
 from mesh.system.storage_errors import is_storage_failure
 
 
@@ -29,6 +30,20 @@ class NeededDrives:
                 with self._caller.working(f"Waiting for the drive or server that holds {path}."):
                     _ask_volume(Path(path))
                 self._answered.add(path)
+
+    def wait_for_extra(self, spec: JobSpec) -> None:
+        """Like `wait_for`, for what `--with` names, and for the mounts inside those folders."""
+        if spec.checks_out or self._caller.readable or self._caller.is_foreign:  # it may name any server
+            return
+        folders = dict.fromkeys((Path(spec.folder), *(file.parent for file in spec.scenes)))
+        places = [
+            os.path.abspath(folder / os.path.expanduser(pattern))
+            for folder in folders
+            for pattern in spec.extra
+        ]
+        if places := [place for place in places if "\0" not in place]:
+            self.wait_for(places)
+            self.wait_for(sorted(mounts_below(places)))
 
     def missing(self, spec: JobSpec, output: str | None) -> DriveMissing | None:
         """Return the error for a drive that the results belong on, and that is not mounted. Raises StorageFailed."""

@@ -6,7 +6,7 @@ import os
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
-from functools import cached_property, partial
+from functools import cache, cached_property, partial
 from itertools import product
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Self
@@ -190,7 +190,7 @@ class Planner:
         renderer, checkout, files = None, None, spec.scenes
         with mistakes:
             self._drives.wait_for(() if spec.checks_out else (file.parent for file in files))
-            self._drives.wait_for(spec.libraries)
+            self._drives.wait_for_extra(spec)
             renderer = renderer_of(spec)
         if renderer is None:
             return []
@@ -365,6 +365,7 @@ class Planner:
     def _update(self, scene: InspectedScene) -> PlannedJob | None:
         """A scene that is known from an earlier job is scanned only if something has to be submitted."""
         from mesh.jobs.planning.updating import Updater
+        from mesh.jobs.results.stored_on_node import StoredOnNode
 
         missing = self._drives.missing(scene.spec, self._output(scene))
         if missing and (self.caller.stored or self.caller.is_foreign or not scene.can_wait):
@@ -373,6 +374,7 @@ class Planner:
             self._client = self._resources.enter_context(self.caller.connect(scene.spec))
             if self._client is not None:
                 self._client.require_this_release("--update", since="0.4.0")
+                self.records.stored_by = cache(partial(StoredOnNode, self._client))
             self._updater = Updater(self.records, self._owners, self._client, self.caller)
         stored = self.caller.stored
         if not (stored and stored.kind is RequestKind.UPDATE):  # that one has its name already
@@ -634,7 +636,7 @@ class Planner:
 
 def _missing_folders(folder: Path) -> list[str]:
     """The outermost comes first."""
-    return [str(one) for one in reversed((folder, *folder.parents)) if not one.exists()]
+    return [str(place) for place in reversed((folder, *folder.parents)) if not place.exists()]
 
 
 def _stands_for(file: Path, checkout: Checkout | None, caller: Caller) -> tuple[str, ...]:

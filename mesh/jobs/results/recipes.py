@@ -14,12 +14,12 @@ import threading
 import time
 import zlib
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import field, fields, replace
 from itertools import accumulate
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from mesh.api.convert import Json
 from mesh.blocks.record_file import RecordFile
@@ -36,7 +36,7 @@ from mesh.system import paths as system_paths
 from mesh.system.real_paths import as_listed, real_path
 
 if TYPE_CHECKING:
-    from mesh.blocks.stored_files import StoredFiles
+    from mesh.blocks.tree import TreeEntry
 
 _DRAFT = "draft-"
 _KEY = re.compile(f"({_DRAFT})?[0-9a-f]{{64}}")
@@ -62,10 +62,21 @@ class Input(NamedTuple):
     """Its size and modification time. They decide only if there is neither a digest nor a stored file to compare with."""
     stored_as: str = ""
     """Its name among the job's stored files, until the node has made sure that `digest` is theirs."""
+    stored_by: str = ""
+    """The ID of the job that has it `stored_as`."""
 
     @property
     def exists(self) -> bool:
         return bool(self.mark or self.digest)
+
+
+class StoredBytes(Protocol):
+    """The files that a job has stored, as in `mesh/blocks/stored_files.py`."""
+
+    @property
+    def entries(self) -> Mapping[str, TreeEntry]: ...
+
+    def sha256(self, entry: TreeEntry) -> str: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,7 +141,7 @@ def _size(path: str) -> int:
 
 def _encode(recipe: JobRecipe) -> bytes:
     return zlib.compress(
-        json.dumps({one.name: getattr(recipe, one.name) for one in fields(recipe)}).encode(), 1
+        json.dumps({key.name: getattr(recipe, key.name) for key in fields(recipe)}).encode(), 1
     )
 
 
@@ -143,7 +154,7 @@ def _decode(data: bytes) -> JobRecipe:
     given["scene_paths"] = tuple(given["scene_paths"]) if "scene_paths" in given else _former_paths(given)
     given.setdefault("copied_from", "")
     given.setdefault("controls", {})
-    return JobRecipe(**{one.name: given[one.name] for one in fields(JobRecipe)})
+    return JobRecipe(**{key.name: given[key.name] for key in fields(JobRecipe)})
 
 
 def _drop_former_litter(given: dict[str, Json]) -> None:
@@ -177,6 +188,8 @@ class Records:
         self._folder = paths.recipes
         self.receipts = Receipts(paths.owners, volumes)
         self.digests = Digests(paths.recipes / "digests")
+        self.stored_by: Callable[[str], StoredBytes] | None = None
+        """Gives the files of a job, to compare with until the node has added their digests."""
         self._read: dict[str, JobRecipe | None] = {}
         self._written: dict[str, tuple[set[str], dict[str, dict[str, FileReceipt]]]] = {}
         """For each folder, the names whose receipts have not been read, and the others by shot."""
@@ -206,14 +219,14 @@ class Records:
         `stored` has the name and the path of each file that the job stores.
         """
         with suppress(OSError):
-            unread = [one for one in recipe.inputs if one.mark and not one.digest]
-            sizes = accumulate(_size(one.path) + _COST_OF_OPENING for one in unread)
-            now = [one for one, total in zip(unread, sizes, strict=True) if total <= _READ_AT_ONCE]
+            unread = [file for file in recipe.inputs if file.mark and not file.digest]
+            sizes = accumulate(_size(file.path) + _COST_OF_OPENING for file in unread)
+            now = [file for file, total in zip(unread, sizes, strict=True) if total <= _READ_AT_ONCE]
             read = dict(zip(now, self.with_digests(now), strict=True))
             names = {anchored(path): name for name, path in stored}
             inputs = (
-                read.get(one, one)._replace(stored_as=names.get(one.link) or names.get(one.path, ""))
-                for one in recipe.inputs
+                read.get(file, file)._replace(stored_as=names.get(file.link) or names.get(file.path, ""))
+                for file in recipe.inputs
             )
             recipe = replace(recipe, inputs=tuple(inputs))
             self._file(key := _DRAFT + secrets.token_hex(32)).write(recipe)
@@ -223,7 +236,8 @@ class Records:
     def file(self, draft: str, job: str, build: str) -> None:
         """Give a job its draft, unless that is in another data folder. Raises OSError."""
         if draft.startswith(_DRAFT) and (recipe := self.recipe(draft)):
-            self.save(job, replace(recipe, build=build, unix_ms=time.time_ns() // 1_000_000))
+            inputs = tuple(file._replace(stored_by=job) if file.stored_as else file for file in recipe.inputs)
+            self.save(job, replace(recipe, inputs=inputs, build=build, unix_ms=time.time_ns() // 1_000_000))
             files.remove(self._file(draft).path)
 
     def update_inputs(self, job: str, inputs: Iterable[Input]) -> None:
@@ -267,28 +281,28 @@ class Records:
         recipe = self.recipe(job)
         if recipe is None or not (folder := recipe.scan.get("probed_folder")):
             return
-        known, found = {one.link or one.path for one in recipe.inputs}, []
-        for path in (os.path.normpath(system_paths.native(one)) for one in reported if "\0" not in one):
+        known, found = {file.link or file.path for file in recipe.inputs}, []
+        for path in (os.path.normpath(system_paths.native(text)) for text in reported if "\0" not in text):
             if path not in known and Path(path).is_relative_to(folder):
                 receipt = self.receipts.newest(real := real_path(path))
                 found.append(Input("", real, receipt_ms=receipt.unix_ms if receipt else 0, link=path))
         if found:
             self.update_inputs(job, found)
 
-    def add_digests(self, job: str, stored: StoredFiles | None = None) -> None:
+    def add_digests(self, job: str, stored: StoredBytes | None = None) -> None:
         """Give each input the digest of the bytes that the job has `stored`. Raises OSError.
 
         The user's file stands for those bytes if it has had one mark from before the upload until after it was read.
         """
         inputs = (self.recipe(job) or JobRecipe("")).inputs
-        early = [one for one in inputs if one.stored_as and one.digest]
-        unread = [one for one in inputs if one.mark and not one.digest]
+        early = [file for file in inputs if file.stored_as and file.digest]
+        unread = [file for file in inputs if file.mark and not file.digest]
         for group in filter(None, (early, unread)):
-            self.update_inputs(job, [self._as_stored(one, stored) for one in self.with_digests(group)])
+            self.update_inputs(job, [self._as_stored(file, stored) for file in self.with_digests(group)])
 
-    def _as_stored(self, file: Input, stored: StoredFiles | None) -> Input:
+    def _as_stored(self, file: Input, stored: StoredBytes | None) -> Input:
         if not file.stored_as or (file.digest and _has_its_mark(file)):
-            return file._replace(stored_as="")
+            return file._replace(stored_as="", stored_by="")
         entry = stored.entries.get(file.stored_as) if stored else None
         if stored is None or entry is None:
             return file
@@ -301,7 +315,13 @@ class Records:
             from mesh.blocks.stored_files import compressed_sha256  # commands do not load the store
 
             digest = compressed_sha256(file.path, entry.size, digest) or digest
-        return file._replace(digest=digest, stored_as="")
+        return file._replace(digest=digest, stored_as="", stored_by="")
+
+    def _stored_digest(self, file: Input) -> str:
+        """The digest that the node is going to give an input. It is empty if the stored bytes cannot be read."""
+        if not (file.stored_by and self.stored_by):
+            return ""
+        return self._as_stored(file, self.stored_by(file.stored_by)).digest
 
     def latest(self, key: str) -> str:
         """The last job whose `JobRecipe.scan` has this key, or an empty string."""
@@ -344,14 +364,16 @@ class Records:
                 real_folders[folder] = real_path(folder)
             path = os.path.join(real_folders[folder], base)
             path = real_path(file) if os.path.islink(file) else as_listed(path)
-            stamp, mark = stamp_at(path), mark_at(path, settled=True)
+            stamp = stamp_at(path)
+            mark = mark_at(path, settled=True)
             receipt, digest = self.receipts.newest(path), ""
             if receipt is not None:
                 digest = self.digest(path, self.receipts.own(path))
             elif not mark:
                 digest = self.digest(path)
             link = "" if (given := anchored(file)) == path else given
-            found.append(Input(name, path, mark, digest, receipt.unix_ms if receipt else 0, link, stamp))
+            receipt_ms = receipt.unix_ms if receipt else 0
+            found.append(Input(name, path, mark, digest, receipt_ms=receipt_ms, link=link, stamp=stamp))
         return tuple(found)
 
     def late_inputs(self, paths: Iterable[str], stored: Mapping[str, str]) -> list[Input]:
@@ -369,21 +391,24 @@ class Records:
         return found
 
     def with_digests(self, inputs: Sequence[Input]) -> tuple[Input, ...]:
-        """Fill in the digests of the files that are still as they were."""
-        wanted = [one for one in inputs if one.mark and not one.digest]
-        known = self.digests.recall(one.mark for one in wanted if not one.stored_as)
-        found = {one: known[one.mark] for one in wanted if one.mark in known and not one.stored_as}
-        unread = [one for one in wanted if one not in found and (_has_its_mark(one) or _has_its_stamp(one))]
-        read, by_old_mark = self.digests.of(one.path for one in unread), {}
-        for one in unread:
-            mark, digest = read[one.path]
-            if mark == one.mark:
-                found[one] = digest
-            elif digest and _has_its_stamp(one):
-                found[one] = by_old_mark[one.mark] = digest
+        """Fill in the digests of the files that are still as they were, or whose stored bytes can be read."""
+        wanted = [file for file in inputs if file.mark and not file.digest]
+        known = self.digests.recall(file.mark for file in wanted if not file.stored_as)
+        found = {file: known[file.mark] for file in wanted if file.mark in known and not file.stored_as}
+        unread = [
+            file for file in wanted if file not in found and (_has_its_mark(file) or _has_its_stamp(file))
+        ]
+        read, by_old_mark = self.digests.of(file.path for file in unread), {}
+        for file in unread:
+            mark, digest = read[file.path]
+            if mark == file.mark:
+                found[file] = digest
+            elif digest and _has_its_stamp(file):
+                found[file] = by_old_mark[file.mark] = digest
         # A planner must record the digest that it has compared, and not that of a later read.
         self.digests.remember(by_old_mark)
-        return tuple(one._replace(digest=found[one]) if one in found else one for one in inputs)
+        found |= {file: self._stored_digest(file) for file in wanted if file not in found}
+        return tuple(file._replace(digest=found[file]) if file in found else file for file in inputs)
 
     def digest(self, path: str, known: FileReceipt | Input | None = None) -> str:
         """The digest of a file as it is now, which is not read if it is still as `known`. Empty if there is no file."""
@@ -401,8 +426,8 @@ class Records:
             return not (mark or then.exists)
         if mark == then.mark:
             return True
-        if then.digest:
-            return self.digest(path, self.receipts.own(path)) == then.digest
+        if digest := then.digest or self._stored_digest(then):
+            return self.digest(path, self.receipts.own(path)) == digest
         return path == then.path and _has_its_stamp(then)
 
     def written_by(self, folder: str, shot: str, known: Collection[str] = ()) -> Mapping[str, FileReceipt]:

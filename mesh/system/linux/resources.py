@@ -6,6 +6,7 @@ Every command loads this module, so psutil and ctypes are imported only where th
 from __future__ import annotations
 
 import os
+import re
 import resource
 import shutil
 import sys
@@ -18,6 +19,7 @@ from mesh.system.posix.resources import allow_many_files
 
 _CONTROL_GROUPS = Path("/sys/fs/cgroup")
 _MY_GROUPS = Path("/proc/self/cgroup")
+_MOUNTS = Path("/proc/self/mounts")
 
 MAX_HEAPS = 2
 _MMAP_BYTES = 2 << 20
@@ -32,6 +34,16 @@ _M_ARENA_MAX = -8
 
 def disk_usage(folder: str | Path) -> shutil._ntuple_diskusage:
     return shutil.disk_usage(folder)
+
+
+def mount_points() -> list[str]:
+    with suppress(OSError):  # a sandbox hides the table
+        escaped = (line.split(b" ")[1] for line in _MOUNTS.read_bytes().splitlines())
+        return [
+            os.fsdecode(re.sub(rb"\\([0-7]{3})", lambda code: bytes([int(code[1], 8)]), path))
+            for path in escaped
+        ]
+    return []
 
 
 def cores() -> int:

@@ -6,6 +6,7 @@ import os
 import shutil
 import struct
 from collections.abc import Callable
+from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
@@ -21,7 +22,8 @@ def disk_usage(folder: str | Path) -> shutil._ntuple_diskusage:
     """Before 3.13, Python uses `statvfs`, whose block counts have 32 bits here. On SMB they wrap around at 4 TiB."""
     import ctypes
 
-    usage, answer = shutil.disk_usage(folder), ctypes.create_string_buffer(_STATFS_ROOM)
+    usage = shutil.disk_usage(folder)
+    answer = ctypes.create_string_buffer(_STATFS_ROOM)
     if (statfs := _statfs()) is None or statfs(os.fsencode(folder), answer) != 0:
         return usage
     block, total, free, available = _STATFS.unpack_from(answer.raw)
@@ -38,6 +40,14 @@ def _statfs() -> Callable[[bytes, object], int] | None:
     except OSError:
         return None
     return getattr(library, "statfs$INODE64", None) or library.statfs
+
+
+def mount_points() -> list[str]:
+    import psutil
+
+    with suppress(OSError):
+        return [partition.mountpoint for partition in psutil.disk_partitions(all=True)]
+    return []
 
 
 def cores() -> int:

@@ -25,6 +25,11 @@ def disk_usage(folder: str | Path) -> shutil._ntuple_diskusage:
     return shutil.disk_usage(folder)
 
 
+def mount_points() -> list[str]:
+    """Only a symbolic link can lead from a folder to a server."""
+    return []
+
+
 def cores() -> int:
     mine, available = c_size_t(), c_size_t()
     _affinity(CURRENT_PROCESS, byref(mine), byref(available))
