@@ -128,7 +128,7 @@ def _make_folder(output: Path) -> None:
     """Create a marked folder, or remove an earlier demo's files from it. Raises DemoFolderTaken or UnwritableFolder."""
     try:
         output.mkdir(parents=True, exist_ok=True)
-        if not (output / _MARKER).is_file() and not all(is_litter(one.name) for one in output.iterdir()):
+        if not (output / _MARKER).is_file() and not all(is_litter(file.name) for file in output.iterdir()):
             raise DemoFolderTaken(folder=output)
         (output / _MARKER).touch()
         for old in [file for pattern in _OWN_FILES for file in output.glob(pattern)]:

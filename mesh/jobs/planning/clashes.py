@@ -234,7 +234,7 @@ def _may_be(read: Path, written: Path) -> bool:
 
 def _unversioned(folder: Path) -> set[str]:
     """The real path without its version. A link may lead into a version folder, and a version folder may be a link."""
-    return {_real(without_versions(one)) for one in (folder, Path(real_path(folder)))}
+    return {_real(without_versions(spelling)) for spelling in (folder, Path(real_path(folder)))}
 
 
 def _folders(scene: InspectedScene) -> set[Path]:
@@ -243,7 +243,7 @@ def _folders(scene: InspectedScene) -> set[Path]:
 
 def _version_folders(scene: InspectedScene) -> set[Path]:
     """Like `_folders`, but a link such as `latest` is replaced by the version that it leads to."""
-    real = {one: Path(real_path(one)) for one in _folders(scene)}
+    real = {place: Path(real_path(place)) for place in _folders(scene)}
     return {real[one] if version_numbers(real[one]) and not version_numbers(one) else one for one in real}
 
 

@@ -76,7 +76,8 @@ def mixed_frame_notes(job: PlannedJob, records: Records) -> Iterator[PlanNote]:
     """With --skip-existing, a frame that lacks one file is rendered, but keeps the others."""
     if job.scene.prepared is None or not (job.spec.skip_existing and job.is_written):
         return
-    folder, frames = real_path(job.pattern.folder), set(job.frames)
+    folder = real_path(job.pattern.folder)
+    frames = set(job.frames)
     # The plan does not name every file that a renderer writes, but the receipts do.
     recorded = (
         (receipt.frame, os.path.join(folder, name))

@@ -85,9 +85,8 @@ class Namesakes:
     def _unfinished_at(self, requested: ShotIdentity, given: str | Path) -> list[JobStatus]:
         """`given` is the shot's place as the user has named it."""
         key = _sequence(requested.destination)
-        return self._unfinished.requests(key, requested.name) + self._unfinished.jobs(
-            key, requested.destination, given
-        )
+        requests = self._unfinished.requests(key, lambda request: request.name == requested.name)
+        return requests + self._unfinished.jobs(key, requested.destination, given)
 
     def check_frames(self, job: PlannedJob, today: JobRecipe, files: Iterable[FileState] = ()) -> list[str]:
         """`files` are all results of `Comparison.frame_states`, if the scene can be read."""

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from mesh.errors import storage_error
 from mesh.jobs.planning.caller import Caller
-from mesh.jobs.results.drives import DriveMissing, Drives
+from mesh.jobs.results.drives import Drives, NotMounted
 from mesh.jobs.results.outputs import DEFAULT_FOLDER
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.system import resources
@@ -45,7 +45,7 @@ class NeededDrives:
             self.wait_for(places)
             self.wait_for(sorted(mounts_below(places)))
 
-    def missing(self, spec: JobSpec, output: str | None) -> DriveMissing | None:
+    def missing(self, spec: JobSpec, output: str | None) -> NotMounted | None:
         """Return the error for a drive that the results belong on, and that is not mounted. Raises StorageFailed."""
         paths = result_paths(spec, output)
         self.wait_for(paths)

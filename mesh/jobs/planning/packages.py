@@ -54,7 +54,7 @@ def checked_package(job: PlannedJob) -> PlannedJob:
             reason="--skip-existing leaves out some of its frames. Use --update instead, or run `mesh package` on the folder"
         )
     others = (job.pattern.folder, *(movie.output for movie in job.movies))
-    if any(Path(real_path(one)).is_relative_to(real_path(request.output)) for one in others):
+    if any(Path(real_path(other)).is_relative_to(real_path(request.output)) for other in others):
         raise BadPackageRequest(
             reason=f"{request.output} would also hold the job's other files. Choose another folder"
         )

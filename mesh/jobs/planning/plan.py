@@ -274,7 +274,7 @@ class PlannedJob:
 
 @lru_cache(maxsize=1)
 def _real_outputs(job: PlannedJob) -> tuple[list[tuple[str, OutputPattern]], set[str]]:
-    patterns = [(real_path(one.folder), one) for one in job.pattern.with_others()]
+    patterns = [(real_path(part.folder), part) for part in job.pattern.with_others()]
     return patterns, set(map(real_path, job.parts))
 
 

@@ -8,6 +8,7 @@ import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from mesh.api.bodies.core import JobAction
@@ -95,12 +96,17 @@ def _check_no_rival(client: ApiClient, jobs: Sequence[PlannedJob]) -> None:
     for job in jobs:
         for output in map(str, (job.pattern, *job.parts)):
             real = real_path(output)
-            for other in (*writers.jobs(real, real, output), *writers.requests_like(real)):
+            requests = writers.requests(real, partial(_has_file_name, os.path.basename(real)))
+            for other in (*writers.jobs(real, real, output), *requests):
                 requested = ShotIdentity(job.name, output, job.scene.scene_paths)
                 theirs = ShotIdentity(other.name, output, _scene_paths(client, records, other))
                 is_foreign = not is_same_scene(requested, theirs)
                 if is_foreign and (other.part_of or set(parse_frames(other.frames)) & set(job.frames)):
                     raise OutputInUse(name=other.name, output=output)
+
+
+def _has_file_name(name: str, job: JobStatus) -> bool:
+    return os.path.basename(job.destination) == name
 
 
 def _check_movie_frames(records: Records, job: PlannedJob) -> None:

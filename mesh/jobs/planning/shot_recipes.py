@@ -192,7 +192,9 @@ def _surplus(
     job: PlannedJob, records: Records, patterns: Iterable[str], inputs: Iterable[Input], until_ns: int = 0
 ) -> str:
     """A digest of the files that match the patterns and are no inputs. Those from after `until_ns` may have missed the scan."""
-    used, folder, found = {one.path for one in inputs}, real_path(job.pattern.folder), set[str]()
+    used = {file.path for file in inputs}
+    folder = real_path(job.pattern.folder)
+    found: set[str] = set()
     for place in (
         place
         for pattern in patterns

@@ -74,7 +74,7 @@ class Updater:
         return self._index.jobs(key, key, str(destination))
 
     def _requests_at(self, name: str, pattern: OutputPattern) -> list[JobStatus]:
-        return self._index.requests(destination_key(pattern), name)
+        return self._index.requests(destination_key(pattern), lambda request: request.name == name)
 
     def has_missed_submission(self, names: Container[str]) -> bool:
         """Whether this machine's jobs and requests of these names are no longer the ones that this updater knows."""

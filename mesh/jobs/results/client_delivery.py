@@ -86,7 +86,7 @@ class ClientDelivery:
         """Take over the files of the collector's frames. `present` are the job's frames that were on the disk before.
         The node never writes to a copy.
 
-        Raises DriveMissing, DestinationBusy, OwnerNotRecorded and the errors of the disk.
+        Raises NotMounted, DestinationBusy, OwnerNotRecorded and the errors of the disk.
         """
         self.collector = collector
         self._client, self._pattern = collector.client, collector.pattern

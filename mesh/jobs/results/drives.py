@@ -21,11 +21,14 @@ from mesh.system import commands
 from mesh.system.real_paths import is_mounted, real_path
 
 
-class DriveMissing(MeshError):
-    """{path} is on the drive at {mount}, which is not mounted. Mount it. If its files have moved to another disk for good,
+class NotMounted(MeshError):
+    """{folder} is on the drive at {mount}, which is not mounted. Mount it. If its files have moved to another disk for good,
     run: {command}"""
 
     kind = "NotMounted"
+
+    def __init__(self, *, folder: str | Path, mount: str) -> None:
+        super().__init__(folder=folder, mount=mount, command=forget_command(mount))
 
     @property
     def mount(self) -> str:
@@ -60,7 +63,7 @@ class Drives:
         mounts = (_record(file).read_if_intact() for file in self._folder.glob("*.drive"))
         return sorted(filter(None, mounts))
 
-    def missing(self, paths: Iterable[str | Path]) -> DriveMissing | None:
+    def missing(self, paths: Iterable[str | Path]) -> NotMounted | None:
         """Return the error for a drive that has held one of these paths and is not mounted now. It touches no other drive."""
         for path in paths:
             real = Path(real_path(path))
@@ -68,11 +71,11 @@ class Drives:
                 None, (self._read(str(folder)) for folder in (*reversed(real.parents), real))
             ):
                 if not is_mounted(mount, real):
-                    return DriveMissing(path=path, mount=mount, command=forget_command(mount))
+                    return NotMounted(folder=path, mount=mount)
         return None
 
     def check_mounted(self, folder: str) -> None:
-        """Raises DriveMissing."""
+        """Raises NotMounted."""
         if error := self.missing([folder]):
             raise error
 

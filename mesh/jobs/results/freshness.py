@@ -150,11 +150,11 @@ def changed_inputs(records: Records, inputs: Iterable[Input]) -> Iterator[str]:
 
 def frame_files(pattern: OutputPattern, frames: Iterable[int]) -> Iterator[tuple[int, str]]:
     """Yield the real path of each known file of these frames."""
-    patterns = [(real_path(one.folder), one) for one in pattern.with_others()]
+    patterns = [(real_path(part.folder), part) for part in pattern.with_others()]
     for frame in frames:
-        for folder, one in patterns:
-            name = one.file_name(frame)
-            yield from ((frame, os.path.join(folder, name + ending)) for ending in one.endings)
+        for folder, part in patterns:
+            name = part.file_name(frame)
+            yield from ((frame, os.path.join(folder, name + ending)) for ending in part.endings)
 
 
 def versions_among(records: Records, files: Iterable[tuple[int, str]]) -> list[tuple[FileReceipt, set[int]]]:

@@ -17,14 +17,16 @@ class JobIndex:
         self._key = key
         self._order: dict[str, int] = {}
         self._by_drive: dict[str, list[JobStatus]] = defaultdict(list)
-        self._requests: dict[str, list[JobStatus]] = defaultdict(list)
+        self._requests: list[JobStatus] = []
         self._resolved: dict[str, dict[str, list[JobStatus]]] = {}
         for job in jobs:
-            if job.destination:
-                self._order[job.job] = len(self._order)
-                (
-                    self._requests[job.name] if job.is_request else self._by_drive[job.destination_drive]
-                ).append(job)
+            if not job.destination:
+                continue
+            self._order[job.job] = len(self._order)
+            if job.is_request:
+                self._requests.append(job)
+            else:
+                self._by_drive[job.destination_drive].append(job)
 
     def jobs(self, key: str, *places: str | Path) -> list[JobStatus]:
         """Return the jobs with this key, in their given order. `places` are as in `is_on_drive`."""
@@ -32,20 +34,9 @@ class JobIndex:
         found = (job for drive in drives for job in self._by_key(drive).get(key, ()))
         return sorted(found, key=lambda job: self._order[job.job])
 
-    def requests(self, key: str, name: str) -> list[JobStatus]:
-        """A request that is no job yet has no recorded drive, so only those of one name are resolved."""
-        return [request for request in self._requests.get(name, ()) if self._key(request) == key]
-
-    def requests_like(self, path: str) -> list[JobStatus]:
-        """Return the requests of any name whose key is this path. Only those with its file name are resolved."""
-        name = os.path.basename(path)
-        alike = (
-            job
-            for named in self._requests.values()
-            for job in named
-            if os.path.basename(job.destination) == name
-        )
-        return [request for request in alike if self._key(request) == path]
+    def requests(self, key: str, may_match: Callable[[JobStatus], bool]) -> list[JobStatus]:
+        """A request that is no job yet has no recorded drive, so only those that `may_match` are resolved."""
+        return [request for request in self._requests if may_match(request) and self._key(request) == key]
 
     def _by_key(self, drive: str) -> dict[str, list[JobStatus]]:
         if drive not in self._resolved:

@@ -4,6 +4,9 @@
     dispatcher.py when each one runs, and the clean-up after a deleted job
     succession.py passes a destination on to a resubmitted job
     deliverer.py  one job's delivery: writes what is rendered, and reports to the other nodes
+    progress.py   its state, from its record and what the farm has rendered
+    problems.py   its messages while it is held
+    earlier_files.py     which files of earlier versions an update replaces, and which it leaves
     ownership.py  claims its file names, and finds out which of them other jobs own
     record.py     what is stored of a delivery, and the rules for which frames are due
     written.py    follows up on written frames: has them confirmed, and warns if the rest will not fit

@@ -23,23 +23,23 @@ from mesh.engines.output.writer_client import NameTaken
 from mesh.engines.protocol import Existing
 from mesh.errors import MeshError
 from mesh.jobs.results.collection import Collector, FrameWritten
-from mesh.jobs.results.drives import Drives, forget_command
-from mesh.jobs.results.freshness import is_of_neighbour, orphaned_files
+from mesh.jobs.results.drives import Drives, NotMounted
 from mesh.jobs.results.mixed_frames import mixed_frames_warning, old_files
 from mesh.jobs.results.outputs import disk_error
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.recipes import Records
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.delivery import UNDER_WAY, DeliveryState
-from mesh.model.frames import few_ranges, frames_in_words
+from mesh.model.frames import frames_in_words
 from mesh.model.ids import JobId, short
-from mesh.model.status import ENDED, JobState
 from mesh.node.errors import HomeUnwritable
 from mesh.sched.events import ActOnJob, ReportWarning, Watch
 from mesh.sched.ledger.delivery import delivery_words
+from mesh.services.delivery import problems
+from mesh.services.delivery.earlier_files import may_replace, orphans_warning
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.ownership import FileOwnership
-from mesh.services.delivery.place import NotMounted
+from mesh.services.delivery.progress import Progress
 from mesh.services.delivery.record import DeliveryRecord, PackageOrder, frames_in
 from mesh.services.delivery.sharing import SharedWriting
 from mesh.services.delivery.slots import FrameSlots
@@ -124,6 +124,10 @@ class Deliverer:
         return view is not None and view.submitter != self._host.me
 
     @property
+    def _progress(self) -> Progress:
+        return Progress(self._host.views, self._host.me, self.record, self.frames, self.due)
+
+    @property
     def reason(self) -> str:
         """Why rendered frames are not being written."""
         if time.monotonic() - self._calling_since > _SILENT_SECONDS:
@@ -198,7 +202,7 @@ class Deliverer:
         """Makes the job's claim if that is still to be done, and reads which frames other jobs own.
         Raises OSError, and the errors of `Place.check_reachable` and `Owners`."""
         record, changes = self.record, self._owner_changes
-        is_due = self.due and not record.claimed and not self._is_abandoned()
+        is_due = self.due and not record.claimed and not self._progress.is_abandoned()
         to_claim = self.due.union(record.own()) if is_due else ()
         ownership = await self._ownership.read(record, to_claim)
         await self._ownership.correct(ownership, self.record)
@@ -230,7 +234,11 @@ class Deliverer:
     def rivals(self, deliverers: Iterable[Deliverer]) -> list[Deliverer]:
         """Those of the other `deliverers` whose frames have the same file names."""
         job, place = self.record.job, self.record.place
-        return [one for one in deliverers if one.record.job != job and one.record.place.shares_names(place)]
+        return [
+            other
+            for other in deliverers
+            if other.record.job != job and other.record.place.shares_names(place)
+        ]
 
     async def clean_up(self) -> None:
         """Removes the hidden folders of a job that no longer exists. Raises NotMounted, LeadsOutside, OSError."""
@@ -258,30 +266,15 @@ class Deliverer:
         self._set(replace(self.record, claimed=False, succeeds=previous))
         await self._depot.review_rivals(self, True)
 
-    def _is_abandoned(self) -> bool:
-        """Whether the job was cancelled before it rendered anything."""
-        view = self._host.views.job(self.record.job, shares=False)
-        return view is not None and view.state is JobState.CANCELLED and not view.frames_done
-
     def _watch(self) -> None:
-        if self._expects_more():
+        if self._progress.expects_more():
             self._host.feed(Watch(self.record.job))
             self._wake(trio.current_time() + _WATCH_SECONDS)
 
     def follow_results(self) -> None:
         """Takes account of frames that are rendered again, on request or because their results were incorrect."""
-        views, record = self._host.views, self.record
-        requests = [one for one in views.rerenders(record.job) if one.epoch not in record.rerenders]
-        false = [pixels for pixels in views.false_results(record.job) if pixels not in record.corrected]
-        if not requests and not false:
-            return
-        named = {frame for one in requests for part in few_ranges(one.frames) for frame in part}
-        named.update(result.unit.frame for one in false if (result := views.result_of(record.job, one)))
-        named.update(self.frames if record.package else ())
-        # A frame that is due may be on its way to the disk right now.
-        record = record.with_outdated(named & self.due.union(frames_in(record.written)))
-        epochs = (*record.rerenders, *(one.epoch for one in requests))
-        self.change(replace(record, rerenders=epochs, corrected=(*record.corrected, *false)))
+        if record := self._progress.with_new_results():
+            self.change(record)
 
     def report(self) -> None:
         """Updates the job's DELIVERED register if it is out of date."""
@@ -301,50 +294,22 @@ class Deliverer:
         self._host.feed(ActOnJob(view.job, EditName.DELIVERED, number=len(written), words=words))
 
     def state(self) -> DeliveryState:
-        record = self.record
-        if self._ready() or self._expects_more() or self._is_unverified():
-            return DeliveryState.HELD if self.problem else DeliveryState.PENDING
-        written = frames_in(record.written)
-        if record.package and record.ceded and not self._host.views.successors(record.job):
-            return DeliveryState.REPLACED
-        if len(written) == len(self.frames):
-            return DeliveryState.DELIVERED
-        if any(frame not in written for frame in frames_in(record.ceded)):
-            return DeliveryState.REPLACED
-        return DeliveryState.PARTIAL if written or record.spared else DeliveryState.NONE
-
-    def _ready(self) -> bool:
-        """Whether any frame is rendered and due. A package needs all of them."""
-        if not self.due:
-            return False
-        done = self._host.views.ended_frames(self.record.job)[0]
-        return len(done) == len(self.frames) if self.record.package else not self.due.isdisjoint(done)
-
-    def _expects_more(self) -> bool:
-        """The results of another machine's job may arrive here after the news of its end."""
-        view = self._host.views.job(self.record.job, shares=False) if self.due else None
-        if view is None:
-            return False
-        is_behind = view.submitter != self._host.me and view.frames_done > len(self.frames) - len(self.due)
-        return view.state not in ENDED or is_behind
-
-    def _is_unverified(self) -> bool:
-        return self.record.destination.deliver and bool(self.record.written) and not self.record.verified
+        return self._progress.state(is_held=bool(self.problem))
 
     async def _try(self) -> None:
         began, record = trio.current_time(), self.record
         problem, more = "", False
         try:
-            if self._is_abandoned():
+            if self._progress.is_abandoned():
                 await self._release()
             elif record.wanted(self.frames):
                 await self.check_owners()
-            if self._ready() and record.package:
+            if self._progress.has_ready() and record.package:
                 await self._write_package()
                 more = True
-            elif self._ready():
+            elif self._progress.has_ready():
                 problem, more = await self._write()
-            elif self._is_unverified() and not self._expects_more():
+            elif self._progress.is_unverified() and not self._progress.expects_more():
                 await self._verify()
                 more = True
             else:
@@ -352,21 +317,21 @@ class Deliverer:
                 await self._announce_takeover()
                 return
         except OSError as error:
-            problem = self._cannot_write(disk_error(error, record.place.pattern.folder))
-        except NotMounted as error:
+            problem = problems.cannot_write(self.record, disk_error(error, record.place.pattern.folder))
+        except NotMounted:
             more = await self._follow_moved_folder()
-            problem = "" if more else self._waits_for_drive(error)
+            problem = "" if more else problems.waits_for_drive(self.record)
         except MeshError as error:
-            problem = self._cannot_write(error)
+            problem = problems.cannot_write(self.record, error)
         except Exception as error:  # a bug must stop neither the node nor other deliveries
             logger.exception("the frames of job %s cannot be written", short(record.job))
-            problem = self._cannot_write(error)
+            problem = problems.cannot_write(self.record, error)
         if self.record.destination is not record.destination:
             return  # the outcome is that of a place that no longer applies
         self.problem = problem
         if more:
             self._pause = self._retry_at = self.wake_at = 0.0
-        elif problem or self.waiting or self._ready():
+        elif problem or self.waiting or self._progress.has_ready():
             now = trio.current_time()
             longest = min(_LAST_RETRY, max(_USUAL_RETRY, 20 * (now - began)))
             self._pause = min(longest, max(_FIRST_RETRY, 2 * self._pause))
@@ -413,24 +378,21 @@ class Deliverer:
                     if done := await self._write_frame(collector, frame):
                         written.append(done)
                         self._depot.arrived(job, done)
-                        if bool(done.kept and collector.may_replace) and await self._in_thread(
-                            self._has_old, done
-                        ):
+                        if await self._is_spared(collector, done):
                             spared.add(frame)
                 except NameTaken as error:
-                    problem = problem or self._in_the_way(error)
-            if self.record.destination.skip_existing:
-                await self._report_mixed(written)
-            if self.record.destination.update and len(written) >= len(self.due):
-                await self._report_orphans()
+                    problem = problem or problems.in_the_way(self.record, error)
+            await self._warn_of_old_files(written)
         finally:
             # This raises at once if the node is stopping. The frames of this turn are then written again after its restart.
-            await self._in_thread(place.close, job, [file for one in written for file, _ in one.files])
+            await self._in_thread(place.close, job, [file for done in written for file, _ in done.files])
             collector.client.close()
             if written:
                 await self._depot.review_rivals(self, len(written) >= len(self.due))
             if written and self._changes == changes:
-                self._set(self.record.with_written([one.frame for one in written if one.frame not in spared]))
+                self._set(
+                    self.record.with_written([done.frame for done in written if done.frame not in spared])
+                )
                 self._set(self.record.with_spared(spared))
         outstanding = collector.outstanding
         if not problem and (in_use := outstanding.file_in_use()):
@@ -442,22 +404,21 @@ class Deliverer:
             self._collector = None
         return problem, bool(written or has_more or outstanding.coming or collector.ceded)
 
-    async def _report_mixed(self, written: Sequence[FrameWritten]) -> None:
-        job = self.record.job
-        if any(frame.kept for frame in written):
-            warning = await self._in_thread(mixed_frames_warning, self._depot.records(), job.hex(), written)
-            if warning:
-                self._host.feed(ReportWarning(job, warning))
+    async def _is_spared(self, collector: Collector, written: FrameWritten) -> bool:
+        """Whether an update has kept a file of this frame that is not of its job."""
+        if not (written.kept and collector.may_replace):
+            return False
+        return bool(await self._in_thread(old_files, self._depot.records(), self.record.job.hex(), written))
 
-    async def _report_orphans(self) -> None:
-        """No plan can tell which files a new version no longer writes."""
-        job, folder = self.record.job, self.record.place.real_folder
-        frames = self.due.union(self.record.own())
-        if names := await self._in_thread(orphaned_files, self._depot.records(), job.hex(), folder, frames):
-            files = f"{names[0]} and {len(names) - 1} more" if names[1:] else names[0]
-            self._host.feed(
-                ReportWarning(job, f"--update leaves {files}, which only an earlier version has written")
-            )
+    async def _warn_of_old_files(self, written: Sequence[FrameWritten]) -> None:
+        record, records = self.record, self._depot.records
+        warnings = []
+        if record.destination.skip_existing and any(frame.kept for frame in written):
+            warnings.append(await self._in_thread(mixed_frames_warning, records(), record.job.hex(), written))
+        if record.destination.update and len(written) >= len(self.due):
+            warnings.append(await self._in_thread(orphans_warning, records(), record, self.due))
+        for warning in filter(None, warnings):
+            self._host.feed(ReportWarning(record.job, warning))
 
     async def _write_frame(self, collector: Collector, frame: int) -> FrameWritten | None:
         """Raises NameTaken rather than replace a file that has appeared since the job was submitted."""
@@ -510,11 +471,8 @@ class Deliverer:
             place.work(record.job),
             look,
             owners=depot.owners,
-            may_replace=partial(_may_replace, depot.records(), record) if record.destination.update else None,
+            may_replace=partial(may_replace, depot.records(), record) if record.destination.update else None,
         )
-
-    def _has_old(self, written: FrameWritten) -> bool:
-        return bool(old_files(self._depot.records(), self.record.job.hex(), written))
 
     async def _write_package(self) -> None:
         """A package is written whole, by a process that may need hours."""
@@ -533,24 +491,6 @@ class Deliverer:
             await self._depot.review_rivals(self, True)
         if written is not None and self._changes == changes:
             self._set(self.record.with_written(self.frames) if written else self.record.ceding(self.frames))
-
-    def _cannot_write(self, error: Exception) -> str:
-        if self.record.package:
-            return f"{str(error).rstrip('.')}. This node keeps trying, until you run: mesh delete {short(self.record.job)}"
-        return (
-            f"{str(error).rstrip('.')}. This node keeps trying; to use another folder, run: "
-            f"mesh collect {short(self.record.job)} --deliver -o FOLDER"
-        )
-
-    def _waits_for_drive(self, error: NotMounted) -> str:
-        command = forget_command(self.record.place.mount)
-        return (
-            f"{self._cannot_write(error)}. If the folder has moved to another disk for good, run: {command}"
-        )
-
-    def _in_the_way(self, error: NameTaken) -> str:
-        command = f"mesh collect {short(self.record.job)} --deliver"
-        return f"{error} Keep existing files with `{command} --skip-existing`, or replace them with `{command} --overwrite`"
 
     def _set(self, record: DeliveryRecord) -> None:
         before, self.record = self.record, record
@@ -571,9 +511,3 @@ class Deliverer:
             return await self._depot.threads.run(self.record.place.mount, partial(function, *arguments))
         finally:
             self._calling_since = math.inf
-
-
-def _may_replace(records: Records, record: DeliveryRecord, path: str) -> bool:
-    records.receipts.refresh()
-    job = record.job.hex()
-    return records.may_replace(path, job) and not is_of_neighbour(records, path, job, record.place.pattern)

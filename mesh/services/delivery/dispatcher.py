@@ -12,12 +12,12 @@ from functools import partial
 import trio
 
 from mesh.jobs.results.destination import LeadsOutside
+from mesh.jobs.results.drives import NotMounted
 from mesh.model.ids import JobId, short
 from mesh.model.status import JobStatus
 from mesh.model.verdict import Verdict
 from mesh.services.delivery.deliverer import Deliverer, Depot
 from mesh.services.delivery.hook import run_hook
-from mesh.services.delivery.place import NotMounted
 from mesh.services.delivery.succession import Successions
 from mesh.services.delivery.takeover import Takeovers
 from mesh.services.delivery.threads import in_own_thread

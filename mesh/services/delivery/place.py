@@ -12,6 +12,7 @@ from pathlib import Path
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.results.destination import check_within
+from mesh.jobs.results.drives import NotMounted
 from mesh.jobs.results.outputs import (
     BadOutput,
     Format,
@@ -34,12 +35,6 @@ class BadDestination(MeshError):
 
     kind = "BadDestination"
     exit_code = ExitCode.USAGE
-
-
-class NotMounted(MeshError):
-    """{mount} is not mounted, so frames cannot be written to {folder}."""
-
-    kind = "NotMounted"
 
 
 @dataclass(frozen=True, slots=True)

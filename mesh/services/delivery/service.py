@@ -65,7 +65,8 @@ class Deliveries:
         self._changing: WeakValueDictionary[tuple[JobId, str], trio.Lock] = WeakValueDictionary()
         """Requests for one job and folder add up, so they take turns. One for another folder need not wait for a hung disk."""
         paths = Paths(folder.parent, folder.parent)
-        records, self._drives = partial(Records, paths, host.volumes), Drives(paths)
+        records = partial(Records, paths, host.volumes)
+        self._drives = Drives(paths)
         self.verdicts = VerdictTracker(host, records, self._deliverers)
         self._takeovers = Takeovers(host, self._deliverers, self.verdicts)
         self._depot = Depot(

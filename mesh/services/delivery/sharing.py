@@ -11,10 +11,11 @@ from pathlib import Path
 import trio
 
 from mesh.config.volumes import Volume, on_volume
+from mesh.jobs.results.drives import NotMounted
 from mesh.model.ids import Digest, JobId
 from mesh.sched.events import ActOnJob
 from mesh.sched.views import Views
-from mesh.services.delivery.place import NotMounted, Place
+from mesh.services.delivery.place import Place
 from mesh.services.delivery.record import DeliveryRecord
 from mesh.services.delivery.slots import FrameSlot, FrameSlots
 from mesh.services.delivery.threads import DISK_SECONDS, DiskThreads, in_own_thread

@@ -123,7 +123,7 @@ class _Exporter:
             self.report("", f"the job is outdated: {outdated}")
         self.report("Writing the zip.", *made.warnings)
         with ZipFile(RESULT, "x") as zipped:  # JPEG 2000 does not compress any further
-            for file in sorted(one for one in folder.iterdir() if not is_litter(one.name)):
+            for file in sorted(entry for entry in folder.iterdir() if not is_litter(entry.name)):
                 zipped.write(file, f"{Path(self._task.name).stem}/{file.name}")
                 system_files.remove(file)
 

@@ -24,7 +24,7 @@ from mesh.jobs.planning.plan import PlannedJob, note_lines
 from mesh.jobs.planning.press_guards import in_terms_of_the_panel
 from mesh.jobs.planning.stored_guards import UpdateOvertaken
 from mesh.jobs.planning.whole import plan_and_submit
-from mesh.jobs.results.drives import DriveMissing, Drives, forget_command
+from mesh.jobs.results.drives import Drives, NotMounted, forget_command
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId
@@ -77,7 +77,7 @@ class RequestAttempt:
             return self._after_error(error)
         return self._after_success(summary)
 
-    def _missing_drive(self) -> DriveMissing | None:
+    def _missing_drive(self) -> NotMounted | None:
         """This needs no scan, so it can be checked often. A press does not wait, because it would hold up those behind it."""
         destination = self.request.terms.destination
         if self.request.kind is RequestKind.PRESS or not (destination and destination.deliver):

@@ -141,7 +141,7 @@ class FileHistory:
         if prepared.terms.source is None and all(recipes):
             inputs = [one for recipe in recipes if recipe for one in recipe.inputs if one.name]
             read = [*(file.local for file in prepared.files if not is_temporary(file.local)), *others]
-            if {one.path for one in inputs}.issuperset(real_path(one) for one in read if one.is_file()):
+            if {file.path for file in inputs}.issuperset(real_path(file) for file in read if file.is_file()):
                 return not any(changed_inputs(self._records, inputs))
         return job.scene in ("", scene)
 

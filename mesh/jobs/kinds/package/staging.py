@@ -43,7 +43,7 @@ def check_output(request: PackageRequest) -> None:
             for one in (request.source, *request.sounds, *request.stems, *request.timed_text.files)
             if os.path.exists(one)
         ]
-        if any(output.is_relative_to(without_links(one)) for one in request.earlier_packages):
+        if any(output.is_relative_to(without_links(package)) for package in request.earlier_packages):
             problem = "is a package that the supplement needs, or is inside one. Choose another folder"
         elif any(one.is_relative_to(output) for one in needed):
             problem = "contains its own source. Choose another folder"
