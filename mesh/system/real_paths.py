@@ -1,4 +1,4 @@
-"""Asks a volume what a path really names: through links, in which spelling, and on which mount. Every function blocks while it hangs."""
+"""Asks a volume what a path really names: through links, in which spelling, and on which mount. Most functions block while it hangs."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import time
 import unicodedata
 from collections.abc import Iterable
 from contextlib import suppress
+from functools import lru_cache
 from pathlib import Path
 
 from mesh.system import paths, resources
@@ -69,6 +70,24 @@ def mount_point(real: str | Path) -> str:
     """Return the mount point that holds a real path, which need not exist."""
     path = Path(real)
     return str(next((folder for folder in (path, *path.parents) if os.path.ismount(folder)), path.anchor))
+
+
+def current_mount(real: str, recorded: str) -> str:
+    """Return the `recorded` mount point of a real path, or that of a drive which has been mounted over the path since.
+
+    It touches no drive, and is cheap enough for every job in a list.
+    """
+    mounts, folder = _mount_table(int(time.monotonic())), real
+    while len(folder) > len(recorded) and folder != os.path.dirname(folder):
+        if folder in mounts:
+            return folder
+        folder = os.path.dirname(folder)
+    return recorded
+
+
+@lru_cache(maxsize=1)
+def _mount_table(_second: int) -> frozenset[str]:
+    return frozenset(resources.mount_points())
 
 
 def mounts_below(folders: Iterable[str]) -> set[str]:

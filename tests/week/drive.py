@@ -12,6 +12,8 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from unittest.mock import patch
 
+from mesh.system import resources
+
 _ON_ONE_PATH = (
     "stat",
     "lstat",
@@ -47,6 +49,8 @@ class SimulatedDrive:
         self._wrap(io, "open", paths=1)
         self._wrap(builtins, "open", paths=1)
         self._patches.enter_context(patch.object(os.path, "ismount", self._is_mount_point))
+        self._other_mounts = resources.mount_points()
+        self._patches.enter_context(patch.object(resources, "mount_points", self._mount_points))
 
     def close(self) -> None:
         self.trouble = ""
@@ -70,6 +74,9 @@ class SimulatedDrive:
             _rename(self._unplugged, self.mount)
             self.is_mounted = True
         assert not hidden, f"{hidden} were written below the mount point"
+
+    def _mount_points(self) -> list[str]:
+        return [*self._other_mounts, str(self.mount)] if self.is_mounted else self._other_mounts
 
     def _is_mount_point(self, path) -> bool:
         if os.fspath(path) != str(self.mount):

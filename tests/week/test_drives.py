@@ -17,7 +17,7 @@ from tests.support.real_nodes import wait_for
 from tests.week.farm import virtual_farm
 from tests.week.film import Film
 from tests.week.film_rules import settle
-from tests.week.film_steps import edit, left_to_do, run, submit
+from tests.week.film_steps import edit, left_to_do, run, submit, update_lights
 from tests.week.model import DESK
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
@@ -98,6 +98,17 @@ def test_a_held_delivery_follows_a_drive_that_is_forgotten(film):
     assert run(film, DESK, *advice.split()[1:])[0] == 0
     settle(film)
     assert not left_to_do(film)
+
+
+def test_a_server_that_was_mounted_over_an_old_job_holds_up_no_other_update(film):
+    film.drive.is_mounted = False
+    run(film, DESK, "drives", "--forget", film.drive.mount)
+    assert submit(film, ["hall"], "--update")[0] == 0
+    film.drive.is_mounted = True
+    time.sleep(2.0)
+
+    with film.drive.troubled("hangs"):
+        update_lights(film, "sh010", "an edit")
 
 
 def test_a_waiting_command_writes_the_other_frames_beside_a_viewer(film):

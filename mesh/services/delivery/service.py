@@ -43,6 +43,7 @@ from mesh.services.delivery.takeover import Takeovers
 from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
 from mesh.services.delivery.verdicts import VerdictTracker
 from mesh.services.shelf import Shelf
+from mesh.system.real_paths import current_mount
 
 _RECENT = 2000
 """How many written frames are remembered for clients that follow a delivery."""
@@ -107,10 +108,11 @@ class Deliveries:
             status = without_review(replace(status, delivery=deliverer.state()))
         if status.delivery is not DeliveryState.DELIVERED:  # a rerender may not have been noticed yet
             written = min(written, status.frames_done)
+        place = deliverer.record.place
         return replace(
             status,
-            destination=str(deliverer.record.place.pattern),
-            destination_drive=deliverer.record.place.mount,
+            destination=str(place.pattern),
+            destination_drive=current_mount(place.real_folder, place.mount),
             frames_delivered=written,
             delivery_waiting=deliverer.reason,
             overwritten=format_frames(deliverer.record.overwritten()),
