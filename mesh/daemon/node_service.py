@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Container
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -85,6 +85,7 @@ from mesh.services.stills.service import NodeStills
 from mesh.services.uploads import Uploads
 from mesh.services.web.host import WebHost
 from mesh.services.web.service import WebService
+from mesh.system import resources
 
 if TYPE_CHECKING:
     from mesh.services.web.site import WebSite
@@ -144,15 +145,16 @@ class NodeService:
 
     def status(self) -> MeshStatus:
         status = mesh_status(self._node)
-        jobs = (*map(self._describe, status.jobs), *self.requests.statuses())
+        mounts = set(resources.mount_points())
+        jobs = (*(self._describe(job, mounts) for job in status.jobs), *self.requests.statuses())
         jobs = tuple(sorted(jobs, key=lambda job: -job.submitted_ms))
         return replace(status, jobs=jobs, live=self.live.sessions())
 
     def farm_status(self) -> MeshStatus:
         return replace(mesh_status(self._node, with_jobs=False), live=self.live.sessions())
 
-    def _describe(self, status: JobStatus) -> JobStatus:
-        return self.previews.describe(self.deliveries.describe(status))
+    def _describe(self, status: JobStatus, mounts: Container[str] = ()) -> JobStatus:
+        return self.previews.describe(self.deliveries.describe(status, mounts))
 
     def sites(self) -> SitesStatus:
         return sites_status(self._node)

@@ -5,9 +5,8 @@ from __future__ import annotations
 import os
 import time
 import unicodedata
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from contextlib import suppress
-from functools import lru_cache
 from pathlib import Path
 
 from mesh.system import paths, resources
@@ -72,22 +71,14 @@ def mount_point(real: str | Path) -> str:
     return str(next((folder for folder in (path, *path.parents) if os.path.ismount(folder)), path.anchor))
 
 
-def current_mount(real: str, recorded: str) -> str:
-    """Return the `recorded` mount point of a real path, or that of a drive which has been mounted over the path since.
-
-    It touches no drive, and is cheap enough for every job in a list.
-    """
-    mounts, folder = _mount_table(int(time.monotonic())), real
+def current_mount(real: str, recorded: str, mounts: Container[str]) -> str:
+    """Return the `recorded` mount point of a real path, or one of `mounts` that has covered the path since. It touches no drive."""
+    folder = real
     while len(folder) > len(recorded) and folder != os.path.dirname(folder):
         if folder in mounts:
             return folder
         folder = os.path.dirname(folder)
     return recorded
-
-
-@lru_cache(maxsize=1)
-def _mount_table(_second: int) -> frozenset[str]:
-    return frozenset(resources.mount_points())
 
 
 def mounts_below(folders: Iterable[str]) -> set[str]:

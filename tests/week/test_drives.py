@@ -105,7 +105,6 @@ def test_a_server_that_was_mounted_over_an_old_job_holds_up_no_other_update(film
     run(film, DESK, "drives", "--forget", film.drive.mount)
     assert submit(film, ["hall"], "--update")[0] == 0
     film.drive.is_mounted = True
-    time.sleep(2.0)
 
     with film.drive.troubled("hangs"):
         update_lights(film, "sh010", "an edit")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Collection
+from collections.abc import AsyncIterator, Callable, Collection, Container
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from functools import partial
@@ -98,8 +98,8 @@ class Deliveries:
 
     # --- reading --------------------------------------------------------------------------------------
 
-    def describe(self, status: JobStatus) -> JobStatus:
-        """Adds what only this machine knows to a job's status."""
+    def describe(self, status: JobStatus, mounts: Container[str] = ()) -> JobStatus:
+        """Adds what only this machine knows to a job's status. Planners need it to know the current `mounts`."""
         deliverer = self._deliverers.get(JobId(bytes.fromhex(status.job)))
         if deliverer is None:
             return status
@@ -112,7 +112,7 @@ class Deliveries:
         return replace(
             status,
             destination=str(place.pattern),
-            destination_drive=current_mount(place.real_folder, place.mount),
+            destination_drive=current_mount(place.real_folder, place.mount, mounts),
             frames_delivered=written,
             delivery_waiting=deliverer.reason,
             overwritten=format_frames(deliverer.record.overwritten()),
