@@ -187,7 +187,7 @@ def test_a_hung_server_holds_up_only_the_commands_that_need_it(node, tmp_path):
 
         for words, place in (
             (update(old, nas / "done"), nas / "done"),
-            ((*update(local, tmp_path / "out"), "--with=links"), nas),
+            ((*update(local, tmp_path / "out"), "--with=links", "--dry-run"), nas),
         ):
             command = [Path(sys.executable).with_name("mesh"), *words]
             with ExitStack() as running:

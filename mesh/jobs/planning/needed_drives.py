@@ -35,13 +35,16 @@ class NeededDrives:
         """Like `wait_for`, for what `--with` names, and for the mounts inside those folders."""
         if spec.checks_out or self._caller.readable or self._caller.is_foreign:  # it may name any server
             return
+        of_template = spec.options.get("extra")  # it is validated later
+        patterns = [*spec.extra, *(of_template if isinstance(of_template, list | tuple) else [of_template])]
         folders = dict.fromkeys((Path(spec.folder), *(file.parent for file in spec.scenes)))
         places = [
             os.path.abspath(folder / os.path.expanduser(pattern))
+            for pattern in patterns
+            if isinstance(pattern, str) and "\0" not in pattern
             for folder in folders
-            for pattern in spec.extra
         ]
-        if places := [place for place in places if "\0" not in place]:
+        if places:
             self.wait_for(places)
             self.wait_for(sorted(mounts_below(places)))
 
