@@ -257,6 +257,8 @@ class Locations(Protocol):
     """The folders in which Steam may be installed."""
     SHARED_FOLDERS: tuple[str, ...]
     """Folders with fonts and with the files of installed programs."""
+    SYSTEM_FOLDERS: tuple[str, ...]
+    """Folders with the system's own programs, settings and secrets."""
 
     def packaged_data(self, snap: str, flatpak: str) -> tuple[Path, ...]:
         """Return the `share` folders in which the packages of an application would have its data."""
@@ -463,6 +465,9 @@ class Resources(Protocol):
 
     def disk_usage(self, folder: str | Path) -> shutil._ntuple_diskusage:
         """Like `shutil.disk_usage`, but also correct for very large volumes. Raises OSError."""
+
+    def mount_points(self) -> list[str]:
+        """Return the folders on which a server may be mounted. It touches none of them, so it does not block if one hangs."""
 
     def allow_many_files(self) -> None:
         """Raise the limit on open files as far as needed and permitted. A relay alone can exceed the default."""

@@ -12,6 +12,8 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from unittest.mock import patch
 
+from mesh.system import resources
+
 _ON_ONE_PATH = (
     "stat",
     "lstat",
@@ -37,6 +39,8 @@ class SimulatedDrive:
         """`fails` or `hangs`."""
         self.open_files: set[Path] = set()
         """A viewer keeps these from being replaced."""
+        self.touched: set[str] = set()
+        """The paths at which it would have held up a caller if it hung."""
         self._unplugged = mount.with_name(".unplugged")
         self._patches = ExitStack()
         mount.mkdir()
@@ -45,6 +49,8 @@ class SimulatedDrive:
         self._wrap(io, "open", paths=1)
         self._wrap(builtins, "open", paths=1)
         self._patches.enter_context(patch.object(os.path, "ismount", self._is_mount_point))
+        self._other_mounts = resources.mount_points()
+        self._patches.enter_context(patch.object(resources, "mount_points", self._mount_points))
 
     def close(self) -> None:
         self.trouble = ""
@@ -69,6 +75,9 @@ class SimulatedDrive:
             self.is_mounted = True
         assert not hidden, f"{hidden} were written below the mount point"
 
+    def _mount_points(self) -> list[str]:
+        return [*self._other_mounts, str(self.mount)] if self.is_mounted else self._other_mounts
+
     def _is_mount_point(self, path) -> bool:
         if os.fspath(path) != str(self.mount):
             return _ismount(path)
@@ -90,6 +99,7 @@ class SimulatedDrive:
         text = os.fspath(path) if isinstance(path, str | Path) else ""
         if not f"{text}/".startswith(f"{self.mount}/"):
             return path
+        self.touched.add(text)
         while self.trouble == "hangs":
             time.sleep(1.0)
         if self.trouble == "fails":

@@ -8,10 +8,11 @@ from pathlib import Path
 
 from mesh.errors import storage_error
 from mesh.jobs.planning.caller import Caller
-from mesh.jobs.results.drives import DriveMissing, Drives
+from mesh.jobs.results.drives import Drives, NotMounted
 from mesh.jobs.results.outputs import DEFAULT_FOLDER
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.system import resources
+from mesh.system.real_paths import mounts_below
 from mesh.system.storage_errors import is_storage_failure
 
 
@@ -30,7 +31,24 @@ class NeededDrives:
                     _ask_volume(Path(path))
                 self._answered.add(path)
 
-    def missing(self, spec: JobSpec, output: str | None) -> DriveMissing | None:
+    def wait_for_extra(self, spec: JobSpec) -> None:
+        """Like `wait_for`, for what `--with` names, and for the mounts inside those folders."""
+        if spec.checks_out or self._caller.readable or self._caller.is_foreign:  # it may name any server
+            return
+        of_template = spec.options.get("extra")  # it is validated later
+        patterns = [*spec.extra, *(of_template if isinstance(of_template, list | tuple) else [of_template])]
+        folders = dict.fromkeys((Path(spec.folder), *(file.parent for file in spec.scenes)))
+        places = [
+            os.path.abspath(folder / os.path.expanduser(pattern))
+            for pattern in patterns
+            if isinstance(pattern, str) and "\0" not in pattern
+            for folder in folders
+        ]
+        if places:
+            self.wait_for(places)
+            self.wait_for(sorted(mounts_below(places)))
+
+    def missing(self, spec: JobSpec, output: str | None) -> NotMounted | None:
         """Return the error for a drive that the results belong on, and that is not mounted. Raises StorageFailed."""
         paths = result_paths(spec, output)
         self.wait_for(paths)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Collection
+from collections.abc import AsyncIterator, Callable, Collection, Container
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from functools import partial
@@ -43,6 +43,7 @@ from mesh.services.delivery.takeover import Takeovers
 from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
 from mesh.services.delivery.verdicts import VerdictTracker
 from mesh.services.shelf import Shelf
+from mesh.system.real_paths import current_mount
 
 _RECENT = 2000
 """How many written frames are remembered for clients that follow a delivery."""
@@ -65,7 +66,8 @@ class Deliveries:
         self._changing: WeakValueDictionary[tuple[JobId, str], trio.Lock] = WeakValueDictionary()
         """Requests for one job and folder add up, so they take turns. One for another folder need not wait for a hung disk."""
         paths = Paths(folder.parent, folder.parent)
-        records, self._drives = partial(Records, paths, host.volumes), Drives(paths)
+        records = partial(Records, paths, host.volumes)
+        self._drives = Drives(paths)
         self.verdicts = VerdictTracker(host, records, self._deliverers)
         self._takeovers = Takeovers(host, self._deliverers, self.verdicts)
         self._depot = Depot(
@@ -96,8 +98,8 @@ class Deliveries:
 
     # --- reading --------------------------------------------------------------------------------------
 
-    def describe(self, status: JobStatus) -> JobStatus:
-        """Adds what only this machine knows to a job's status."""
+    def describe(self, status: JobStatus, mounts: Container[str] = ()) -> JobStatus:
+        """Adds what only this machine knows to a job's status. Planners need it to know the current `mounts`."""
         deliverer = self._deliverers.get(JobId(bytes.fromhex(status.job)))
         if deliverer is None:
             return status
@@ -106,10 +108,11 @@ class Deliveries:
             status = without_review(replace(status, delivery=deliverer.state()))
         if status.delivery is not DeliveryState.DELIVERED:  # a rerender may not have been noticed yet
             written = min(written, status.frames_done)
+        place = deliverer.record.place
         return replace(
             status,
-            destination=str(deliverer.record.place.pattern),
-            destination_drive=deliverer.record.place.mount,
+            destination=str(place.pattern),
+            destination_drive=current_mount(place.real_folder, place.mount, mounts),
             frames_delivered=written,
             delivery_waiting=deliverer.reason,
             overwritten=format_frames(deliverer.record.overwritten()),
