@@ -45,6 +45,11 @@ def with_layers(scene, *names):
     return compositor(scene)
 
 
+def drive_by_camera(socket, camera, index=-1):
+    target = socket.driver_add("default_value", index).driver.variables.new().targets[0]
+    target.id_type, target.id, target.data_path = "CAMERA", camera.data, "shift_x"
+
+
 def render_alone(scene, name):
     scene.render.filepath = os.path.join(FOLDER, name)
     bpy.ops.render.render(write_still=True)
@@ -103,8 +108,7 @@ with saved("driven") as scene:
     exposure = tree.nodes.new("CompositorNodeExposure")
     tree.links.new(passes["Image"], exposure.inputs[0])
     tree.links.new(exposure.outputs[0], picture)
-    target = exposure.inputs[1].driver_add("default_value").driver.variables.new().targets[0]
-    target.id_type, target.id, target.data_path = "CAMERA", scene.camera.data, "shift_x"
+    drive_by_camera(exposure.inputs[1], scene.camera)
 
 with saved("grouped") as scene:
     tree, passes, picture = with_layers(scene, "Set")
@@ -119,6 +123,32 @@ with saved("grouped") as scene:
     tree.links.new(read(tree, scene, "Set"), node.inputs[0])
     tree.links.new(passes["Image"], node.inputs[1])
     tree.links.new(node.outputs[0], picture)
+    add_camera(scene, "Side")
+    drive_by_camera(node.inputs[0], scene.camera, 0)
+
+with saved("switched") as scene:
+    tree, passes, picture = with_layers(scene, "Set")
+    switch = tree.nodes.new("CompositorNodeSwitch")
+    tree.links.new(passes["Image"], switch.inputs["Off"])
+    tree.links.new(read(tree, scene, "Set"), switch.inputs["On"])
+    tree.links.new(switch.outputs[0], picture)
+
+with saved("spare-output") as scene:
+    tree, passes, picture = with_layers(scene, "Set")
+    tree.links.new(read(tree, scene, "Set"), tree.nodes.new(picture.node.bl_idname).inputs[0])
+
+with saved("unconnected") as scene:
+    tree, passes, picture = with_layers(scene, "Set")
+    tree.links.remove(picture.links[0])
+
+with saved("matted") as scene:
+    add_camera(scene, "Side")
+    backdrop = scene.copy()
+    backdrop.view_layers[0].use_pass_cryptomatte_object = True
+    tree, passes, picture = compositor(scene)
+    matte = tree.nodes.new("CompositorNodeCryptomatteV2")
+    matte.scene, matte.matte_id = backdrop, "Cube"
+    tree.links.new(matte.outputs["Matte"], picture)
 
 with saved("files-only") as scene:
     tree, passes, picture = with_layers(scene, "Set")

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from mesh.engines.blender import Blender
+from mesh.engines.blender.program import Program
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Wish
 from mesh.errors import MeshError
@@ -176,12 +177,36 @@ def test_a_scene_that_keeps_its_camera_is_named(plan):
     assert single[1:] == batch[1:]
 
 
-def test_a_node_that_is_driven_by_the_saved_camera_is_named(plan):
-    (note,) = plan("driven", **camera("Side")).notes
+def test_a_scene_that_only_a_matte_reads_is_a_second_scene(blender, scenes, tmp_path):
+    """A Blender that stayed open for the next camera would keep the last one in that scene."""
+    wishes = Options(**camera("Side")).wishes(None)
+    with Program(str(blender), "inspect", tmp_path) as program:
+        facts = program.ask("look", file=str(scenes / "matted.blend"), wishes=wishes)
 
-    assert note.startswith("the compositor node 'Exposure'")
+    assert facts["choices"]["follows_camera"]
+    assert list(facts["renderers"]) == ["Scene", "Scene.001"]
+
+
+@pytest.mark.parametrize("file", ["switched", "spare-output"])
+def test_a_layer_that_the_frame_never_shows_does_not_keep_it_from_following(plan, file):
+    assert plan(file, **layer("Set")).notes == (
+        "the compositor gets the job's view layer in place of 'Hero'",
+    )
+
+
+def test_a_compositor_without_a_connected_output_is_refused(plan):
+    assert "Nothing is connected to its compositor's output" in str(
+        *plan("unconnected", **layer("Set")).problems
+    )
+
+
+@pytest.mark.parametrize(("file", "node"), [("driven", "Exposure"), ("grouped", "Group")])
+def test_a_node_that_is_driven_by_the_saved_camera_is_named(plan, file, node):
+    (note,) = plan(file, **camera("Side")).notes
+
+    assert note.startswith(f"the compositor node {node!r}")
     assert "still refers to the camera 'Camera'" in note
-    assert plan("driven", **camera("Camera")).notes == ()
+    assert plan(file, **camera("Camera")).notes == ()
 
 
 def test_the_panel_tells_namesakes_apart(blender, scenes, tmp_path):

@@ -60,7 +60,7 @@ class ChoiceCheck:
         return ChoiceFacts(
             problem=problem,
             notes=list(dict.fromkeys(notes)),
-            follows_layer=bool(followed.replaced_layer),
+            follows_layer=bool(followed.replaced_layers),
             follows_camera=bool(followed.scenes),
             is_corrected=followed.is_new or not self._is_first_of_its_name(),
         )
@@ -75,13 +75,14 @@ class ChoiceCheck:
 
     def _changes(self) -> Iterator[str]:
         followed = self.followed
-        if followed.replaced_layer:
-            yield f"the compositor gets the job's view layer in place of {followed.replaced_layer!r}"
+        replaced = _quoted(followed.replaced_layers)
+        if replaced:
+            yield f"the compositor gets the job's view layer in place of {replaced}"
         if followed.added_passes:
             yield f"the job's view layer also renders {_quoted(followed.added_passes)}, which the compositor needs"
         for node in followed.unwritten:
             yield (
-                f"the File Output node {node} writes what it takes from {followed.replaced_layer!r} "
+                f"the File Output node {node} writes what it takes from {replaced} "
                 "only in the job of that view layer"
             )
         for scene in followed.scenes:
@@ -90,7 +91,7 @@ class ChoiceCheck:
     def _frames_lack_layers(self, inputs: CompositorInputs) -> bool:
         """Whether the user has chosen among the view layers, and the composited picture shows none of those."""
         is_choice = bool(self._wishes.get("view_layers")) and len(self._scene.view_layers) > 1
-        return is_choice and inputs.main is not None and not any(map(_has_data, inputs.main))
+        return is_choice and bool(inputs.pictures) and not any(map(_has_data, inputs.main))
 
     def _why_still_useful(self, inputs: CompositorInputs) -> str:
         """Return a warning if such a job writes something useful, and otherwise an empty string."""
@@ -99,11 +100,13 @@ class ChoiceCheck:
             return f"the frames have the passes of {chosen}, but their Composite layer {_EMPTY}"
         if any(map(_has_data, inputs.used)):
             return f"only File Output nodes get {chosen}, so the frames themselves {_EMPTY}"
-        if not inputs.used:
+        if inputs.nodes and not inputs.used:
             return f"the compositor reads no view layer of this scene, so the frames do not show {chosen}"
         return ""
 
     def _refusal(self, inputs: CompositorInputs) -> str:
+        if not inputs.nodes:
+            return f"Nothing is connected to its compositor's output. Connect a Render Layers node, or {_AS_LAYERS}"
         chosen, reads = _quoted(self._wishes["view_layers"]), inputs.main or inputs.used
         nodes = " and ".join(dict.fromkeys(node_label(read.node) for read in reads))
         if lacking := [read.pass_name for read in inputs.used if read.is_rendered]:
@@ -150,7 +153,7 @@ def _empty_inputs(inputs: CompositorInputs) -> Iterator[str]:
         if read.is_rendered and not _has_data(read):
             yield f"the compositor node {node} reads {read.pass_name!r}, which the view layer {read.layer!r} does not render"
         elif not read.is_rendered:
-            is_in_frame = read in (inputs.main or ())
+            is_in_frame = read in inputs.main
             effect = "that input is empty" if is_in_frame else "File Output nodes get nothing from it"
             yield f"the compositor node {node} reads the view layer {read.layer!r}, which is not rendered, so {effect}"
 

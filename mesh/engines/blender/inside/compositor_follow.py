@@ -16,10 +16,10 @@ from .overrides import overridden, override
 class Followed:
     """What was changed for the job."""
 
-    replaced_layer: str = ""
+    replaced_layers: list[str] = field(default_factory=list)
     added_passes: list[str] = field(default_factory=list)
     unwritten: list[str] = field(default_factory=list)
-    """The File Output nodes that lost an input, because it belongs to the replaced layer."""
+    """The File Output nodes that lost an input, because it belongs to a replaced layer."""
     scenes: list[Any] = field(default_factory=list)
     """The other scenes that got the job's camera."""
     is_new: bool = False
@@ -49,23 +49,29 @@ def set_camera(scene: Any, camera: Any) -> None:
 def follow_layer(scene: Any, layer: Any, followed: Followed) -> None:
     """If all outputs are made from one other view layer, or at least the frame is, read `layer` in its place."""
     inputs = CompositorInputs(scene)
-    is_whole = len({read.layer for read in inputs.used}) == 1
-    moved = inputs.used if is_whole else inputs.main or []
-    layers = {read.layer for read in moved}
-    if len(layers) != 1 or layer.name in layers or not (replaced := scene.view_layers.get(*layers)):
+    is_whole = _count_layers(inputs.used) == 1
+    if not is_whole and any(_count_layers(reads) > 1 for reads in inputs.pictures):
         return
+    others = set(scene.view_layers.keys()) - {layer.name}
+    moved = [read for read in (inputs.used if is_whole else inputs.main) if read.layer in others]
     nodes = dict.fromkeys(read.node for read in moved)
-    is_as_released = nodes.keys() <= _moved_by_0_4(scene)
-    followed.replaced_layer = replaced.name
+    followed.is_new |= not nodes.keys() <= _moved_by_0_4(scene)
     # Otherwise a file that is named after one layer would show another.
     for socket, reads in () if is_whole else inputs.files.items():
         if any(read.node in nodes for read in reads):
             followed.unwritten.append(node_label(socket.node))
             socket.id_data.links.remove(socket.links[0])
-    followed.added_passes = _add_passes(scene, replaced, layer, moved)
-    followed.is_new |= bool(followed.added_passes) or not is_as_released
+    for name in dict.fromkeys(read.layer for read in moved):
+        followed.replaced_layers.append(name)
+        reads = [read for read in moved if read.layer == name]
+        followed.added_passes += _add_passes(scene, scene.view_layers[name], layer, reads)
+    followed.is_new |= bool(followed.added_passes)
     for node in nodes:
         _move(node, scene, layer.name)
+
+
+def _count_layers(reads: Sequence[LayerInput]) -> int:
+    return len({read.layer for read in reads})
 
 
 def _moved_by_0_4(scene: Any) -> set[Any]:

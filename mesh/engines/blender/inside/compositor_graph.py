@@ -11,6 +11,7 @@ from .outputs import compositors
 from .overrides import is_animated
 
 _MAIN_OUTPUTS = ("COMPOSITE", "GROUP_OUTPUT")
+_SWITCHES = ("SWITCH", "INDEX_SWITCH", "MENU_SWITCH")
 
 
 class CompositorGraph:
@@ -20,28 +21,30 @@ class CompositorGraph:
         self._incoming: dict[Any, dict[Any, list[Any]]] = {}
         self._group_results: dict[tuple[Any, str], set[Any]] = {}
         self._group_files: dict[Any, dict[Any, set[Any]]] = {}
-        self.main: set[Any] | None = None
-        """What the frame itself depends on. None if it shows the render as it is."""
+        self.groups: set[Any] = set()
+        """The group nodes on the way to an output."""
+        self.pictures: list[set[Any]] = []
+        """What the frame depends on, for each node that may be the one that writes it. Without any, it shows the render."""
         self.files: dict[Any, set[Any]] = {}
         """What each connected input of a File Output node depends on."""
         for tree in compositors(scene):
             for socket, sources in self._file_inputs(tree).items():
                 self.files.setdefault(socket, set()).update(self._after_earlier_trees(tree, sources))
             if outputs := _output_nodes(tree):
-                pictures = (node.inputs[0] for node in outputs)
-                self.main = self._after_earlier_trees(tree, self._feeding(tree, pictures))
+                found = [self._feeding(tree, [node.inputs[0]]) for node in outputs]
+                self.pictures = [self._after_earlier_trees(tree, sources) for sources in found]
             elif bpy.app.version >= (5, 0):
-                self.main = set()  # the frame is empty then
+                self.pictures = [set()]  # the frame is empty then
 
     @property
     def used(self) -> set[Any]:
         """What any of the job's files depends on."""
-        return set().union(self.main or (), *self.files.values())
+        return set().union(*self.pictures, *self.files.values())
 
     def _after_earlier_trees(self, tree: Any, sources: set[Any]) -> set[Any]:
         """Since 5.3 a scene has a stack of trees. The input of the first is the render, and that of each other the result so far."""
         inputs = _group_inputs(tree, sources)
-        return sources - inputs | self.main if inputs and self.main is not None else sources
+        return (sources - inputs).union(*self.pictures) if inputs and self.pictures else sources
 
     def _feeding(self, tree: Any, inputs: Iterable[Any]) -> set[Any]:
         """Return the output sockets on which these inputs of `tree` depend. Those of its Group Input nodes are among them."""
@@ -60,12 +63,13 @@ class CompositorGraph:
                 if not _may_run(node):
                     continue
                 if group := _group_of(node):
+                    self.groups.add(node)
                     inner = self._group_result(group, socket.identifier)
                     found |= inner - _group_inputs(group, inner)
                     pending += _outer_inputs(node, inner)
                 else:
                     found.add(socket)
-                    pending += (one for one in node.inputs if one.enabled)
+                    pending += _read_inputs(node)
         return found
 
     def _group_result(self, group: Any, identifier: str) -> set[Any]:
@@ -86,6 +90,7 @@ class CompositorGraph:
                 found |= {socket: self._feeding(tree, [socket]) for socket in node.inputs if socket.is_linked}
             elif group := _group_of(node):
                 for socket, inner in self._file_inputs(group).items():
+                    self.groups.add(node)
                     outer = self._feeding(tree, _outer_inputs(node, inner))
                     found.setdefault(socket, set()).update(inner - _group_inputs(group, inner), outer)
         self._group_files[tree] = found
@@ -102,6 +107,20 @@ class CompositorGraph:
 
 def _may_run(node: Any) -> bool:
     return not node.mute or is_animated(node, "mute")
+
+
+def _read_inputs(node: Any) -> list[Any]:
+    """A switch that has a fixed position reads only one input."""
+    inputs = [socket for socket in node.inputs if socket.enabled]
+    if node.type not in _SWITCHES:
+        return inputs
+    if len(inputs) == 2 and hasattr(node, "check"):  # older versions have no socket for the position
+        return inputs if is_animated(node, "check") else [inputs[node.check]]
+    selector, *choices = inputs
+    if selector.is_linked or is_animated(selector, "default_value"):
+        return inputs
+    position = selector.default_value
+    return [socket for index, socket in enumerate(choices) if position in (index, socket.name)]
 
 
 def _group_of(node: Any) -> Any:

@@ -31,10 +31,11 @@ class CompositorInputs:
     def __init__(self, scene: Any) -> None:
         graph = CompositorGraph(scene)
         self._scene = scene
-        self.nodes = sorted({socket.node for socket in graph.used}, key=node_label)
+        self.nodes = sorted(graph.groups | {socket.node for socket in graph.used}, key=node_label)
         """All nodes that reach an output."""
-        self.main = None if graph.main is None else self._own(graph.main)
-        """What the frame takes from the scene's own layers. None if it shows the render as it is."""
+        self.pictures = [self._own(sources) for sources in graph.pictures]
+        """What each of `CompositorGraph.pictures` takes from the scene's own layers."""
+        self.main = [read for reads in self.pictures for read in reads]
         self.files = {socket: self._own(sources) for socket, sources in graph.files.items()}
         """The same for each input of a File Output node."""
         self.used = self._own(graph.used)
@@ -43,7 +44,7 @@ class CompositorInputs:
         """Yield each node that reads a render or the camera of another scene, with that scene."""
         for node in self.nodes:
             scene = getattr(node, "scene", None)
-            is_from_file = node.type == "CRYPTOMATTE_V2" and node.source != "RENDER"
+            is_from_file = node.type == "CRYPTOMATTE_V2" and not reads_render(node)
             if scene and scene != self._scene and not is_from_file:
                 yield node, scene
 
@@ -60,6 +61,11 @@ class CompositorInputs:
         return sorted(own, key=lambda read: (node_label(read.node), read.pass_name))
 
 
+def reads_render(node: Any) -> bool:
+    """Whether Blender renders `node.scene` for this node."""
+    return bool(node.type == "R_LAYERS" or (node.type == "CRYPTOMATTE_V2" and node.source == "RENDER"))
+
+
 def node_label(node: Any) -> str:
     """Name a node in a message, as the artist sees it."""
     tree = node.id_data
@@ -71,7 +77,7 @@ def _layer_input(socket: Any, own_scene: Any) -> LayerInput | None:
     node = socket.node
     if node.type == "R_LAYERS":
         return LayerInput(node, node.scene or own_scene, node.layer, socket.name)
-    if node.type == "CRYPTOMATTE_V2" and node.source == "RENDER" and node.scene:
+    if reads_render(node) and node.scene:
         layer, _, kind = node.layer_name.rpartition(".")
         return LayerInput(node, node.scene, layer, f"{kind}00") if layer else None
     if node.type == "GROUP_INPUT" and socket == node.outputs[0] and bpy.app.version >= (5, 0):

@@ -12,6 +12,7 @@ from typing import Any
 
 import bpy
 
+from .compositor_inputs import reads_render
 from .datablocks import grease_pencils
 from .open_render import CYCLES, NOT_RUN, run_in_render, temporarily, trace, write_passes
 from .outputs import compositing_nodes, shown_in
@@ -91,8 +92,8 @@ def _animated(holder: Any, names: Iterable[str]) -> list[str]:
 def scenes_of(scene: Any) -> list[Any]:
     """The scene, and those whose pictures go into its own."""
     shown = shown_in(scene)
-    layers = [node.scene for one in shown for node in compositing_nodes(one) if node.type == "R_LAYERS"]
-    return list(dict.fromkeys([*shown, *filter(None, layers)]))
+    read = (node.scene for other in shown for node in compositing_nodes(other) if reads_render(node))
+    return list(dict.fromkeys([*shown, *filter(None, read)]))
 
 
 def denoises(scene: Any) -> bool:

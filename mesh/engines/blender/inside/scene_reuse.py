@@ -13,6 +13,7 @@ from typing import Any
 
 import bpy
 
+from .compositor_inputs import CompositorInputs
 from .datablocks import drivers, node_trees, rendered_layers, strips
 from .pieces import scenes_of
 
@@ -90,6 +91,7 @@ def check_unconcerned(scene: Any) -> None:
     has = {
         "a renderer other than Cycles": scene.render.engine != "CYCLES",
         "a second scene": scenes_of(scene) != [scene] or scene.background_set or strips(scene),
+        "a compositor node that names another scene": any(CompositorInputs(scene).other_scenes()),
         "rendering limited to the active view layer": scene.render.use_single_layer,
         "settings that vary": scene.animation_data or any(layer.samples for layer in scene.view_layers),
         "drivers": any(drivers()),
