@@ -12,6 +12,7 @@
     compare    compares two folders of images and movies
     trials     the verdict on one recipe, and the reduction of a failure
     runs       judges many scenes, and resumes
+    batches/   the same method for batches, with a scene that is built for each job
     live/      the same method for live views, with generated edits
     retakes/   the same method for reused frames, with generated edits
     report     the log of results, pair coverage and shares

@@ -12,6 +12,8 @@ from pathlib import Path
 
 from mesh.engines.blender.cards import PIECE_SIDE_VARIABLE
 from tools.differential import report, runs
+from tools.differential.batches import command as batches
+from tools.differential.batches import recipes as batch_recipes
 from tools.differential.blenders import ROOT, Blender, BlenderFailed, find_blender
 from tools.differential.farm import THIS_PYTHON
 from tools.differential.live.command import try_edits, try_seeds
@@ -62,6 +64,11 @@ def _parser() -> argparse.ArgumentParser:
     scene = commands.add_parser("scene", parents=[common], help="try one scene, and keep its files")
     scene.add_argument("names", nargs="*", metavar="CHOICE", help="the choices that are not defaults")
     commands.add_parser("report", parents=[common], help="summarise the log")
+    batch = commands.add_parser("batches", parents=[common], help="submit batches, and check each job")
+    recipes = batch.add_mutually_exclusive_group(required=True)
+    recipes.add_argument("seeds", nargs="?", type=_seeds, help="such as 1000-1059")
+    recipes.add_argument("--choices", nargs="+", metavar="CHOICE", help="try this batch, and keep its files")
+    batch.add_argument("--no-reduce", action="store_true", help="do not reduce failures")
     live = commands.add_parser("live", parents=[common], help="edit a scene during a live view")
     sequences = live.add_mutually_exclusive_group(required=True)
     sequences.add_argument("seeds", nargs="?", type=_seeds, help="such as 1000-1049")
@@ -86,7 +93,7 @@ def _folder(options: argparse.Namespace) -> Path:
 
 
 def _card(options: argparse.Namespace) -> dict[str, str]:
-    if options.card and options.command in ("live", "retakes"):
+    if options.card and options.command in ("batches", "live", "retakes"):
         raise BadRecipe(f"`{options.command}` does not run on the software card. Remove --card.")
     if not options.card:
         return {}
@@ -125,15 +132,34 @@ def _run(options: argparse.Namespace, blender: Blender) -> bool:
 
 def _report(options: argparse.Namespace, blender: Blender) -> bool:
     results = report.read(_folder(options) / _LOG)
-    command = f"{_PROGRAM} scene"
+    print(*report.summary(results, blender.abilities, _command("scene", options)), sep="\n")
+    return report.has_passed(results)
+
+
+def _command(name: str, options: argparse.Namespace) -> str:
+    """The beginning of a command with the same Blender and nodes."""
+    command = f"{_PROGRAM} {name}"
     if options.blender != USUAL:
         command += f" --blender {options.blender}"
     if options.card:
         command += " --card"
     if options.release:
         command += f" --release {options.release}"
-    print(*report.summary(results, blender.abilities, command), sep="\n")
-    return report.has_passed(results)
+    return command
+
+
+def _batches(options: argparse.Namespace, blender: Blender) -> bool:
+    recipe = batch_recipes.parse(options.choices or ())
+    if unmet := batch_recipes.unmet_needs(recipe, blender.abilities):
+        raise BadRecipe(
+            f"These choices do not fit together in Blender {blender.version}: {'; '.join(unmet)}."
+        )
+    with _bench(options, blender) as bench:
+        if options.choices:
+            return batches.try_recipe(bench, recipe)
+        return batches.try_seeds(
+            bench, options.seeds, _command("batches", options), reduces=not options.no_reduce
+        )
 
 
 def _live(options: argparse.Namespace, blender: Blender) -> bool:
@@ -142,8 +168,7 @@ def _live(options: argparse.Namespace, blender: Blender) -> bool:
     with running_live_bench(blender, _folder(options) / "live") as bench:
         if options.edits:
             return try_edits(bench, options.edits)
-        command = f"{_PROGRAM} live" + f" --blender {options.blender}" * (options.blender != USUAL)
-        return try_seeds(bench, options.seeds, command, reduces=not options.no_reduce)
+        return try_seeds(bench, options.seeds, _command("live", options), reduces=not options.no_reduce)
 
 
 def _retakes(options: argparse.Namespace, blender: Blender) -> bool:
@@ -171,7 +196,14 @@ def main(arguments: Sequence[str]) -> int:
         with closing(
             Blender(find_blender(options.blender), _folder(options) / "blender.log", _card(options))
         ) as blender:
-            commands = {"run": _run, "scene": _scene, "report": _report, "live": _live, "retakes": _retakes}
+            commands = {
+                "run": _run,
+                "scene": _scene,
+                "report": _report,
+                "batches": _batches,
+                "live": _live,
+                "retakes": _retakes,
+            }
             return 0 if commands[options.command](options, blender) else 1
     except (BadRecipe, BlenderFailed, NoPythonForBlender, software_card.NoSoftwareCard) as error:
         print(error, file=sys.stderr)

@@ -43,6 +43,8 @@ def _abilities() -> Iterator[str]:
         yield "zones"
     if bpy.app.version >= (4, 4):
         yield "sample_ranges"
+    if bpy.app.version >= (5, 0):
+        yield "compositor_groups"
     if on_card.has_card() and bpy.app.version >= (4, 3):
         yield "no_textures"
     if bpy.app.ocio.version >= (2, 3):

@@ -68,9 +68,9 @@ def for_uncovered_pairs(log: Path, abilities: frozenset[str]) -> Scenes:
 def run(bench: Bench, scenes: Iterable[tuple[int | None, Recipe]], log: Path, *, reduces: bool) -> None:
     known: list[tuple[Verdict, list[str]]] = []
     for seed, recipe in scenes:
-        before = _processor_seconds()
+        before = processor_seconds()
         outcome = bench.judge(recipe)
-        seconds, names, verdict = round(_processor_seconds() - before, 1), names_of(recipe), outcome.verdict
+        seconds, names, verdict = round(processor_seconds() - before, 1), names_of(recipe), outcome.verdict
         print(f"{'-' if seed is None else seed} {verdict}: {' '.join(names)} ({seconds} s)", flush=True)
         reduced = None
         if verdict is Verdict.SAME:
@@ -95,7 +95,7 @@ def _reduce(bench: Bench, recipe: Recipe, verdict: Verdict) -> Recipe:
     return reduce(recipe, bench.blender.abilities, still_fails)
 
 
-def _processor_seconds() -> float:
+def processor_seconds() -> float:
     """Of this process and its descendants, including those that have ended."""
     total, me = 0.0, psutil.Process()
     for process in (me, *me.children(recursive=True)):
