@@ -108,6 +108,8 @@ soak-scenes: $(READY)  ## generated scenes against Blender alone; it resumes: ma
 	$(PYTHON) -m tools.differential run $(SERIES)000-$(SERIES)029 --again --card --blender 4.2 --only animations
 	$(PYTHON) -m tools.differential run $(SERIES)000-$(SERIES)019 --again --card --blender 4.2 --only stills
 	$(PYTHON) -m tools.differential run $(SERIES)020-$(SERIES)039 --again --card --only stills
+	$(PYTHON) -m tools.differential batches $(SERIES)000-$(SERIES)099
+	$(PYTHON) -m tools.differential batches $(SERIES)100-$(SERIES)129 --blender newest
 	$(PYTHON) -m tools.differential live $(SERIES)000-$(SERIES)099
 	$(PYTHON) -m tools.differential live $(SERIES)100-$(SERIES)119 --blender newest
 	$(PYTHON) -m tools.differential retakes $(SERIES)000-$(SERIES)052

@@ -150,7 +150,7 @@ def _command(name: str, options: argparse.Namespace) -> str:
 
 def _batches(options: argparse.Namespace, blender: Blender) -> bool:
     recipe = batch_recipes.parse(options.choices or ())
-    if unmet := batch_recipes.unmet_needs(recipe, blender.abilities):
+    if unmet := batch_recipes.unmet_needs(recipe, blender.basic_abilities):
         raise BadRecipe(
             f"These choices do not fit together in Blender {blender.version}: {'; '.join(unmet)}."
         )

@@ -46,15 +46,15 @@ class Blender:
         self._processes: dict[str, _Process] = {}
         description = self.call("describe", {})
         self.version: str = description["version"]
-        self._described = frozenset[str](description["abilities"])
+        self.basic_abilities = frozenset[str](description["abilities"])
 
     @cached_property
     def abilities(self) -> frozenset[str]:
-        """Trying fluids costs a bake, or a crash and a new process."""
+        """These include fluids. Trying them costs a bake, or a crash and a new process."""
         with suppress(BlenderFailed):
             if self.call("try_fluids", {})["baked"]:
-                return self._described | {"fluids"}
-        return self._described
+                return self.basic_abilities | {"fluids"}
+        return self.basic_abilities
 
     def call(self, function: str, variables: Mapping[str, str], **arguments: object) -> Any:
         """Call a function of `inside.py`. Raises BlenderFailed."""

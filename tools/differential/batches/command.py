@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+import textwrap
 from collections import Counter
 from collections.abc import Iterable
 
@@ -26,7 +27,7 @@ def try_seeds(bench: Bench, seeds: Iterable[int], command: str, *, reduces: bool
     """Returns whether no batch has failed, and at least one was rendered and has counted."""
     results, jobs, start = Counter[str](), 0, processor_seconds()
     for seed in seeds:
-        recipe, before = generate(seed, bench.blender.abilities), processor_seconds()
+        recipe, before = generate(seed, bench.blender.basic_abilities), processor_seconds()
         outcome, promise = judge(bench, recipe), promise_of(recipe)
         verdict = outcome.verdict
         result = _RIGHTLY_REFUSED if verdict is Verdict.SAME and promise.refusals else verdict
@@ -39,7 +40,7 @@ def try_seeds(bench: Bench, seeds: Iterable[int], command: str, *, reduces: bool
         if verdict is Verdict.SAME:
             shutil.rmtree(folder_of(bench, recipe))
             continue
-        print("", *outcome.details.splitlines(), sep="\n  ", flush=True)
+        print(textwrap.indent(outcome.details, "  "), flush=True)
         if reduces and verdict.counts:
             recipe = _reduced(bench, recipe, verdict)
         print(f"  {command} --choices {' '.join(names_of(recipe))}", flush=True)
@@ -57,4 +58,4 @@ def _reduced(bench: Bench, recipe: Recipe, verdict: Verdict) -> Recipe:
         shutil.rmtree(folder_of(bench, simpler), ignore_errors=True)
         return False
 
-    return reduce(recipe, bench.blender.abilities, still_fails)
+    return reduce(recipe, bench.blender.basic_abilities, still_fails)

@@ -59,11 +59,14 @@ def verdict_on_batch(promise: Promise, status: int | None, printed: str, found: 
 
 
 def _unsaid(messages: Iterable[Words], printed: str) -> list[str]:
-    def has(line: str, word: str) -> bool:
-        return bool(re.search(rf"(?<![\w-]){re.escape(word)}(?![\w-])", line))
-
     return [
         f"no message has the words {', '.join(words)}"
         for words in dict.fromkeys(messages)
-        if not any(all(has(line, word) for word in words) for line in printed.splitlines())
+        if not any(all(_has(line, word) for word in words) for line in printed.splitlines())
     ]
+
+
+def _has(line: str, word: str) -> bool:
+    """A note about many jobs names only the first, and counts the others."""
+    is_counted = word.startswith("shot-") and " more jobs: " in line
+    return is_counted or bool(re.search(rf"(?<![\w-]){re.escape(word)}(?![\w-])", line))
