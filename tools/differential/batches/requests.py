@@ -70,12 +70,19 @@ def _cameras(
     offered = list(dict.fromkeys(camera for scene in scenes for camera in scene.cameras))
     named = list(dict.fromkeys((*scenes[0].cameras[1:2], *(scene.cameras[-1] for scene in scenes))))
     last = scenes[0].cameras[-1]
+    # A name is looked up among the cameras of each scene, so in a linked scene the bare name means the linked camera.
+    meant = [
+        one
+        for scene in scenes
+        for one in scene.cameras
+        if (one.name, one.library) == (OWN_CAMERA.name, scene.library)
+    ]
     return {
         "saved_camera": ([], []),
         "all_cameras": (["--cameras", "all"], offered),
         "cameras_by_name": (["--cameras", ",".join(_shortest_name(one, known) for one in named)], named),
         "cameras_by_full_name": (["--cameras", ",".join(one.full_name for one in named)], named),
         "plain_camera": (["--camera", _shortest_name(last, known)], [last]),
-        "plain_bare_camera": (["--camera", OWN_CAMERA.name], [OWN_CAMERA]),
+        "plain_bare_camera": (["--camera", OWN_CAMERA.name], meant),
         "ambiguous_camera": (["--cameras", "Dolly"], [last]),
     }[choice]
