@@ -158,6 +158,8 @@ def _set_up(scene: Any, design: Scene) -> None:
     scene.view_settings.view_transform = "Standard"
     if design.is_multilayer:
         set_format(scene.render.image_settings, "OPEN_EXR_MULTILAYER")
+    else:  # a mix with an empty input can be transparent, which would hide its colours from the comparison
+        scene.render.image_settings.color_mode = "RGB"
     scene.world = world = bpy.data.worlds.new("World")
     world.color, world.lightgroup = (0.1, 0.1, 0.2), "other_light_group"
     world.mist_settings.start, world.mist_settings.depth = 5, 6
