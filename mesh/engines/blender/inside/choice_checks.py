@@ -42,7 +42,8 @@ class ChoiceCheck:
 
     def facts(self) -> ChoiceFacts:
         scene, followed = self._scene, self.followed
-        problem, notes = "", []
+        problem = ""
+        notes: list[str] = []
         if not is_sequence(scene):
             inputs = CompositorInputs(scene)
             notes += self._changes()
