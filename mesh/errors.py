@@ -126,6 +126,17 @@ class Mistakes:
             raise SeveralErrors(errors)
 
 
+class NotMounted(MeshError):
+    """{folder} is on the drive at {mount}, which is not mounted. Mount it. If its files have moved to another disk for good,
+    run: {command}"""
+
+    kind = "NotMounted"
+
+    @property
+    def mount(self) -> str:
+        return str(self.details["mount"])
+
+
 class StorageFailed(MeshError):
     """{path} cannot be read or written: {reason}. Check its drive or its file server, and try again."""
 

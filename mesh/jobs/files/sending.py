@@ -16,8 +16,7 @@ from mesh.blocks.errors import DiskFull, FileChanged, NoRoomToStore
 from mesh.blocks.marks import mark_from, mark_of
 from mesh.blocks.meter import Meter
 from mesh.config.paths import anchored
-from mesh.errors import ExitCode, MeshError, StorageFailed
-from mesh.jobs.results.drives import NotMounted
+from mesh.errors import ExitCode, MeshError, NotMounted, StorageFailed
 from mesh.model.ids import Digest
 from mesh.model.transfer import STORING, TransferStatus
 from mesh.scenes.pack import SceneFile as LocalFile

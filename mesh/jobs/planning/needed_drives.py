@@ -6,9 +6,9 @@ import os
 from collections.abc import Iterable
 from pathlib import Path
 
-from mesh.errors import storage_error
+from mesh.errors import NotMounted, storage_error
 from mesh.jobs.planning.caller import Caller
-from mesh.jobs.results.drives import Drives, NotMounted
+from mesh.jobs.results.drives import Drives
 from mesh.jobs.results.outputs import DEFAULT_FOLDER
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.system import resources

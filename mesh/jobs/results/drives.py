@@ -15,24 +15,10 @@ from pathlib import Path
 
 from mesh.blocks.record_file import RecordFile
 from mesh.config.paths import Paths
-from mesh.errors import MeshError
+from mesh.errors import NotMounted
 from mesh.jobs.results.outputs import name_key
 from mesh.system import commands
 from mesh.system.real_paths import is_mounted, real_path
-
-
-class NotMounted(MeshError):
-    """{folder} is on the drive at {mount}, which is not mounted. Mount it. If its files have moved to another disk for good,
-    run: {command}"""
-
-    kind = "NotMounted"
-
-    def __init__(self, *, folder: str | Path, mount: str) -> None:
-        super().__init__(folder=folder, mount=mount, command=forget_command(mount))
-
-    @property
-    def mount(self) -> str:
-        return str(self.details["mount"])
 
 
 class Drives:
@@ -71,7 +57,7 @@ class Drives:
                 None, (self._read(str(folder)) for folder in (*reversed(real.parents), real))
             ):
                 if not is_mounted(mount, real):
-                    return NotMounted(folder=path, mount=mount)
+                    return not_mounted(mount, path)
         return None
 
     def check_mounted(self, folder: str) -> None:
@@ -97,6 +83,10 @@ def _record(file: Path) -> RecordFile[str]:
     return RecordFile(
         file, lambda mount: json.dumps(mount).encode(), lambda data: str(json.loads(data)), is_cache=True
     )
+
+
+def not_mounted(mount: str, folder: str | Path) -> NotMounted:
+    return NotMounted(folder=folder, mount=mount, command=forget_command(mount))
 
 
 def forget_command(mount: str) -> str:

@@ -21,9 +21,9 @@ import trio
 from mesh.blocks.errors import DiskFault
 from mesh.engines.output.writer_client import NameTaken
 from mesh.engines.protocol import Existing
-from mesh.errors import MeshError
+from mesh.errors import MeshError, NotMounted
 from mesh.jobs.results.collection import Collector, FrameWritten
-from mesh.jobs.results.drives import Drives, NotMounted
+from mesh.jobs.results.drives import Drives
 from mesh.jobs.results.mixed_frames import mixed_frames_warning, old_files
 from mesh.jobs.results.outputs import disk_error
 from mesh.jobs.results.ownership import Owners
@@ -39,7 +39,7 @@ from mesh.services.delivery import problems
 from mesh.services.delivery.earlier_files import may_replace, orphans_warning
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.ownership import FileOwnership
-from mesh.services.delivery.progress import Progress
+from mesh.services.delivery.progress import DeliveryProgress
 from mesh.services.delivery.record import DeliveryRecord, PackageOrder, frames_in
 from mesh.services.delivery.sharing import SharedWriting
 from mesh.services.delivery.slots import FrameSlots
@@ -124,8 +124,8 @@ class Deliverer:
         return view is not None and view.submitter != self._host.me
 
     @property
-    def _progress(self) -> Progress:
-        return Progress(self._host.views, self._host.me, self.record, self.frames, self.due)
+    def _progress(self) -> DeliveryProgress:
+        return DeliveryProgress(self._host.views, self._host.me, self.record, self.frames, self.due)
 
     @property
     def reason(self) -> str:

@@ -11,8 +11,8 @@ from functools import partial
 
 import trio
 
+from mesh.errors import NotMounted
 from mesh.jobs.results.destination import LeadsOutside
-from mesh.jobs.results.drives import NotMounted
 from mesh.model.ids import JobId, short
 from mesh.model.status import JobStatus
 from mesh.model.verdict import Verdict

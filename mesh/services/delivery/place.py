@@ -12,7 +12,7 @@ from pathlib import Path
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.results.destination import check_within
-from mesh.jobs.results.drives import NotMounted
+from mesh.jobs.results.drives import not_mounted
 from mesh.jobs.results.outputs import (
     BadOutput,
     Format,
@@ -118,7 +118,7 @@ class Place:
         It also stops a data folder that was moved from another system from writing to a path that only looks alike.
         """
         if not is_mounted(self.mount, self.folder):
-            raise NotMounted(mount=self.mount, folder=self.folder)
+            raise not_mounted(self.mount, self.folder)
 
 
 def locate(destination: Destination, name: str, frames: int, finished: Sequence[str]) -> Place:

@@ -15,7 +15,7 @@ from mesh.services.delivery.record import DeliveryRecord, frames_in
 
 
 @dataclass(frozen=True, slots=True)
-class Progress:
+class DeliveryProgress:
     views: Views
     me: NodeId
     record: DeliveryRecord

@@ -11,7 +11,7 @@ from pathlib import Path
 import trio
 
 from mesh.config.volumes import Volume, on_volume
-from mesh.jobs.results.drives import NotMounted
+from mesh.errors import NotMounted
 from mesh.model.ids import Digest, JobId
 from mesh.sched.events import ActOnJob
 from mesh.sched.views import Views

@@ -14,7 +14,7 @@ from mesh.api.errors import NoNode
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
 from mesh.engines.sandbox.launch import node_environment
-from mesh.errors import ExitCode, MeshError
+from mesh.errors import ExitCode, MeshError, NotMounted
 from mesh.jobs.files.sending import is_out_of_space, is_temporary_failure
 from mesh.jobs.planning.caller import Caller, StoredRequest
 from mesh.jobs.planning.clashes import ReadsOldFrames
@@ -24,7 +24,7 @@ from mesh.jobs.planning.plan import PlannedJob, note_lines
 from mesh.jobs.planning.press_guards import in_terms_of_the_panel
 from mesh.jobs.planning.stored_guards import UpdateOvertaken
 from mesh.jobs.planning.whole import plan_and_submit
-from mesh.jobs.results.drives import Drives, NotMounted, forget_command
+from mesh.jobs.results.drives import Drives, forget_command
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId
