@@ -51,13 +51,20 @@ def job_frames(facts: Any, wish: Wish[Options]) -> tuple[int, ...]:
 def _obstacles(facts: Any, wish: Wish[Options], project: Path) -> Iterator[str]:
     """Yield the files that are missing, or that the request may not upload. A live view may show any file that exists."""
     access, granted = wish.access, {*facts["scan"]["bundled"], *map(str, wish.extra)}
-    folders = [access.confined_to or project, *(Path(one).expanduser() for one in access.libraries if one)]
-    folders += () if access.confined_to else map(Path, locations.SHARED_FOLDERS)
+    folders = [
+        access.confined_to or project,
+        *(() if access.confined_to else map(Path, locations.SHARED_FOLDERS)),
+    ]
+    libraries = [Path(library).expanduser() for library in access.libraries if library]
+
+    def is_allowed(file: str) -> bool:
+        """The server of a library may hang, so the libraries that the path does not name come last."""
+        likely = filter(Path(file).is_relative_to, libraries)
+        return file in granted or any(is_inside(folder, file) for folder in (*folders, *likely, *libraries))
+
     may_be_anywhere = wish.live or (access.allow_outside and not access.confined_to)
     for file in facts["files"]:
-        if not os.path.isfile(file) or not (
-            may_be_anywhere or file in granted or any(is_inside(one, file) for one in folders)
-        ):
+        if not (os.path.isfile(file) and (may_be_anywhere or is_allowed(file))):
             yield file
 
 
