@@ -215,7 +215,7 @@ def test_a_linked_subfolder_is_not_left_out_silently(tmp_path: Path, node: dict[
         (("past",), (), "'past' is not of the form NAME=VALUE"),
         ((), ("maps/*.png",), "No file next to note.txt matches 'maps/*.png'"),
         ((), ("../*.none",), "No file next to note.txt matches '../*.none'"),
-        ((), ("/etc/passwd",), "No file next to note.txt matches '/etc/passwd'"),
+        ((), ("/etc/passwd",), "'/etc/passwd' is absolute. Use --with ../"),
     ],
 )
 def test_what_a_command_cannot_be_told_is_said_at_submit(

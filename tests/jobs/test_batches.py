@@ -4,6 +4,7 @@ import pytest
 
 from mesh.engines.contract import SceneContents
 from mesh.engines.registry import engine
+from mesh.engines.support.job_names import scene_job_name
 from mesh.errors import MeshError
 from mesh.jobs.planning.batches import batch_members
 from mesh.jobs.spec.json_specs import spec_from_json
@@ -207,3 +208,23 @@ def test_a_request_for_all_lists_what_it_leaves_out(expand, outline, keys, left_
     expand(outline, **keys)
 
     assert [left_out in note.text for note in expand.notes] == ([True] if left_out else [])
+
+
+def test_a_linked_scene_has_one_name_by_both_options(expand):
+    assert scene_job_name("shot", "Day [set.blend]") in expand(LINKED, scenes="all")
+
+
+@pytest.mark.parametrize(
+    ("name", "message"),
+    [
+        ("Cam", r"links several cameras of one name. Choose among 'Cam \[a.blend\]', 'Cam \[b.blend\]'"),
+        ("Spare [a.blend]", "make it the active one or bind it to a marker"),
+    ],
+)
+def test_a_linked_camera_that_cannot_be_chosen_is_explained(expand, name, message):
+    names = ("Cam [a.blend]", "Cam [b.blend]")
+    linked = tuple(zip(names, names, strict=True))
+    scene = SceneContents("Day", True, names, linked_cameras=linked, other_cameras=("Spare [a.blend]",))
+
+    with pytest.raises(MeshError, match=message):
+        expand((scene,), cameras=name)

@@ -129,6 +129,21 @@ def test_a_copied_project_is_stale_if_its_copy_of_a_late_file_changes(is_known):
     assert update("copy").reason == "late.png changed"
 
 
+def test_a_folder_that_was_uploaded_late_changes_with_a_new_file(home):
+    records, folder = Records(home), Path("tables").absolute()
+    folder.mkdir()
+    (folder / "1.txt").write_text("one")
+    (late,) = records.late_folders({str(folder): [str(folder / "1.txt")]})
+    for name in ("Thumbs.db", "shot.0001.png"):
+        (folder / name).write_text("no input")
+    records.receipts.add(folder, [(folder / "shot.0001.png", FileReceipt("0" * 64, 1, "1"))])
+    assert records.is_unchanged(late)
+
+    (folder / "2.txt").write_text("two")
+
+    assert not records.is_unchanged(late)
+
+
 def test_a_continued_job_gets_back_its_snapshot_and_its_late_files(home, monkeypatch):
     for name in ("shot.blend", "unsaved.blend", "late.png"):
         Path(name).write_text(name)

@@ -113,9 +113,11 @@ def update_beside_viewer(film: Film) -> None:
     film.drive.open_files.add(film.folder / first)
     _, output = submit(film, ["yard"], "--update", "--deliver")
     time.sleep(_PAUSE)
-    after, job = film.files(), next(job for job in film.client(DESK).jobs() if job.name == "yard")
+    after = film.files()
+    # The open frame may belong to an earlier job that the update has continued.
+    reported = [job.delivery_waiting for job in film.client(DESK).jobs() if job.name == "yard"]
     film.drive.open_files.clear()
     require(["the last frame waits too"] * (after[last] == before[last]), output)
-    require([f"it reports {job.delivery_waiting!r}"] * (first not in job.delivery_waiting), output)
+    require([f"it reports {reported}"] * (first not in " ".join(reported)), output)
     settle(film)
     require(left_to_do(film), output)

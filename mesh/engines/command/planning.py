@@ -7,6 +7,7 @@ import json
 import os
 import posixpath
 from collections.abc import Collection
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path, PurePath
 
@@ -27,7 +28,7 @@ from mesh.model.litter import has_litter
 from mesh.model.traits import Picture
 from mesh.scenes.pack import counted, listed
 from mesh.scenes.project import is_inside, project_of
-from mesh.system import paths
+from mesh.system import commands, paths
 
 _SIZE = (1920, 1080)
 _ABOVE = 2
@@ -44,6 +45,12 @@ class NothingLikeIt(MeshError):
     """No file next to {scene} matches {pattern!r}. Set --with to a path or a pattern relative to the scene's folder, such as textures, ../lib or 'maps/*.png'."""
 
     exit_code = ExitCode.USAGE
+
+
+class AbsolutePattern(NothingLikeIt):
+    """--with takes a path relative to the folder of {scene}, and {pattern!r} is absolute. Use --with {relative}"""
+
+    kind = "NothingLikeIt"
 
 
 class NotForTemplate(MeshError):
@@ -250,6 +257,10 @@ def _place(scene: Path, pattern: str) -> str:
 def _like(scene: Path, pattern: str, skipped: list[str], *, may_leave: bool) -> list[str]:
     """Return the files that a pattern of --with names. Adds the folders that it leaves out to `skipped`. Raises NothingLikeIt."""
     folder, inside = scene.parent, PurePath(pattern)
+    if inside.anchor and may_leave:
+        with suppress(ValueError):  # it is on another drive
+            relative = commands.quote(os.path.relpath(pattern, folder))
+            raise AbsolutePattern(scene=scene.name, pattern=pattern, relative=relative)
     if inside.anchor or (".." in inside.parts and not may_leave) or not pattern:
         raise NothingLikeIt(scene=scene.name, pattern=pattern)
     if (folder / pattern).is_dir():

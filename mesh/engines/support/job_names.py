@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 MAX_NAME = 100
 _MAX_SCENE = 64
+_LIBRARY_END = re.compile(r"( \[.+\.blend(\.\d+)?)\]$")
 
 
 def scene_job_name(stem: str, scene: str, scenes: Sequence[str] = ()) -> str:
@@ -27,4 +28,5 @@ def default_job_name(stem: str, scene: str, scenes: Sequence[str]) -> str:
 
 
 def _plain(scene: str) -> str:
-    return re.sub(r"[^\w.+-]+", "_", scene).rstrip(".")[:_MAX_SCENE]
+    """A linked scene such as `Night [set.blend]` gets the same text as in a batch."""
+    return re.sub(r"[^\w.+-]+", "_", _LIBRARY_END.sub(r"\1", scene)).rstrip(".")[:_MAX_SCENE]

@@ -30,6 +30,8 @@ class LocalMatch:
     """Each file as the scene names it, with its path on disk. It is empty if there is no such file."""
     is_outside: bool = False
     is_large_folder: bool = False
+    folder: str = ""
+    """Its path on disk, if the path is a folder."""
 
     @property
     def obstacle(self) -> MissingState | None:
@@ -63,15 +65,17 @@ def look_up(path: str, source: Source | None, libraries: Collection[str]) -> Loc
     if not files:
         return LocalMatch({})
     named = {path + file[len(local) :].replace(os.sep, "/"): file for file in files}
+    folder = "" if files == [local] else local
     if source is None:
-        return LocalMatch(named, is_outside=True)
+        return LocalMatch(named, is_outside=True, folder=folder)
     project = Path(source.project)
     is_small = len(files) <= MAX_FOLDER_FILES and local != source.project and is_inside(project, local)
     return LocalMatch(
         named,
         is_outside=not source.allow_outside
         and bool(files_outside(files, project, libraries, source.libraries)),
-        is_large_folder=files != [local] and not is_small,
+        is_large_folder=bool(folder) and not is_small,
+        folder=folder,
     )
 
 

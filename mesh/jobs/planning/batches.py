@@ -33,6 +33,7 @@ from mesh.scenes.pack import listed
 ALL = ("all",)
 MAX_JOBS = 1000
 _MAX_LABEL = 64
+_NOT_IN_SCENE = "in an instance or a background scene. To render such a camera, make it the active one or bind it to a marker"
 
 
 class BadBatch(MeshError):
@@ -138,6 +139,13 @@ class _Batch:
         where = f"The scene {chosen[0].name!r} of {file}" if len(chosen) == 1 < len(scenes) else file
         offered = [name for scene in chosen for name in scene.cameras]
         linked = [full_name for scene in chosen for full_name, _ in scene.linked_cameras]
+        if left_out := [
+            name
+            for scene in chosen
+            for name in scene.other_cameras
+            if name in spec.cameras and name not in offered
+        ]:
+            raise BadBatch(file=where, reason=f"has {_quoted(left_out)} only {_NOT_IN_SCENE}")
         cameras = _resolve(spec.cameras, offered, where, "camera", linked)
         layers = (
             _known(self._layers, (name for scene in chosen for name in scene.layers), where, "view layer")
@@ -187,8 +195,7 @@ class _Batch:
         """List what a request for all cameras or all view layers does not include."""
         if self._spec.cameras == ALL and scene.other_cameras:
             text = (
-                f"{where} also has {_quoted(scene.other_cameras)} in an instance or a background scene. Such cameras are "
-                "left out. To render one, make it the active camera or bind it to a marker"
+                f"some cameras are left out: {where} has {_quoted(scene.other_cameras)} only {_NOT_IN_SCENE}"
             )
             self._note(PlanNote(NoteKind.SCENE, text))
         disabled = [name for name in scene.layers if name not in scene.own_layers]
@@ -299,6 +306,11 @@ def _known(
     known, unique = dict.fromkeys(offered), list(dict.fromkeys(names))
     if unknown := [repr(name[:100]) for name in unique if name not in known and name not in full_names]:
         available = _quoted(known) or "none"
+        bare = tuple(f"{name} [" for name in unique if name not in known)
+        if namesakes := [name for name in known if name in full_names and name.startswith(bare)]:
+            raise BadBatch(
+                file=where, reason=f"links several {kind}s of one name. Choose among {_quoted(namesakes)}"
+            )
         raise BadBatch(file=where, reason=f"has no {kind} named {listed(unknown)}. Available: {available}")
     return unique
 

@@ -6,6 +6,7 @@ The planner saves a recipe as a draft, and the node files it under the job's ID 
 from __future__ import annotations
 
 import glob
+import hashlib
 import json
 import os
 import re
@@ -24,10 +25,12 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 from mesh.api.convert import Json
 from mesh.blocks.record_file import RecordFile
 from mesh.config.load import load_config
+from mesh.config.node_files import node_file_test
 from mesh.config.paths import Paths, anchored
 from mesh.config.volumes import Volume
+from mesh.engines.support.folders import walk_files
 from mesh.jobs.results.digests import Digests, mark_at, stamp_at
-from mesh.jobs.results.receipts import FileReceipt, Receipts
+from mesh.jobs.results.receipts import FileReceipt, Receipts, real_file
 from mesh.jobs.results.shots import ShotIdentity, is_same_shot, recorded_paths
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.litter import has_litter
@@ -39,6 +42,8 @@ if TYPE_CHECKING:
     from mesh.blocks.tree import TreeEntry
 
 _DRAFT = "draft-"
+_LISTING = "names-"
+"""It starts the digest of an input that is a folder."""
 _KEY = re.compile(f"({_DRAFT})?[0-9a-f]{{64}}")
 _UNUSED_SECONDS = 60 * 86400.0
 _READ_AT_ONCE, _COST_OF_OPENING = 64 << 20, 256 << 10
@@ -390,6 +395,20 @@ class Records:
                 found.append(file)
         return found
 
+    def late_folders(self, folders: Mapping[str, Iterable[str]]) -> list[Input]:
+        """Describe folders that a running job has asked for, and that had these files. Another file would change the job."""
+        return [
+            Input("", real_path(folder), "", self._listing(folder, listed))
+            for folder, listed in folders.items()
+        ]
+
+    def _listing(self, folder: str, listed: Iterable[str]) -> str:
+        """Return a digest of the files' names. The farm's own files do not count, or a job that writes there would never be current."""
+        is_node_file = node_file_test()
+        own = (file for file in listed if not (is_node_file(file) or self.receipts.newest(real_file(file))))
+        names = sorted(Path(file).relative_to(folder).as_posix() for file in own)
+        return _LISTING + hashlib.sha256(json.dumps(names).encode()).hexdigest()
+
     def with_digests(self, inputs: Sequence[Input]) -> tuple[Input, ...]:
         """Fill in the digests of the files that are still as they were, or whose stored bytes can be read."""
         wanted = [file for file in inputs if file.mark and not file.digest]
@@ -421,6 +440,8 @@ class Records:
     def is_unchanged(self, then: Input) -> bool:
         """Whether an input still has the content that the job has read."""
         path = real_path(then.link) if then.link else then.path
+        if then.digest.startswith(_LISTING):
+            return then.digest == self._listing(path, walk_files(path, lambda _: None))
         mark = mark_at(path)
         if not (mark and then.exists):
             return not (mark or then.exists)

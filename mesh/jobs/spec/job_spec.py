@@ -88,7 +88,8 @@ class JobSpec:
 
     name: str = key(
         "",
-        "The name of the job, or a prefix for several jobs. Default: the scene file's name, followed by --scene if the file has several.",
+        "The name of the job, or a prefix for several jobs. Default: the scene file's name. "
+        "The chosen --scene follows it with --deliver or --scene-output, or if you choose several.",
         NONE,
         metavar="NAME",
         section="Job",

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import os
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -83,11 +83,21 @@ class VerdictTracker:
         if job in self._traces:
             await self._trace({job})
 
-    async def add_inputs(self, job: JobId, paths: Iterable[str], stored: Mapping[str, str]) -> None:
-        """Record files that were uploaded, or found to be absent, while the job was running. `stored` has the digests of the former."""
+    async def add_inputs(
+        self,
+        job: JobId,
+        paths: Iterable[str],
+        stored: Mapping[str, str],
+        folders: Mapping[str, Collection[str]],
+    ) -> None:
+        """Record files that were uploaded, or found to be absent, while the job was running.
+
+        `stored` has the digests of the former, and `folders` the files of each folder that was uploaded whole.
+        """
         records = self._records()
         with suppress(OSError):
             found = await in_own_thread(partial(records.late_inputs, paths, stored))
+            found += await in_own_thread(partial(records.late_folders, folders))
             await in_own_thread(partial(records.update_inputs, job.hex(), found))
         self._undigested.append((job, self._views.manifest(job)))
         self._due.add(job)

@@ -73,7 +73,9 @@ class Supplier:
         self,
         node: Node,
         view: Callable[[JobId], JobView],
-        add_inputs: Callable[[JobId, Iterable[str], Mapping[str, str]], Awaitable[None]],
+        add_inputs: Callable[
+            [JobId, Iterable[str], Mapping[str, str], Mapping[str, Collection[str]]], Awaitable[None]
+        ],
     ) -> None:
         """`view` raises the user's error for a job that is unknown or has not started. `add_inputs` records paths in its recipe."""
         self._add_inputs = add_inputs
@@ -289,7 +291,8 @@ class Supplier:
             inputs = [local for path, local in files.items() if path not in present]
             inputs += (path for path in map(system_paths.native, absent) if _share(path) in shares)
             root, digests = await extend_tree(node.disk, tree, files, absent)
-            await self._add_inputs(job, inputs, digests)
+            folders = {match.folder: match.files.values() for match in uploads if match.folder}
+            await self._add_inputs(job, inputs, digests, folders)
             if source:
                 await self.remember(root, source)
             node.feed(sched.ReplaceScene(job, root, adds_files=bool(files)))
