@@ -413,17 +413,18 @@ def test_what_is_called_after_a_frame_is_no_program_and_no_other_frame(
 
 
 @pytest.mark.skipif(not file_access.CAN_WATCH, reason="this system cannot watch programs")
-def test_a_watched_frame_starts_only_its_program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_without_a_sandbox_no_python_code_runs_in_a_forked_child(tmp_path, monkeypatch):
+    """Such a child frees the objects of other threads, and hangs if one is a scaler of PyAV."""
     node = {"scribble": {"run": ["/bin/sh", "-c", "echo done > $0", "{output}"], "output": ".txt"}}
     session = opened(tmp_path, node, planned(tmp_path, node, "this"))
-    popen, watch, programs, watches = subprocess.Popen, file_access.watch, [], []
+    popen, watch, started, watches = subprocess.Popen, file_access.watch, [], []
     monkeypatch.setattr(
-        subprocess, "Popen", lambda words, **options: programs.append(words[0]) or popen(words, **options)
+        subprocess, "Popen", lambda words, **options: started.append(options) or popen(words, **options)
     )
     monkeypatch.setattr(file_access, "watch", lambda observer: watches.append(watch(observer)) or watches[-1])
 
     session.render(FRAME, Watched())
 
-    assert [Path(program).resolve() for program in programs] == [Path("/bin/sh").resolve()]
+    assert [options.get("preexec_fn") for options in started] == [None]
     assert watches[0].calls > 0
     assert watches[0].problem == ""

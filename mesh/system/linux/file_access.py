@@ -14,7 +14,6 @@ import os
 import select
 import socket
 import struct
-import sys
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -66,13 +65,11 @@ class SeccompWatch:
     @contextmanager
     def starting(self) -> Iterator[tuple[tuple[str, ...], tuple[int, ...]]]:
         with self.listening() as theirs:
-            script = file_access_filter.__file__
-            yield (sys.executable, "-I", "-S", script, str(theirs.fileno())), (theirs.fileno(),)
+            yield file_access_filter.prefix(theirs), (theirs.fileno(),)
 
     @contextmanager
     def listening(self) -> Iterator[socket.socket]:
-        """Yield the socket for the child's listener. The thread starts first, because `Popen` may open a file after the filter
-        is installed, and returns only once that call has been answered."""
+        """Yield the socket for the child's listener. The thread starts first, so that no call of the child waits for it."""
         ours, theirs = socket.socketpair()
         received = threading.Event()
         thread = threading.Thread(target=self._listen, args=(ours, received), name="file access", daemon=True)

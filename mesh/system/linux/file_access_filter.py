@@ -38,6 +38,9 @@ CALLS = {
 """The reported calls, by their x86-64 numbers."""
 AT_EMPTY_PATH = 0x1000
 
+FOR_PROGRAM = "MESH_PROGRAM_"
+"""Variables with this prefix reach the command without it, and do not affect the Python before it."""
+
 _X86_64 = 0xC000003E
 _SECCOMP, _SET_MODE_FILTER, _SET_NO_NEW_PRIVS = 317, 1, 38
 _NEW_LISTENER, _WAIT_KILLABLE = 1 << 3, 1 << 5
@@ -93,11 +96,18 @@ def _obstacle() -> str:
     return ""
 
 
+def prefix(parent: socket.socket) -> tuple[str, ...]:
+    """Return the words before a command that install the filter. The child must inherit `parent`."""
+    return sys.executable, "-I", "-S", __file__, str(parent.fileno())
+
+
 def main(descriptor: str, *command: str) -> None:
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM, 0, int(descriptor)) as parent:
         Filter().install(parent)
     for number in (signal.SIGPIPE, signal.SIGXFSZ):  # Python ignores them, and the command would inherit that
         signal.signal(number, signal.SIG_DFL)
+    for name in [name for name in os.environ if name.startswith(FOR_PROGRAM)]:
+        os.environ[name.removeprefix(FOR_PROGRAM)] = os.environ.pop(name)
     try:
         os.execvp(command[0], command)
     except OSError as error:

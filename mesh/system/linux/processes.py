@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import errno
 import os
+import shutil
 import socket
 import subprocess
 import threading
@@ -75,8 +77,16 @@ def start_program(
 ) -> RunningProgram:
     if _launchers:
         return _launchers[-1].start_program(command, cwd, env, watcher)
-    from mesh.system.linux.file_access_filter import Filter  # loads ctypes, which commands do not need
+    inherited: tuple[int, ...] = ()
+    if watcher:
+        from mesh.system.linux import file_access_filter  # loads ctypes, which commands do not need
 
+        # A forked child frees the objects of this process's other threads, and can hang in that. So a new Python installs the filter.
+        if shutil.which(command[0], path=env.get("PATH")) is None:  # or it would look like a crash
+            raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), command[0])
+        command, inherited = (*file_access_filter.prefix(watcher), *command), (watcher.fileno(),)
+        changed = {name: value for name, value in env.items() if os.environ.get(name) != value}
+        env = {**os.environ, **{file_access_filter.FOR_PROGRAM + name: changed[name] for name in changed}}
     return subprocess.Popen(
         command,
         stdin=subprocess.DEVNULL,
@@ -84,7 +94,7 @@ def start_program(
         stderr=subprocess.STDOUT,
         env=env,
         cwd=cwd,
-        preexec_fn=partial(Filter().install, watcher) if watcher else None,  # noqa: PLW1509 - it takes no lock
+        pass_fds=inherited,
     )
 
 
