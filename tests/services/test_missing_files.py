@@ -116,7 +116,7 @@ def a_supplier(monkeypatch, project: str, uploaded=()) -> tuple[supplying.Suppli
     node, recorded = Mock(disk=AsyncMock(), blob_waiters=AsyncMock(), config=Mock(libraries=())), []
     view = Mock(job=b"j" * 32, missing=(), shares=(), durable_on=(), manifest=Mock(engine="blender"))
     supplier = supplying.Supplier(
-        node, lambda _: view, AsyncMock(wraps=lambda _, paths, _digests: recorded.extend(paths))
+        node, lambda _: view, AsyncMock(wraps=lambda _, paths, _digests, _folders: recorded.extend(paths))
     )
     supplier.remember, supplier._source = AsyncMock(), lambda _: Source(project)
     supplier._left_to_user[view.job] = {}
