@@ -3,7 +3,7 @@
 `from mesh import Client` gives scripts the client of this machine's node: see docs/scripting.md.
 """
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 __all__ = ["Client"]
 
 TYPE_CHECKING = False  # importing `typing` would slow down every process

@@ -115,6 +115,8 @@ class Feature(IntEnum):
     """The node knows `--device any`, and renders pieces of a still on a graphics card (docs/design/cards.md)."""
     BATCH_CORRECTIONS = 1 << 49
     """The node renders the batches and templates correctly that 0.4.0 gets wrong (docs/design/planning.md)."""
+    SCENE_CORRECTIONS = 1 << 50
+    """The node renders the Blender scenes correctly that 0.5.0 gets wrong (`corrected_scene` in the engine's options)."""
 
 
 SUPPORTED: int = sum(Feature)

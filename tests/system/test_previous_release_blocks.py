@@ -8,7 +8,14 @@ from mesh.blocks.store import BlockStore
 from tests.blocks.test_whole_files import fetch, imported
 from tests.support.blend_builder import Written, blend
 from tests.support.store_lab import ROOMY, files_under, noise
-from tools.releases.install import BEFORE_BATCHES, BEFORE_CONTROLS, PREVIOUS, has_history, install_previous
+from tools.releases.install import (
+    BEFORE_BATCHES,
+    BEFORE_CONTROLS,
+    BEFORE_NAMESAKES,
+    PREVIOUS,
+    has_history,
+    install_previous,
+)
 
 PROGRAM = """
 import sys
@@ -23,7 +30,7 @@ for folder in map(Path, sys.argv[2:]):
 """
 
 
-@pytest.mark.parametrize("release", [BEFORE_CONTROLS, BEFORE_BATCHES, PREVIOUS])
+@pytest.mark.parametrize("release", [BEFORE_CONTROLS, BEFORE_BATCHES, BEFORE_NAMESAKES, PREVIOUS])
 def test_a_kept_copy_and_packs_are_readable_and_have_the_same_root(tmp_path, release):
     if not has_history(release):
         pytest.skip(f"this checkout does not have commit {release}: run `git fetch --unshallow`")

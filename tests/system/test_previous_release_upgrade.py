@@ -14,7 +14,14 @@ from tests.support.soak import few
 from tests.system.test_blender import same
 from tests.system.test_blender_upgrade import NEW, Farm
 from tools.harness.processes import wait_for_members
-from tools.releases.install import BEFORE_BATCHES, BEFORE_CONTROLS, PREVIOUS, has_history, install_previous
+from tools.releases.install import (
+    BEFORE_BATCHES,
+    BEFORE_CONTROLS,
+    BEFORE_NAMESAKES,
+    PREVIOUS,
+    has_history,
+    install_previous,
+)
 
 FRAMES = 26
 """Two segments of a movie."""
@@ -60,7 +67,7 @@ def decoded(*source):
 @pytest.mark.needs("ffmpeg")
 @pytest.mark.skipif(not has_history(BEFORE_CONTROLS), reason="run `git fetch --unshallow`")
 @pytest.mark.parametrize(("first", "second"), few([("ada", "grace"), ("grace", "ada")], 1))
-@pytest.mark.parametrize("release", few([PREVIOUS, BEFORE_BATCHES, BEFORE_CONTROLS], 2))
+@pytest.mark.parametrize("release", few([PREVIOUS, BEFORE_BATCHES, BEFORE_NAMESAKES, BEFORE_CONTROLS], 2))
 def test_everything_that_was_under_way_arrives(blender, tmp_path, release, first, second):
     inbox, frames, movie = tmp_path / "inbox", tmp_path / "frames", tmp_path / "shot.mov"
     inbox.mkdir()

@@ -24,7 +24,9 @@ BEFORE_BATCHES = "1c2a19e7"
 """Release 0.3.0. It has no batches, receipts, queues or eviction."""
 BEFORE_NAMESAKES = "81516d17"
 """Release 0.4.0. It does not tell scenes with the same file name apart."""
-PREVIOUS = BEFORE_NAMESAKES
+BEFORE_SCENE_CORRECTIONS = "d417cbd1"
+"""Release 0.5.0. It loses the overrides of a library whose path it repairs."""
+PREVIOUS = BEFORE_SCENE_CORRECTIONS
 """The latest release before this one."""
 
 
@@ -71,7 +73,8 @@ def install_all() -> None:
     install_lowest()
     if has_history(OLDEST_COMPATIBLE):
         install_release(OLDEST_COMPATIBLE)
-    for commit in filter(has_history, {BEFORE_CONTROLS, BEFORE_BATCHES, BEFORE_NAMESAKES, PREVIOUS}):
+    releases = {BEFORE_CONTROLS, BEFORE_BATCHES, BEFORE_NAMESAKES, BEFORE_SCENE_CORRECTIONS, PREVIOUS}
+    for commit in filter(has_history, releases):
         install_previous(commit)
 
 

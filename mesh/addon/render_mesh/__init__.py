@@ -10,7 +10,7 @@ bl_info = {
     "name": "Render mesh",
     "description": "Render the current frame or the animation on all machines of your render farm",
     "author": "The render mesh authors",
-    "version": (0, 5, 0),
+    "version": (0, 6, 0),
     "blender": (3, 4, 0),
     "location": "Properties > Render > Render Mesh",
     "category": "Render",

@@ -250,6 +250,8 @@ class Options:
     """Planning clears it if it changes nothing."""
     corrected_choices: bool = added(False, Feature.BATCH_CORRECTIONS)
     """Nodes up to release 0.4.0 would take a namesake of the scene or camera, or composite wrongly, so they must not take part."""
+    corrected_scene: bool = added(False, Feature.SCENE_CORRECTIONS)
+    """Nodes up to release 0.5.0 would render the scene wrongly, so they must not take part."""
 
     def in_folder(self, name: str) -> str:
         """Return the name that a file of a frame gets, as in `File.name`."""
