@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import NamedTuple, Protocol, runtime_checkable
+from typing import TYPE_CHECKING, NamedTuple, Protocol, runtime_checkable
+
+if TYPE_CHECKING:
+    from mesh.config.volumes import Volume
 
 
 class CannotCompare(Exception):
@@ -59,4 +62,4 @@ class SceneComparer(Protocol):
 class ComparesScenes(Protocol):
     """An engine may have this method too. Without it, any other bytes are a change."""
 
-    def comparer(self, settings: Mapping[str, object]) -> SceneComparer: ...
+    def comparer(self, settings: Mapping[str, object], volumes: Sequence[Volume]) -> SceneComparer: ...

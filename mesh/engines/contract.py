@@ -185,6 +185,8 @@ class Plan(Generic[Options]):
     for `glob`, and a folder stands for all files below it. None means unknown, and `--update` then always inspects the scene."""
     originals: tuple[Path, ...] = field(default=(), kw_only=True)
     """Inputs that no output of the job may replace, such as the clips of an edit."""
+    earlier_faults: Mapping[str, str] = field(default_factory=dict, hash=False, kw_only=True)
+    """Why the releases up to 0.5.0 may have rendered this scene wrongly, by `FaultCondition`. `--update` replaces such results."""
 
 
 # --- in the renderer process ------------------------------------------------------------------------------

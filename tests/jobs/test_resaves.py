@@ -30,7 +30,7 @@ class FirstWord:
     def __init__(self):
         self.comparisons = 0
 
-    def comparer(self, _settings):
+    def comparer(self, _settings, _volumes):
         return self
 
     def accepts(self, options, _build):

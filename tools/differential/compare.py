@@ -57,7 +57,9 @@ def pixels_in(folder: Path) -> bytes:
 
 
 def _files(folder: Path) -> set[str]:
-    return {file.relative_to(folder).as_posix() for file in folder.rglob("*") if file.is_file()}
+    """On a shared volume, the farm also keeps its receipts there."""
+    files = (file.relative_to(folder) for file in folder.rglob("*") if file.is_file())
+    return {file.as_posix() for file in files if ".mesh-owners" not in file.parts}
 
 
 def _facts(expected: dict[str, object], found: dict[str, object]) -> Iterator[str]:

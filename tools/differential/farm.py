@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import subprocess
 import sys
 import time
@@ -10,6 +11,8 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from mesh.config.volumes import Volume
+from tools.differential.shot import VOLUME_SPELLINGS
 from tools.harness.fork_server import run_mesh
 from tools.harness.processes import LOOPBACK, START_SECONDS, NodeProcess, start_node
 from tools.harness.system_blender import configure_blender
@@ -64,12 +67,17 @@ def running_farm(
     version: str,
     python: Path = THIS_PYTHON,
     variables: Mapping[str, str] | None = None,
+    volume: Path | None = None,
 ) -> Iterator[Farm]:
-    """Nodes with one thread each, once both have found the Blender."""
+    """Nodes with one thread each, once both have found the Blender. Only the submitter knows the shared `volume`."""
     with ExitStack() as stack:
 
         def start(name: str, *options: str, code: str | None = None) -> NodeProcess:
             configure_blender(folder / name, blender)
+            if volume and code is None:
+                volume.mkdir(parents=True, exist_ok=True)
+                with (folder / name / "mesh.toml").open("a", encoding="utf-8") as settings:
+                    settings.write(volume_settings(volume))
             node = start_node(
                 name, folder / name, *options, *LOOPBACK, code=code, environment=variables, python=python
             )
@@ -81,6 +89,22 @@ def running_farm(
             start("bob", code=client.invite(1, 1.0))
         _wait_for_blenders(first, version)
         yield Farm(python, first)
+
+
+def volume_at(folder: Path) -> Volume:
+    """A shared volume that other systems name as in `VOLUME_SPELLINGS`."""
+    drive, share, mac = VOLUME_SPELLINGS.values()
+    return Volume("projects", linux=(str(folder.absolute()),), windows=(drive, share), macos=(mac,))
+
+
+def volume_settings(folder: Path) -> str:
+    """The table for mesh.toml that describes `volume_at`."""
+    volume = volume_at(folder)
+    keys = (
+        f"{key} = {json.dumps(getattr(volume, key), ensure_ascii=False)}\n"
+        for key in ("name", "linux", "windows", "macos")
+    )
+    return "".join(("[[paths]]\n", *keys))
 
 
 def _wait_for_blenders(node: NodeProcess, version: str) -> None:

@@ -21,6 +21,7 @@ import bpy
 
 from tools.differential import baking, on_card
 from tools.differential.choices.addons import disable_addons
+from tools.differential.choices.libraries import respell
 from tools.differential.recipes import Recipe, Slot, names_of, parse
 from tools.differential.shot import GONE, Shot
 
@@ -116,6 +117,7 @@ def make(names: list[str], project: str, folder: str) -> dict[str, object]:
         shot.folder = Path(shutil.copytree(project, work / "copy", ignore=shutil.ignore_patterns(GONE)))
         render(shot, work / "lacking", bake="simulation" in recipe[0].traits)
     render(build(recipe, work / "without", is_control=True), work / "control", bake=False)
+    respell(names, project)
     return {"arguments": shot.arguments, "is_exact": shot.is_exact, "output": shot.output}
 
 

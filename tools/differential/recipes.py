@@ -25,6 +25,7 @@ class Slot(Enum):
     OVERRIDE = auto()
     MODE = auto()
     NODES = auto()
+    PATHS = auto()
     CACHE = auto()
 
 

@@ -18,6 +18,9 @@ bpy: Any = sys.modules.get("bpy")
 FILE = "shot.blend"
 GONE = "gone"
 """The folder beside it whose files are missing when it is submitted."""
+VOLUME = "volume"
+"""The name of a folder that the submitter's settings describe as a shared volume."""
+VOLUME_SPELLINGS = {"drive": "P:", "share": "//nas/projects", "mac": "/Volumes/projects"}
 LAST_FRAME = 4
 LAST_CACHED = 7
 """Caches reach past the scene's end, as they do by default, and beyond the last frame that a request names."""
@@ -61,7 +64,7 @@ class Shot:
     def open(self, name: str = FILE) -> None:
         bpy.ops.wm.open_mainfile(filepath=str(self.folder / name), use_scripts=True)
 
-    def start_file(self) -> None:
+    def start_file(self, name: str = FILE) -> None:
         """A new file with a sun and two cameras. It is saved at once, so that relative paths work."""
         bpy.ops.wm.read_homefile(use_empty=True, use_factory_startup=True)
         bpy.context.preferences.filepaths.save_version = 0
@@ -69,13 +72,14 @@ class Shot:
         world.color = (0.1, 0.1, 0.2)
         sun = bpy.data.objects.new("Sun", bpy.data.lights.new("Sun", "SUN"))
         sun.rotation_euler, sun.data.energy = (0.9, 0.3, 0), 3
-        for name, location, turn in (("Front", (0, -8, 2), 0), ("Side", (5, -6, 2), 0.7)):
-            camera = bpy.data.objects.new(name, bpy.data.cameras.new(name))
+        for view, location, turn in (("Front", (0, -8, 2), 0), ("Side", (5, -6, 2), 0.7)):
+            camera = bpy.data.objects.new(view, bpy.data.cameras.new(view))
             camera.location, camera.rotation_euler = location, (1.35, 0, turn)
         scene = bpy.data.scenes[0]
         scene.name = "Shot"
         furnish(scene)
-        self.save()
+        (self.folder / name).parent.mkdir(exist_ok=True)
+        self.save(name)
 
 
 def furnish(scene: Any) -> Any:

@@ -16,7 +16,7 @@ from tools.differential.blenders import Blender, BlenderFailed
 from tools.differential.compare import differences
 from tools.differential.farm import THIS_PYTHON, Farm, running_farm
 from tools.differential.recipes import Recipe, Slot, is_possible, names_of, variables_of, with_defaults
-from tools.differential.shot import FILE, GONE
+from tools.differential.shot import FILE, GONE, VOLUME
 
 _HERE = Path(__file__).parent
 _PROJECT = "film/shots/010"
@@ -24,7 +24,7 @@ _REFUSALS = (2, 4)
 """The exit statuses for invalid usage and for a refused request."""
 _ADMISSION = re.compile(r"may (look different|differ|be wrong)|rendered without|are rendered as images")
 """Only a note that admits a wrong result excuses one. A note that explains how the job is rendered does not."""
-_SCENE = frozenset((Slot.WHAT, Slot.FILES, Slot.VISIBILITY, Slot.ROUTE, Slot.CACHE))
+_SCENE = frozenset((Slot.WHAT, Slot.FILES, Slot.VISIBILITY, Slot.ROUTE, Slot.PATHS, Slot.CACHE))
 
 
 class Verdict(StrEnum):
@@ -64,7 +64,10 @@ class Bench:
 
     def folder_of(self, recipe: Recipe) -> Path:
         """It holds the project, and the folders `reference`, `control`, `lacking` and `farm`."""
-        return self.folder / ("-".join(names_of(recipe)) or "defaults")
+        is_on_volume = any(VOLUME in one.traits for one in recipe)
+        return (self.folder / VOLUME if is_on_volume else self.folder) / (
+            "-".join(names_of(recipe)) or "defaults"
+        )
 
     def judge(self, recipe: Recipe) -> Outcome:
         outcome = self._judge(recipe)
@@ -129,7 +132,9 @@ def running_bench(blender: Blender, folder: Path, python: Path = THIS_PYTHON) ->
     """Start the nodes of the installation that `python` belongs to. The scenes are kept in `folder`."""
     with (
         tempfile.TemporaryDirectory(prefix="differential-") as homes,
-        running_farm(Path(homes), blender.program, blender.version, python, blender.card) as farm,
+        running_farm(
+            Path(homes), blender.program, blender.version, python, blender.card, folder / VOLUME
+        ) as farm,
     ):
         yield Bench(blender, farm, folder)
 

@@ -25,6 +25,7 @@ from mesh.model.traits import Traits
 from mesh.system import locations
 
 if TYPE_CHECKING:
+    from mesh.config.volumes import Volume
     from mesh.engines.bakes import BakeJob
     from mesh.engines.comparing import SceneComparer
     from mesh.engines.device_result import DeviceResult
@@ -139,10 +140,10 @@ class Blender(Engine[Options]):
             replace(options, reuse=None, play_simulations=False, no_persistent_data=False, no_split=False)
         )
 
-    def comparer(self, settings: Mapping[str, object]) -> SceneComparer:
+    def comparer(self, settings: Mapping[str, object], volumes: Sequence[Volume]) -> SceneComparer:
         from mesh.engines.blender.comparing.comparer import BlendComparer
 
-        return BlendComparer(settings)
+        return BlendComparer(settings, volumes)
 
     def variables(self, environment: Mapping[str, str]) -> dict[str, str]:
         from mesh.engines.blender.addons.finding import SEARCH_VARIABLES

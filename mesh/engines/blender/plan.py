@@ -38,6 +38,7 @@ from mesh.engines.blender.obstacles import (
 )
 from mesh.engines.blender.playback import playback_files
 from mesh.engines.blender.program import Program
+from mesh.engines.blender.repairs import earlier_faults
 from mesh.engines.blender.reuse.planning import COMPARED_FRAME, plan_reuse
 from mesh.engines.blender.sampling.planning import plan_sampling, sampling_mode
 from mesh.engines.blender.scanning import Scanner, scanner_for
@@ -105,8 +106,10 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     if not (facts.get("has_file_outputs") or options.allow_scripts):
         options = replace(options, file_output_folder="")
     choices = facts["choices"]
+    repairs = facts["scan"]["repairs"]
     options = replace(
         options,
+        corrected_scene=bool(repairs),
         composite_layer=choices["follows_layer"],
         composite_camera=choices["follows_camera"],
         corrected_choices=choices["is_corrected"],
@@ -174,6 +177,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         generated=facts["generated"] | sent.generated | colors.generated | addons.generated,
         consulted=(*colors.sources, *addons.sources),
         patterns=sent.patterns,
+        earlier_faults=earlier_faults(repairs),
         movie=MovieExport(
             partial(scene_movie, scanner, wish, frames) if facts["movie"] else None,
             next((note for note in notes if note.startswith(IS_MOVIE)), ""),
@@ -183,7 +187,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     if options.sampling:
         return plan_sampling(planned, facts, scene.name)
     if wish.to_bake:
-        return plan_baking(planned, facts, wish.size, scanner.program, scene, colors.local)
+        return plan_baking(planned, facts, wish.size, scanner.program, scene, colors.local, wish.volumes)
     return plan_rendering(planned, facts, wish.size, scene.name)
 
 

@@ -108,7 +108,7 @@ class Resaves:
         if not isinstance(renderer, ComparesScenes):
             return None
         if name not in self._comparers:
-            self._comparers[name] = renderer.comparer(self._config.engines.get(name, {}))
+            self._comparers[name] = renderer.comparer(self._config.engines.get(name, {}), self._config.paths)
         comparer = self._comparers[name]
         return comparer if comparer.accepts(recipe.options, recipe.build) else None
 

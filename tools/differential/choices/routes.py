@@ -32,12 +32,25 @@ def _follower(shot: Shot, kind: str = "cube", **options: Any) -> Any:
     return follower
 
 
-def _link(shot: Shot) -> Any:
-    shot.save(_LIBRARY)
+def link_asset(shot: Shot, library: str = _LIBRARY) -> Any:
+    """Save the open file as a library, and link its asset into a new file."""
+    shot.save(library)
     shot.start_file()
-    with bpy.data.libraries.load(str(shot.folder / _LIBRARY), link=True, relative=True) as (_, wanted):
+    with bpy.data.libraries.load(str(shot.folder / library), link=True, relative=True) as (_, wanted):
         wanted.collections = ["Asset"]
     return asset()
+
+
+def override_hierarchy(shot: Shot, original: Any) -> Any:
+    """Add an override of a linked collection to the scene, and return it."""
+    children = shot.scene.collection.children
+    children.link(original)  # Blender 5.3 overrides nothing that is unused
+    override = original.override_hierarchy_create(
+        shot.scene, shot.scene.view_layers[0], do_fully_editable=True
+    )
+    if original in children.values():
+        children.unlink(original)
+    return override
 
 
 def _outer_scene(shot: Shot) -> Any:
@@ -61,19 +74,14 @@ def instanced(shot: Shot) -> None:
 
 @choice(Slot.ROUTE, has="library")
 def linked(shot: Shot) -> None:
-    collection = _link(shot)
+    collection = link_asset(shot)
     shot.scene.collection.children.link(collection)
     shot.baked_in = _LIBRARY
 
 
 @choice(Slot.ROUTE, has="library")
 def overridden(shot: Shot) -> None:
-    original = _link(shot)
-    children = shot.scene.collection.children
-    children.link(original)  # Blender 5.3 overrides nothing that is unused
-    original.override_hierarchy_create(shot.scene, shot.scene.view_layers[0], do_fully_editable=True)
-    if original in children.values():
-        children.unlink(original)
+    override_hierarchy(shot, link_asset(shot))
     if not shot.bakes_in_overrides:
         shot.baked_in = _LIBRARY
 

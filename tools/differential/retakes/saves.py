@@ -11,6 +11,7 @@ from functools import partial
 from pathlib import Path
 from random import Random
 
+from mesh.config.volumes import Volume
 from mesh.engines.blender.comparing.comparer import BlendComparer
 from mesh.engines.blender.comparing.summarizing import open_summary
 from mesh.engines.blender.comparing.summary import encode
@@ -19,9 +20,12 @@ from mesh.engines.blender.snapshot import in_place_of
 from mesh.engines.comparing import CannotCompare, SavedFile
 from mesh.system.staging import temporary_scope
 from tools.differential.blenders import Blender, BlenderFailed
+from tools.differential.choices import libraries
 from tools.differential.compare import pixels_in
+from tools.differential.farm import volume_at
+from tools.differential.recipes import CHOICES, Slot
 from tools.differential.retakes.trials import ask_artist, create_shot, shot_of
-from tools.differential.shot import FILE
+from tools.differential.shot import FILE, VOLUME
 
 _LOOKING = ("look_around", "selection")
 KINDS = (
@@ -39,8 +43,8 @@ LOOKS_KEPT = f"{LOOKS}, after which the frames are kept"
 class OneProcessComparer(BlendComparer):
     """Reads the files in this process and keeps its Blender, because starting processes would take most of the time."""
 
-    def __init__(self, program: Path, work: Path) -> None:
-        super().__init__({})
+    def __init__(self, program: Path, work: Path, volumes: Sequence[Volume] = ()) -> None:
+        super().__init__({}, volumes)
         self._start, self._work = partial(Program, str(program), "normalize", work, threads=1), work
         self._blender: Program | None = None
 
@@ -65,7 +69,15 @@ class OneProcessComparer(BlendComparer):
                 self._blender = self._start()
             version.copy_to(given := self._work / "given.blend")
             opened, copy = in_place_of(Path(files[0].path), given), self._work / "copy.blend"
-            self._blender.ask("save_at", file=str(opened), scene=scene, frame=frame, copy=str(copy))
+            self._blender.ask(
+                "save_at",
+                file=str(opened),
+                mapped=self.mapped,
+                libraries=[file.path for file in files[1:]],
+                scene=scene,
+                frame=frame,
+                copy=str(copy),
+            )
             return copy
 
         with temporary_scope():
@@ -89,7 +101,8 @@ class SaveBench:
     def __init__(self, blender: Blender, folder: Path) -> None:
         self.blender, self._folder = blender, folder
         self._work = Path(tempfile.mkdtemp(prefix="comparer-", dir=folder))
-        self.comparer = OneProcessComparer(blender.program, self._work)
+        self._volume = self._work / VOLUME
+        self.comparer = OneProcessComparer(blender.program, self._work, [volume_at(self._volume)])
         self.counts: Counter[str] = Counter()
         self.faults: list[str] = []
         self.notes: list[str] = []
@@ -111,12 +124,12 @@ class SaveBench:
         """The shot's folder is kept if it shows a fault. Raises BadRecipe and BlenderFailed."""
         folder, faults = Path(tempfile.mkdtemp(prefix=f"save-{seed}-", dir=self._folder)), len(self.faults)
         create_shot(self.blender, names, first := folder / "0" / "project")
-        old, expected = self.comparer.version_in(first), self._pixels(first)
+        old, expected = self._first_version(names, first), self._pixels(first)
         for number, kind in enumerate(kinds, 1):
             project = Path(shutil.copytree(first, folder / str(number) / "project"))
             try:
                 label = f"seed {seed}, edit {number}, {self._edit(project, kind, 100 * seed + number)}"
-                reasons = self.reasons(old, project)
+                reasons = self.reasons(old, self._as_submitted(names, project))
                 is_stale = not reasons and self._differs(project, first, expected)
             except BlenderFailed:
                 self.counts["edits that Blender alone cannot render"] += 1
@@ -129,7 +142,26 @@ class SaveBench:
         if len(self.faults) == faults:
             shutil.rmtree(folder)
 
+    def _as_submitted(self, names: Sequence[str], project: Path) -> Path:
+        """With a spelling, all versions are compared in one place, because their libraries' paths may name it."""
+        if libraries.SPELLINGS.keys().isdisjoint(names):
+            return project
+        shutil.rmtree(self._volume, ignore_errors=True)
+        copy = Path(shutil.copytree(project, self._volume / "project"))
+        self.blender.call(f"{libraries.__name__}:respell", {}, names=names, folder=str(copy))
+        return copy
+
+    def _first_version(self, names: Sequence[str], project: Path) -> list[SavedFile]:
+        submitted = self._as_submitted(names, project)
+        stored = Path(shutil.copytree(submitted, project.with_name("stored")))
+        return [
+            file._replace(copy_to=partial(_copy, stored / file.name))
+            for file in self.comparer.version_in(submitted)
+        ]
+
     def _edit(self, project: Path, kind: str, seed: int) -> str:
+        if kind in libraries.EDITS:
+            return f"{kind} ({self.blender.call(f'{libraries.__name__}:edit', {}, kind=kind, folder=str(project))['done']})"
         edit = partial(ask_artist, self.blender, "edit", folder=str(project), seed=seed)
         done = f"{kind} ({edit(kind=kind)['done']})"
         if kind not in _LOOKING and Random(seed).random() < 0.5:
@@ -166,8 +198,14 @@ class SaveBench:
 def try_seeds(bench: SaveBench, seeds: range) -> bool:
     for seed in seeds:
         names, known = shot_of(seed, bench.blender.abilities), len(bench.faults)
+        kinds: Sequence[str] = KINDS
+        if any(route.name in names and "droppable" in route.traits for route in CHOICES[Slot.ROUTE]):
+            names, kinds = (
+                [*names, Random(seed).choice(list(libraries.SPELLINGS))],
+                (*KINDS, *libraries.EDITS),
+            )
         try:
-            bench.try_shot(names, KINDS, seed)
+            bench.try_shot(names, kinds, seed)
         except BlenderFailed:
             bench.counts["shots that Blender alone cannot render"] += 1
         print(f"{seed}: {' '.join(names)}", *bench.faults[known:], *bench.notes, sep="\n  ", flush=True)

@@ -16,6 +16,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from mesh.config.volumes import Volume, foreign_prefixes
 from mesh.engines.bakes import BakeJob
 from mesh.engines.blender.baking.scene import SceneBaking
 from mesh.engines.blender.builds import FLOWS
@@ -78,7 +79,13 @@ def _seen_size(options: Options, facts: Any, size: Size | None) -> Size | None:
 
 
 def plan_baking(
-    plan: Plan[Options], facts: Any, size: Size | None, program: str, scene: Path, colors: str = ""
+    plan: Plan[Options],
+    facts: Any,
+    size: Size | None,
+    program: str,
+    scene: Path,
+    colors: str = "",
+    volumes: Sequence[Volume] = (),
 ) -> Plan[Options]:
     """Plan a job for each independent group of simulations. Raises NothingToBake."""
     groups, refused = facts["bakes"]["groups"], facts["bakes"]["refused"]
@@ -103,7 +110,7 @@ def plan_baking(
             f"the OpenColorIO configuration lacks {listed(facts['unknown_colors'])}, so the baked file gets Blender's defaults "
             "instead. To keep its colours, set the variable OCIO to the configuration that the file was made with, and bake again"
         )
-    baking = SceneBaking(jobs, found, program, scene, colors)
+    baking = SceneBaking(jobs, found, program, scene, colors, foreign_prefixes(volumes))
     return replace(plan, options=jobs[0].options, needs=jobs[0].needs, notes=tuple(notes), baking=baking)
 
 
@@ -129,6 +136,7 @@ def _job(options: Options, bake: BakeOptions, frames: Sequence[int], needs: Sequ
     """Leave out the options that the simulations cannot see, so that a job with another camera finds the same bake."""
     kept = ["blender", "scene", "allow_scripts", "saved_by", "home", "needs_file_map", "exact_simulations"]
     kept += "colors", "addons"  # textures and add-ons can drive a simulation
+    kept.append("corrected_scene")
     if bake.size:
         kept += options.wishes(None).keys() - {"size"}
         kept.append("corrected_choices")

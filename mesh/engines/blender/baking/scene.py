@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +27,8 @@ class SceneBaking:
     original: Path
     colors: str
     """Blender would reset the colour settings of a file that it saves without their configuration."""
+    mapped: Mapping[str, str]
+    """The result of `foreign_prefixes`."""
 
     def unpack(self, job: BakeJob, files: Iterable[Path], folder: Path) -> None:
         previous = None
@@ -45,6 +47,7 @@ class SceneBaking:
             blender.ask(
                 "save",
                 file=str(scene.absolute()),
+                mapped=self.mapped,
                 own_caches=str(cache_folder(self.original)),
                 output=str(output.absolute()),
                 caches=str(caches.absolute()),

@@ -8,6 +8,7 @@ from functools import cache, lru_cache
 from hashlib import sha256
 from pathlib import Path
 
+from mesh.config.volumes import Volume, foreign_prefixes
 from mesh.engines.blender.comparing import rules
 from mesh.engines.blender.comparing.reach import BlockInFile, Reach, SummarizedFile, file_name, reach_of
 from mesh.engines.blender.comparing.rules import Aspect
@@ -26,8 +27,9 @@ _MAX_REASONS = 4
 class BlendComparer:
     """A `SceneComparer`. It serves one request."""
 
-    def __init__(self, settings: Mapping[str, object]) -> None:
+    def __init__(self, settings: Mapping[str, object], volumes: Sequence[Volume] = ()) -> None:
         self._settings = settings
+        self.mapped = foreign_prefixes(volumes)
         self._decode = lru_cache(maxsize=16)(decode)
         """The shots of a film share their libraries."""
 
@@ -75,7 +77,7 @@ class BlendComparer:
     ) -> AbstractContextManager[Callable[[SavedFile], Path]]:
         from mesh.engines.blender.comparing.resaving import resaver  # most comparisons need no Blender
 
-        return resaver(self._settings, build, files, scene, frame)
+        return resaver(self._settings, self.mapped, build, files, scene, frame)
 
     def _at_one_frame(
         self,

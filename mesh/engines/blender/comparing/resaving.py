@@ -26,14 +26,20 @@ _COPY = "copy.blend"
 
 @contextmanager
 def resaver(
-    settings: Mapping[str, object], build: str, files: Sequence[SavedFile], scene: str, frame: int
+    settings: Mapping[str, object],
+    mapped: Mapping[str, str],
+    build: str,
+    files: Sequence[SavedFile],
+    scene: str,
+    frame: int,
 ) -> Iterator[Callable[[SavedFile], Path]]:
     """Yield a function that saves a version of the first of `files`, and returns the result.
 
-    Both raise MeshError, CannotCompare and OSError.
+    `mapped` is the result of `foreign_prefixes`. Both raise MeshError, CannotCompare and OSError.
     """
     with staging_folder(prefix="mesh-resave-") as folder, temporary_scope():
-        scanner = _scanner(settings, build, [folder, *(file.path for file in files[1:])])
+        libraries = [file.path for file in files[1:]]
+        scanner = _scanner(settings, build, [folder, *libraries])
         numbering = count()
         with scanner.start("normalize") as blender:
 
@@ -48,7 +54,14 @@ def resaver(
 
                 opened, copy = in_place_of(Path(files[0].path), given), blender.work / _COPY
                 blender.ask(
-                    "save_at", look=check_time, file=str(opened), scene=scene, frame=frame, copy=str(copy)
+                    "save_at",
+                    look=check_time,
+                    file=str(opened),
+                    mapped=mapped,
+                    libraries=libraries,
+                    scene=scene,
+                    frame=frame,
+                    copy=str(copy),
                 )
                 with blender.written(_COPY) as saved, result.open("xb") as target:
                     shutil.copyfileobj(saved, target)

@@ -11,14 +11,22 @@ import bpy
 
 from .attach import cache_folder, configure, move_in, new_prefix, unbaked_among
 from .datablocks import all_point_caches
+from .files import open_at_home
 from .litter import is_litter
 from .names import names
-from .settle import open_file
+from .opening import restore_written_paths
 
 
-def save(file: str, own_caches: str, output: str, caches: str, simulations: list[dict[str, Any]]) -> None:
+def save(
+    file: str,
+    mapped: dict[str, str],
+    own_caches: str,
+    output: str,
+    caches: str,
+    simulations: list[dict[str, Any]],
+) -> None:
     """`own_caches` is the folder with the file's existing disk caches, and `caches` the one with the new files."""
-    open_file(file, scripts=False, with_ui=True)
+    links = open_at_home(file, mapped, with_ui=True)
     simulations, prefix = unbaked_among(simulations), new_prefix()
     bpy.context.preferences.filepaths.save_version = 0
     paths = [(name, name.path) for name in names()]
@@ -29,6 +37,7 @@ def save(file: str, own_caches: str, output: str, caches: str, simulations: list
             setattr(name.holder, name.field, bpy.path.relpath(path) if same_drive else path)
     has_own = any(cache.is_baked and cache.use_disk_cache for _, cache in all_point_caches())
     configure(simulations, prefix, baked=True)
+    restore_written_paths(link for link in links if link.is_absolute)  # for the system that wrote them
     bpy.ops.wm.save_mainfile()
     move_in(caches, simulations, prefix)
     # Blender finds point caches by the name of the .blend, so the copy needs its own.

@@ -32,7 +32,7 @@ class Spellings:
             return path
         folder = self.resolve(folder)
         path = os.path.join(folder, name)
-        alike = self._listing(folder).get(_fold(name), [])
+        alike = self._listing(folder).get(fold(name), [])
         if len(alike) != 1 or alike[0] == name:
             return path
         self.aliases[path] = alike[0]
@@ -46,7 +46,7 @@ class Spellings:
             listing = self._listings[folder] = {}
             with suppress(OSError):
                 for name in os.listdir(folder):
-                    listing.setdefault(_fold(name), []).append(name)
+                    listing.setdefault(fold(name), []).append(name)
         return self._listings[folder]
 
 
@@ -77,9 +77,9 @@ def numbered_like(path: str, spellings: Spellings) -> NumberedFiles | None:
     if not parts:
         return None
     folder, before, after = spellings.resolve(folder), parts[1], parts[3] + extension
-    alike = re.compile(f"{re.escape(_fold(before))}([0-9]+){re.escape(_fold(after))}")
+    alike = re.compile(f"{re.escape(fold(before))}([0-9]+){re.escape(fold(after))}")
     numbers = dict.fromkeys(
-        match[1] for one in spellings.names_in(folder) if (match := alike.fullmatch(_fold(one)))
+        match[1] for one in spellings.names_in(folder) if (match := alike.fullmatch(fold(one)))
     )
     prefix = os.path.join(folder, before)
     files = [(int(number), spellings.resolve(f"{prefix}{number}{after}")) for number in numbers]
@@ -95,7 +95,7 @@ def cached_in(folder: str) -> list[str]:
     return found
 
 
-def _fold(name: str) -> str:
+def fold(name: str) -> str:
     return unicodedata.normalize("NFC", name).casefold()
 
 

@@ -16,17 +16,34 @@ import bpy
 from .datablocks import all_point_caches, node_trees
 from .disk import SNAPSHOT_MARK, NumberedFiles, Spellings, cached_in, numbered_like
 from .names import Name, computes_paths, names
+from .opening import LibraryLink, open_file
 from .timing import about_point_cache
 from .usd import ENDINGS, with_parts
-from .volumes import mapping_for
+from .volumes import map_prefixes, mapping_for
 
 _POINT_FILE = re.compile(r"(.+)_\d+_(\d+)\.bphys", re.DOTALL)
 """The stem and the index of a point cache's file."""
 
 
+def open_at_home(file: str, mapped: dict[str, str], *, with_ui: bool = False) -> list[LibraryLink]:
+    """Open a file on the submitter's machine. `mapped` is as in `map_prefixes`. Raises RuntimeError.
+
+    Its scripts never run, whatever the job allows, because this process may have no sandbox.
+    """
+    map_prefixes(mapped)
+    spellings = Spellings()
+
+    def locate(name: Name) -> str:
+        found = spellings.resolve(name.path)
+        return found if os.path.isfile(found) else ""
+
+    return open_file(file, locate, scripts=False, with_ui=with_ui)
+
+
 class Scan:
-    def __init__(self) -> None:
-        """Load the libraries whose paths are misspelled or translated. Create the scan before anything else inspects the file."""
+    def __init__(self, links: Sequence[LibraryLink] = ()) -> None:
+        """`links` is what `open_at_home` has returned."""
+        self._links = links
         self._spellings = Spellings()
         self._files: dict[str, None] = {}
         self.named: set[str] = set()
@@ -38,22 +55,9 @@ class Scan:
         self._point_caches: list[dict[str, object]] = []
         self._fluids: list[tuple[str, int, bool]] = []
         self._mapped: dict[str, str] = {}
-        while any(self._respell(library) for library in bpy.data.libraries):
-            pass  # a library that is found now may link to others
 
     def on_disk(self, name: Name) -> str:
         return self._spellings.resolve(name.path)
-
-    def _respell(self, library: Any) -> bool:
-        name = Name(library, "filepath")
-        found = self.on_disk(name)
-        is_translated = bool(mapping_for(library.filepath))
-        if library.packed_file or (found == name.path and not is_translated) or not os.path.isfile(found):
-            return False
-        self._mapped |= name.mapping
-        library.filepath = bpy.path.relpath(found) if name.starts_at_blend else found
-        library.reload()
-        return True
 
     def facts(self, seen: Sequence[Any]) -> dict[str, object]:
         """Return the paths, which are all absolute. `files` includes required files that are missing.
@@ -72,13 +76,19 @@ class Scan:
             self._add_name(name)
             self._mapped |= name.mapping
         self.named = set(self._files)
+        links = [link for link in self._links if link.found in self._files]  # not those to brushes or add-ons
+        for (
+            link
+        ) in links:  # the open file has only the repaired paths, but nodes start from those that are written
+            self.on_disk(link)
+            self._mapped |= link.mapping
         for owner, cache in all_point_caches():
             if cache.use_disk_cache and not cache.use_external:
                 self.named -= self._add_cache(_cache_folder(owner), required=cache.is_baked and cache in seen)
             if cache in seen and (cache.use_external or (cache.use_disk_cache and cache.is_baked)):
                 self._describe_point_cache(owner, cache)
         self._drop_played_frames()
-        rooted = [name for name in named if not name.starts_at_blend]
+        rooted = [name for name in (*named, *links) if not name.starts_at_blend]
         listed = dict.fromkeys(_listed_by_blender())
         bundled = os.path.join(os.path.realpath(bpy.utils.system_resource("DATAFILES")), "")
         return {
@@ -98,6 +108,7 @@ class Scan:
                 "computes_paths": computes_paths(),
                 "needs_file_map": bool(self._mapped) or any(map(_needs_file_map, named)),
                 "mapped": self._mapped,
+                "repairs": [repair for link in links if (repair := _repair_of(link))],
                 "written": dict(map(_written_folder, named)),
                 "numbered": self._numbered,
                 "point_caches": self._point_caches,
@@ -196,6 +207,27 @@ class Scan:
         self._numbered.append({**about, "named": named, "users": users, "is_volume": is_volume})
 
 
+def _repair_of(link: LibraryLink) -> dict[str, str] | None:
+    """Return a `LibraryRepair` of `repairs.py`, unless every machine finds the library by the written path."""
+    if mapping_for(link.written):
+        kind = "volume"
+    elif link.is_absolute:
+        kind = "absolute" if link.leads_to(link.path, link.linked_by) else "drive"
+    elif _climbs_above_root(link):
+        kind = "above_root"
+    elif not link.starts_at_blend:
+        kind = "bare"
+    elif link.is_repaired:
+        kind = "spelling"
+    else:
+        return None
+    return {"kind": kind, "library": os.path.basename(link.found), "written": link.written}
+
+
+def _climbs_above_root(name: Name) -> bool:
+    return os.path.normpath(name.unresolved[1:]).startswith("../")
+
+
 def _written_folder(name: Name) -> tuple[str, str]:
     """Return the folder of a name's files, and how the .blend spells it, up to the last separator."""
     text = getattr(name.holder, name.field)
@@ -207,8 +239,7 @@ def _written_folder(name: Name) -> tuple[str, str]:
 def _needs_file_map(name: Name) -> bool:
     """Return whether nodes of release 0.1.0 would fail to find a file that is uploaded."""
     is_bare = not name.text.startswith("/")
-    climbs_above_root = os.path.normpath(name.unresolved[1:]).startswith("../")
-    is_new = is_bare or climbs_above_root or (name.is_absolute and name.moved_since_0_2)
+    is_new = is_bare or _climbs_above_root(name) or (name.is_absolute and name.moved_since_0_2)
     return is_new and os.path.exists(name.path)
 
 

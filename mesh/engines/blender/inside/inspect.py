@@ -14,7 +14,7 @@ from .animation import unresolved
 from .bakes import missing_bakes
 from .choice_checks import ChoiceCheck
 from .datablocks import animated_blocks, grease_pencils, node_trees, strips
-from .files import Scan
+from .files import Scan, open_at_home
 from .frame_shape import file_size, garbles_strips, main_files
 from .identity import active_cameras, by_name, scene_name
 from .live_scene import inspect_live
@@ -41,7 +41,6 @@ from .settle import (
     generates_mipmaps,
     has_viewpoint,
     knows_format,
-    open_file,
     saves_output,
     scene_called,
     settle,
@@ -55,7 +54,6 @@ from .timing import frames_ahead, timing
 from .unkeyed import SavedValues
 from .usage import RenderUsage
 from .view_table import bake_view, describe_view  # noqa: F401 - `bake_view` is called by name
-from .volumes import map_prefixes
 
 _IGNORED_LIVE = {
     "problems": [],
@@ -93,10 +91,9 @@ def look(
     global _inspected  # noqa: PLW0603 - one Blender has one file open
     saved = SavedValues()
     with saved.reading() if mode == "live" else nullcontext(), listing_saved() as in_file:
-        open_file(file, scripts=False)  # whatever the job allows: this process may have no sandbox
+        links = open_at_home(file, mapped or {})
     has_unkeyed = bool(saved.replaced())
-    map_prefixes(mapped or {})
-    scan, second_scan = Scan(), Scan()
+    scan, second_scan = Scan(links), Scan()
     problems = [against_size(scene_called(wishes.get("scene", "")), wishes.get("size"))]
     as_saved = contested(scene_called(wishes.get("scene", "")))
     check = ChoiceCheck(wishes)

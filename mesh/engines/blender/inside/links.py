@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import shutil
 import sys
@@ -35,3 +36,23 @@ def is_link(path: str) -> bool:
     except (OSError, ValueError):
         return False
     return True
+
+
+def existing_spelling(path: str) -> str:
+    """Return a path in the view without the links that stand for other spellings, or an empty string if it leads nowhere.
+
+    Blender would load a library once for each spelling. Like `is_link`, this does not count as looking for a file.
+    """
+    if WINDOWS:
+        return path if os.path.isfile(path) else ""
+    folder, name = os.path.split(path)
+    if not name:
+        return path
+    if not (folder := existing_spelling(folder)):
+        return ""
+    path = os.path.join(folder, name)
+    try:
+        target = os.readlink(path)
+    except OSError as error:
+        return path if error.errno == errno.EINVAL else ""
+    return path if os.sep in target else existing_spelling(os.path.join(folder, target))

@@ -10,13 +10,12 @@ from typing import Any
 import bpy
 
 from .disk import SNAPSHOT_MARK
-from .files import Scan
+from .files import Scan, open_at_home
 from .frame_shape import has_file_per_view, rendered_views
 from .identity import scene_name
 from .names import Name
 from .outputs import frame_path
-from .settle import open_file, scene_called, settle
-from .volumes import map_prefixes
+from .settle import scene_called, settle
 
 _STALLED_SECONDS = 120.0
 _SETTINGS = (
@@ -37,8 +36,7 @@ def describe(
     file: str, wishes: dict[str, Any], mapped: dict[str, str], first: int, last: int
 ) -> dict[str, Any] | None:
     """Open the file, and return its settings for a movie of these frames, or None if its output is not a movie."""
-    open_file(file, scripts=False)
-    map_prefixes(mapped)
+    open_at_home(file, mapped)
     scan = Scan()
     scene = settle(**wishes)
     render, image = scene.render, scene.render.image_settings

@@ -35,6 +35,16 @@ class Name:
     """Nodes of release 0.1.0 do not adapt this path if it is absolute."""
 
     @property
+    def open_file(self) -> str:
+        return str(bpy.data.filepath)
+
+    @property
+    def own_file(self) -> str:
+        """The .blend that has the property."""
+        library = getattr(self.owner, "library", None)
+        return Name(library, "filepath").path if library else self.open_file
+
+    @property
     def text(self) -> str:
         """The path as Blender reads it on this system, with forward slashes. Only Windows heeds a drive letter."""
         text = translated(getattr(self.holder, self.field)).replace("\\", "/")
@@ -47,7 +57,7 @@ class Name:
         if mapping or not (WINDOWS and self.is_absolute):
             return mapping
         start = os.path.splitdrive(self.text)[0] or "/".join(self.text.split("/")[:2])
-        return {start.lower(): os.path.join(os.path.dirname(bpy.data.filepath), f"{start}/")}
+        return {start.lower(): os.path.join(os.path.dirname(self.open_file), f"{start}/")}
 
     @property
     def starts_at_blend(self) -> bool:
@@ -66,10 +76,8 @@ class Name:
     def unresolved(self) -> str:
         """The absolute path with its `..` parts. One that is relative without `//` starts in the folder of the open file."""
         if not self.starts_at_blend:
-            return os.path.join(os.path.dirname(bpy.data.filepath), self.text)
-        library = getattr(self.owner, "library", None)
-        blend = Name(library, "filepath").path if library else bpy.data.filepath
-        return os.path.join(os.path.dirname(blend), self.text.removeprefix("//"))
+            return os.path.join(os.path.dirname(self.open_file), self.text)
+        return os.path.join(os.path.dirname(self.own_file), self.text.removeprefix("//"))
 
 
 class _ModifierInput:

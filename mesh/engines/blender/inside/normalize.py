@@ -5,6 +5,7 @@ Blender saves every animated or driven value, and all that follows from it, as i
 
 from __future__ import annotations
 
+import os
 from collections import Counter
 from collections.abc import Iterator
 from functools import cache
@@ -13,16 +14,26 @@ from typing import Any
 import bpy
 
 from .datablocks import all_point_caches, animated_blocks, drivers
+from .disk import fold
+from .files import open_at_home
 from .machine import graphics_name
-from .names import computes_paths, names
+from .names import Name, computes_paths, names
+from .opening import restore_written_paths
 from .outputs import file_outputs
 from .relocate import open_untouched
-from .settle import open_file, scene_called
+from .settle import scene_called
 
 
-def save_at(file: str, scene: str, frame: int, copy: str) -> None:
-    """Raises RuntimeError."""
-    open_file(file, scripts=False)
+def save_at(
+    file: str, mapped: dict[str, str], libraries: list[str], scene: str, frame: int, copy: str
+) -> None:
+    """`libraries` are the paths of those that the job has. Raises RuntimeError."""
+    links = open_at_home(file, mapped)
+    uploaded = {fold(os.path.basename(path)) for path in libraries}
+    for library in bpy.data.libraries:
+        if library.is_missing and fold(os.path.basename(Name(library, "filepath").path)) in uploaded:
+            raise RuntimeError(f"the copy would lack what depends on {library.filepath}")
+    restore_written_paths(links)
     _save(bpy.data.scenes[scene, None], frame, copy)
 
 

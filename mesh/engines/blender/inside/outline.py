@@ -9,19 +9,16 @@ from typing import Any
 import bpy
 
 from .datablocks import reachable, rendered_layers
-from .files import Scan
+from .files import open_at_home
 from .identity import by_name, camera_name, cameras_of, scene_name
 from .outputs import file_outputs, frame_path, output_path
 from .sequencer import is_sequence
-from .settle import needs_camera, open_file, size_at
-from .volumes import map_prefixes
+from .settle import needs_camera, size_at
 
 
 def scenes(file: str, mapped: dict[str, str]) -> list[dict[str, Any]]:
     """Return the fields of a `SceneContents` for each scene. Raises RuntimeError."""
-    open_file(file, scripts=False)
-    map_prefixes(mapped)
-    Scan()  # it loads the libraries whose paths are misspelled, and those may have cameras
+    open_at_home(file, mapped)
     named = by_name(bpy.data.scenes).values()
     outputs = [os.path.normpath(_output(scene)).casefold() for scene in named]
     places = Counter((*outputs, *map(os.path.dirname, outputs)))

@@ -14,9 +14,9 @@ import bpy
 from . import addons
 from .datablocks import node_trees
 from .handlers import before_evaluating, without_handlers
-from .links import link_file
+from .links import existing_spelling, link_file
 from .names import Name, names
-from .settle import open_file
+from .opening import open_file
 from .volumes import MAPPED_SUFFIX, WINDOWS, map_prefixes
 from .watching import begin_watching
 
@@ -28,7 +28,7 @@ def open_relocated(file: str, root: str, *, absolute: bool, scripts: bool) -> No
     """Open a job's file, with `root` in place of the root of the submitter's disk."""
     begin_watching(scripts=scripts)
     os.chdir(os.path.dirname(file))  # for paths that are relative without //
-    open_file(file, scripts=scripts)
+    _open(file, root, absolute=absolute, scripts=scripts)
     _copies.clear()
     moved = move(root, absolute=absolute)
     if not (copy_written() or moved):
@@ -48,7 +48,7 @@ def open_untouched(file: str, root: str, *, absolute: bool) -> None:
     """Open a file in order to save a copy in which scripts and add-ons find what the artist saved. Only libraries move."""
     os.chdir(os.path.dirname(file))
     with without_handlers():
-        open_file(file, scripts=False)
+        _open(file, root, absolute=absolute, scripts=False)
         _move_libraries(root, absolute)
 
 
@@ -61,9 +61,22 @@ def reopen(file: str, root: str, *, absolute: bool, scripts: bool, attached: tup
         copy_written(attached)
 
     with before_evaluating(adapt) if runs_code(scripts) else nullcontext():
-        open_file(file, scripts=scripts)
+        _open(file, root, absolute=absolute, scripts=scripts)
     move(root, absolute=absolute)  # within libraries, which were not saved
     copy_written(attached)
+
+
+def _open(file: str, root: str, *, absolute: bool, scripts: bool) -> None:
+    # The submitter's drive may have the same letter as this machine's. Paths that are already moved must stay.
+    own = [folder.replace("\\", "/").rstrip("/") for folder in (root, bpy.app.tempdir) if WINDOWS]
+    with open(f"{root}{MAPPED_SUFFIX}", "rb") as table:
+        map_prefixes(json.load(table) | {folder.lower(): folder for folder in own})
+
+    def locate(name: Name) -> str:
+        place = _place(name, root, absolute)
+        return existing_spelling(place) if place.startswith(root + os.sep) else ""
+
+    open_file(file, locate, scripts=scripts)
 
 
 def move(root: str, *, absolute: bool) -> bool:
@@ -77,10 +90,7 @@ def move(root: str, *, absolute: bool) -> bool:
 
 
 def _move_libraries(root: str, absolute: bool) -> None:
-    # The submitter's drive may have the same letter as this machine's. Paths that are already moved must stay.
-    own = [folder.replace("\\", "/").rstrip("/") for folder in (root, bpy.app.tempdir) if WINDOWS]
-    with open(f"{root}{MAPPED_SUFFIX}", "rb") as file:
-        map_prefixes(json.load(file) | {folder.lower(): folder for folder in own})
+    """Move the libraries that the job lacks, and those that scripts have linked. `_open` has moved all others."""
     while any(_move(name, root, absolute) for name in takewhile(_is_library, names())):
         pass  # a library that is found now may link to others
 
@@ -89,11 +99,17 @@ def _is_library(name: Name) -> bool:
     return isinstance(name.holder, bpy.types.Library)
 
 
-def _move(name: Name, root: str, absolute: bool) -> bool:
+def _place(name: Name, root: str, absolute: bool) -> str:
     if name.path.startswith((root + os.sep, bpy.app.tempdir)) or (name.is_absolute and not absolute):
-        return False
+        return name.path
     _, below_root = os.path.splitdrive(name.unresolved.removeprefix(root))
-    setattr(name.holder, name.field, root + os.path.normpath(below_root))
+    return root + os.path.normpath(below_root)
+
+
+def _move(name: Name, root: str, absolute: bool) -> bool:
+    if (place := _place(name, root, absolute)) == name.path:
+        return False
+    setattr(name.holder, name.field, place)
     if _is_library(name) and os.path.exists(name.holder.filepath):
         name.holder.reload()
     return True

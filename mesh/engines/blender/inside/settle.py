@@ -10,7 +10,6 @@ import bpy
 from . import addons
 from .appearance import add_passes, set_colors
 from .compositor_follow import Followed, follow_camera, follow_layer, set_camera
-from .handlers import replacing_handlers
 from .identity import active_cameras, cameras_of, find
 from .outputs import compositing_nodes, writes_layers
 from .overrides import override
@@ -25,17 +24,6 @@ _FORMATS = {
     "exr-layers": "OPEN_EXR_MULTILAYER",
 }
 _MOST_PERCENT = 32767
-
-
-def open_file(path: str, *, scripts: bool, with_ui: bool = False) -> None:
-    """Open a .blend. Raises RuntimeError where that is not possible."""
-    try:
-        with replacing_handlers():
-            bpy.ops.wm.open_mainfile(filepath=path, load_ui=with_ui, use_scripts=scripts)
-    except RuntimeError:
-        # It raises for mere warnings too, such as a library that is missing.
-        if bpy.data.filepath != path:
-            raise
 
 
 def settle(

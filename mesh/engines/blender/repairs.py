@@ -1,0 +1,35 @@
+"""What follows for a job if the path of one of its libraries needs a repair (docs/design/libraries.md)."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Literal, TypedDict
+
+from mesh.engines.earlier_faults import FaultCondition
+
+
+class LibraryRepair(TypedDict):
+    """A link that not every machine can follow as it is written. `inside/files.py` reports them."""
+
+    kind: Literal["volume", "drive", "absolute", "above_root", "bare", "spelling"]
+    library: str
+    """The name of the file."""
+    written: str
+
+
+_LOST_DATA = {
+    "absolute": FaultCondition.OTHER_SYSTEM,  # on Linux, the file monitor has served the library in time
+    "spelling": FaultCondition.RESAVED,  # nodes have found the library, but the comparison of saves has not
+}
+"""When the releases up to 0.5.0 have opened the scene without the library. With any other kind, they always have."""
+
+
+def earlier_faults(repairs: Sequence[LibraryRepair]) -> dict[str, str]:
+    """Return `Plan.earlier_faults`."""
+    return {
+        _LOST_DATA.get(repair["kind"], FaultCondition.ALWAYS): (
+            f"an earlier release may have lost poses and overrides of {repair['library']}, "
+            f"which is linked as {repair['written']}"
+        )
+        for repair in reversed(repairs)  # the nearest link is named
+    }
