@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from enum import Enum, auto
 from itertools import islice, takewhile
@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from mesh.engines.payloads.complete import is_complete
-from mesh.jobs.results.freshness import differences, frame_files, late_inputs, trace
+from mesh.jobs.results.freshness import differences, earlier_fault, frame_files, late_inputs, trace
 from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.receipts import FileReceipt, is_below, real_file
 from mesh.jobs.results.recipes import JobRecipe, Records
@@ -62,12 +62,14 @@ class Comparison:
         shot: Comparison | None = None,
         retouched: Sequence[str] = (),
         compare_scene: Callable[[str, JobRecipe, JobRecipe], Resave | None] | None = None,
+        systems: Collection[str] = (),
     ) -> None:
         """`look` is as in `FileReceipt`. A movie is current only if it was made from the `retouched` files.
 
-        `compare_scene` is `Resaves.compare`. Without it, any other bytes are a change.
+        `compare_scene` is `Resaves.compare`. Without it, any other bytes are a change. `systems` is as in `earlier_fault`.
         """
         self._retouched, self._compare_scene = retouched, compare_scene
+        self._systems = systems
         self._resaves: dict[str, Resave] = {}
         self._writers: set[str] = set()
         """The jobs that have written the files that were judged."""
@@ -91,6 +93,8 @@ class Comparison:
             return "there is no record of the files that it was made from"
         if found := self._differences(job, recipe):
             return listed([*found[:_MAX_REASONS], *["more"] * len(found[_MAX_REASONS:])])
+        if fault := earlier_fault(recipe, self.today, self._systems):
+            return fault
         if self._shot is not None and self._shot.why_stale(recipe.shot):
             return f"it shows an earlier version of {self._shot.today.name}"
         if self._retouched and (
@@ -227,9 +231,8 @@ class Comparison:
                 resaved = self.resaved_files(job)
                 # `Resave` compares the frame range with that of the rendered version, and not with this scan's.
                 scan = self.today.scan | {"has_other_frames": not self._has_same_frames(job, old)}
-                self._records.save(
-                    job, replace(old, name=self.today.name, inputs=inputs, scan=scan, resaved=resaved)
-                )
+                confirmed = replace(old, name=self.today.name, inputs=inputs, scan=scan, resaved=resaved)
+                self._records.save(job, replace(confirmed, earlier_faults=self.today.earlier_faults))
 
     def _has_same_frames(self, job: str, recipe: JobRecipe) -> bool:
         if job in self._resaves:

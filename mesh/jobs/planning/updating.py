@@ -255,8 +255,14 @@ class Updater:
             if job.spec.compare_bytes
             else partial(self._resaves.compare, snapshot=job.spec.snapshot or "")
         )
+        systems = {node.system for node in self._mesh.nodes} if self._mesh else ()
         shot = Comparison(
-            self.records, self.jobs, shot_recipe(job, self.records), look, compare_scene=compare
+            self.records,
+            self.jobs,
+            shot_recipe(job, self.records),
+            look,
+            compare_scene=compare,
+            systems=systems,
         )
         states, leftovers = self._frame_states(job, shot, here)
         own = self._namesakes.check_frames(job, shot.today, (*states, *leftovers))

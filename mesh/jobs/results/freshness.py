@@ -4,16 +4,19 @@ from __future__ import annotations
 
 import os
 from collections import defaultdict
-from collections.abc import Callable, Container, Iterable, Iterator
+from collections.abc import Callable, Collection, Container, Iterable, Iterator
 from dataclasses import field
 from itertools import chain
 from pathlib import Path
 
+from mesh.engines.earlier_faults import FaultCondition
 from mesh.engines.file_map import is_generated
 from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.receipts import FileReceipt, is_below, real_file
 from mesh.jobs.results.recipes import Input, JobRecipe, Records, are_of_same_shot
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.systems import system_name, system_number
+from mesh.system import locations
 from mesh.system.real_paths import real_path
 
 
@@ -70,6 +73,21 @@ def _sources(
                 and newest.unix_ms > recipe.unix_ms
             ):
                 yield newest.job, True
+
+
+def earlier_fault(old: JobRecipe, new: JobRecipe, systems: Collection[str] = ()) -> str:
+    """Why the release that has rendered `old` may have got the scene of `new` wrong, or an empty string.
+
+    `systems` are those of the farm's other machines, because nothing records which of them have rendered an expired job.
+    """
+    if old.earlier_faults is not None:
+        return ""
+    applies: dict[str, bool] = {
+        FaultCondition.OTHER_SYSTEM: {system_name(system_number(locations.SYSTEM)), *systems} != {"Linux"},
+        FaultCondition.RESAVED: bool(old.resaved),
+    }
+    faults = (new.earlier_faults or {}).items()
+    return next((reason for condition, reason in faults if applies.get(condition, True)), "")
 
 
 def differences(records: Records, old: JobRecipe, new: JobRecipe) -> Iterator[str]:
@@ -209,4 +227,10 @@ def _are_namesakes(records: Records, job: str, other: str) -> bool:
 def are_alike(records: Records, job: str, other: str) -> bool:
     """Whether two jobs are known to have the same recipe."""
     first, second = records.recipe(job), records.recipe(other)
-    return job == other or bool(first and second and not any(differences(records, first, second)))
+    if job == other or not (first and second):
+        return job == other
+    return not (
+        earlier_fault(first, second)
+        or earlier_fault(second, first)
+        or any(differences(records, first, second))
+    )

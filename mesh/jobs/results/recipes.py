@@ -114,6 +114,8 @@ class JobRecipe:
     """Whether the content of its scene files may decide in place of their bytes (`resaves.py`). Recipes of 0.4.0 lack it."""
     resaved: tuple[str, ...] = ()
     """The names of the inputs that no longer describe the rendered bytes, but a later save that gives the same frames."""
+    earlier_faults: dict[str, str] | None = None
+    """As in `Plan`. It is None if a release up to 0.5.0 has made the recipe, until a scan finds that its results are sound."""
 
     @property
     def identity(self) -> ShotIdentity:
@@ -180,6 +182,7 @@ def _decode(data: bytes) -> JobRecipe:
     given.setdefault("copied_from", "")
     given.setdefault("controls", {})
     given.setdefault("is_comparable", False)
+    given.setdefault("earlier_faults", None)
     given["resaved"] = tuple(given.get("resaved", ()))
     return JobRecipe(**{key.name: given[key.name] for key in fields(JobRecipe)})
 
