@@ -18,6 +18,6 @@ and exchanges messages with that process over pipes. The public interface for en
     contract, options                 what an engine is, and how its options become flags
     bakes, device_result, file_map, grants, playback, playback_files, scene_access, scene_movie   types that the contract uses
     protocol, display_protocol, work, reuse   the messages between a node and its child processes
-    comparing                         how an engine tells that a scene was only saved again
+    comparing, earlier_faults         how an engine tells that a scene was only saved again, or was rendered wrongly
     jpeg2000_options, movie_options   options of internal engines, which the submitter needs
 """

@@ -182,7 +182,7 @@ def _naming_real_files(places: Mapping[str, str], links: Sequence[LibraryLink]) 
 def _check_loaded(locate: Locate) -> None:
     """Ask Blender whether it has missed a library whose link `read_paths` could not see. Raises RuntimeError."""
     for library in bpy.data.libraries:
-        if library.is_missing and not library.packed_file:
+        if getattr(library, "is_missing", False) and not library.packed_file:  # Blender 3.4 does not say
             link = LibraryLink(library, "filepath", opened=bpy.data.filepath, linked_by=bpy.data.filepath)
             if replace(link, found=locate(link)).is_repaired:
                 raise RuntimeError(
