@@ -129,7 +129,7 @@ def unticked_in_library(shot: Shot) -> None:
     _link_set(shot)
 
 
-@choice(Slot.ROUTE, has=_ROUTE)
+@choice(Slot.ROUTE, has=f"{_ROUTE} overridden")
 def posed(shot: Shot) -> None:
     _add_rig(asset())
     _add_spare()

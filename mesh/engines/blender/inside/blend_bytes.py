@@ -22,7 +22,7 @@ _SEEK_ENTRY = struct.Struct("<II")
 _MAX_FRAME_BYTES = 1 << 28
 
 
-class Content(Protocol):
+class PlainBytes(Protocol):
     """The uncompressed bytes. `read` returns fewer than `size` only at the end."""
 
     def seek(self, offset: int, /) -> object: ...
@@ -31,7 +31,7 @@ class Content(Protocol):
 
 
 @contextmanager
-def content_of(path: str) -> Iterator[Content]:
+def content_of(path: str) -> Iterator[PlainBytes]:
     """Seek only forwards in the result. It and this function raise OSError, or ValueError for a damaged file."""
     with open(path, "rb") as file:
         start = file.read(len(_ZSTD))

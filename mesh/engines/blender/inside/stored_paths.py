@@ -13,7 +13,7 @@ import zlib
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from .blend_bytes import Content, content_of
+from .blend_bytes import PlainBytes, content_of
 
 _HEADER = re.compile(rb"BLENDER(?:(?P<pointer>[-_])|17-01)(?P<order>[vV])")
 _OLD_HEADER_BYTES, _HEADER_BYTES = 12, 17
@@ -69,7 +69,7 @@ def copy_with_paths(file: str, copy: str, paths: Mapping[PathField, str]) -> Non
             target.write(encoded.ljust(field.size, b"\0"))
 
 
-def _paths_in(content: Content) -> StoredPaths:
+def _paths_in(content: PlainBytes) -> StoredPaths:
     start = content.read(_OLD_HEADER_BYTES)
     if not start.startswith(b"BLENDER") or start[7:8].isdigit():
         start += content.read(_HEADER_BYTES - _OLD_HEADER_BYTES)
@@ -88,7 +88,7 @@ def _paths_in(content: Content) -> StoredPaths:
     )
 
 
-def _records(content: Content, offset: int, order: str, pointer_size: int) -> Iterator[_Record]:
+def _records(content: PlainBytes, offset: int, order: str, pointer_size: int) -> Iterator[_Record]:
     """Yield the few file blocks that matter here. `offset` is that of the first block."""
     has_long_heads = offset == _HEADER_BYTES  # since Blender 5.0
     head = struct.Struct(order + ("4sI8xQ8x" if has_long_heads else f"4sI{pointer_size}xI4x"))
