@@ -113,6 +113,7 @@ class NodeService:
         self.monitoring = NodeMonitoring(node, self.find_node, self.status)
         self.administration = Administration(node)
         self.requests = RequestService(node, folder, NodeJobs(node, self._steering, self.deliveries.describe))
+        self.deliveries.requested_ns = self.requests.requested_ns
         self.monitoring.checkups.folders = lambda: [
             *self.deliveries.folders(),
             *self.requests.scene_folders(),

@@ -150,7 +150,10 @@ def delivered_text(job: JobStatus, delivery: DeliveryDetail, disk: FilesOnDisk) 
     if job.overwritten and not job.successor:
         return f"{text}, but another job has taken over the files of {frames_in_words(parse_frames(job.overwritten))}"
     if job.delivery is DeliveryState.REPLACED:
-        return f"{text}; another job writes the other frames to the same files"
+        text = f"{text}; another job writes the other frames to the same files"
+        if delivery.destination and job.kind is not Kind.PACKAGE and not job.successor:
+            return f"{text}; to replace them, run: mesh collect {job.short} --deliver --overwrite"
+        return text
     return f"{text} ✓" if job.verdict is Verdict.CURRENT else text
 
 

@@ -27,6 +27,7 @@ from mesh.wire.effects import Send
 from mesh.wire.jobs import EditName
 from mesh.wire.messages import encode
 from tests.support.desk import Desk
+from tests.support.file_server import FileServer
 from tests.support.sched_bench import A
 from tools.sim.farm import manifest
 
@@ -63,7 +64,7 @@ def test_a_power_cut_while_a_frame_is_written_leaves_nothing_in_the_way(desk: De
     desk.wait()
     monkeypatch.undo()
     (desk.out / f".mesh-{short(job)}").mkdir()
-    (desk.out / "1.png").write_bytes(b"not recorded")
+    shutil.rmtree(desk.home.with_name("owners"))  # the file has no receipt yet
 
     desk.home = at_the_cut
     desk.restart()
@@ -199,12 +200,16 @@ def test_frames_beyond_a_limit_are_delivered_once_it_is_lifted(desk: Desk) -> No
     assert desk.state(job) == ("delivered", 2)
 
 
-def test_a_rerendered_frame_replaces_its_file_even_if_the_pixels_are_the_same(desk: Desk) -> None:
+def test_a_rerendered_frame_replaces_its_file_even_if_the_pixels_are_the_same(
+    tmp_path: Path, monkeypatch
+) -> None:
+    server, desk = FileServer(monkeypatch, tmp_path / "out"), Desk(tmp_path)
     job = desk.submit(2, desk.destination(skip_existing=True))
     desk.render(b"a", b"b")
     desk.wait()
     for name in ("1.png", "2.png"):
-        (desk.out / name).write_bytes(b"painted")
+        server.write(desk.out / name, b"painted")
+    desk.stop()
 
     desk.bench.tell(RerenderFrames(job, "2"))
     assert desk.state(job) == ("pending", 1), "other nodes know this even while the submitter is off"

@@ -40,6 +40,15 @@ class Desk:
         self._clock = MockClock()
         self.restart()
 
+    def stop(self) -> None:
+        """A clean stop. Without it, `restart` follows a crash."""
+
+        async def run_and_stop() -> None:
+            with trio.move_on_after(0):
+                await self.deliveries.run()
+
+        self.call(run_and_stop)
+
     def restart(self) -> None:
         def warn(_kind: str, text: str) -> None:
             self.warnings.append(text)

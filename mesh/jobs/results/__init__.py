@@ -16,6 +16,7 @@ mixed_frames     frames that have new files beside old ones
 on_disk          compares a job's files and inputs with the disk
 digests          the digests of files, which are read only if they have changed
 line_log         the file format of receipts and digests
+run_token        identifies one run of the node, from its start to its stop
 mounts           whether an output folder is on a shared volume
 drives           the drives that results were written to, and whether they are mounted
 job_index        finds jobs by their destinations

@@ -22,6 +22,7 @@ from mesh.jobs.results.drives import Drives
 from mesh.jobs.results.outputs import OutputPattern, disk_error
 from mesh.jobs.results.ownership import Owners, PendingWriter
 from mesh.jobs.results.polling import Pause, Poller
+from mesh.jobs.results.run_token import read_run_token
 from mesh.jobs.results.shortfall import obsolete_frames
 from mesh.model.delivery import UNDER_WAY, Destination
 from mesh.model.frames import format_frames, frames_in_words, parse_frames
@@ -38,6 +39,12 @@ class FramesTaken(MeshError):
 
     kind = "FramesTaken"
     exit_code = ExitCode.FRAMES_FAILED
+
+
+class NodeWasRestarted(NodeGone):
+    """The mesh node of this machine was restarted, so this command replaces no more files in {pattern}. Check whether a newer job has written them."""
+
+    kind = "NodeGone"
 
 
 def check_names(
@@ -96,6 +103,8 @@ class ClientDelivery:
         self._claimed_as = collector.job
         self._reported: WrittenFrames | None = None
         self._next_at = 0.0
+        self._run = read_run_token(self._client.paths)
+        collector.before_replacing = self._check_same_run
         Drives(self._client.paths).check_mounted(str(self._pattern.folder))
         check_names(self._client, self._pattern, collector.frames, collector.existing, collector.job)
         with _disk_errors(self._pattern):
@@ -143,6 +152,11 @@ class ClientDelivery:
         owners = listed(_job_words(self._client, one) for one in others | extras) or "another job"
         frames = f"{'all files of ' if partly else ''}{frames_in_words(collector.ceded | partly)}"
         return FramesTaken(name=collector.name, frames=frames, owners=owners, pattern=self._pattern)
+
+    def _check_same_run(self) -> None:
+        """A client usually ends with its node. One that was suspended may wake up to a restored data folder, which has lost claims."""
+        if read_run_token(self._client.paths) != self._run:
+            raise NodeWasRestarted(pattern=self._pattern)
 
     def _follow_id(self) -> None:
         """A job that has waited for its files starts under another ID."""

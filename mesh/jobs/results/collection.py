@@ -96,6 +96,8 @@ class Looked:
 
 
 Update = FrameWritten | Writing | Looked
+CheckFiles = Callable[[int, Sequence[tuple[str, str]]], None]
+"""Gets a frame, and the path and the digest of each file that is about to replace what is there. It raises to prevent that."""
 
 
 def select_frames(name: str, frames: Sequence[int], text: str) -> FrameSet:
@@ -132,6 +134,8 @@ class Collector:
     """The rendered frames that are not written, because another job owns their files."""
     may_replace: Callable[[str], bool] | None = None
     """If set, it is asked about the real path of each existing file, and the others are kept."""
+    before_replacing: Callable[[], None] = lambda: None
+    """Called before a frame is written that may replace files. It raises to prevent that."""
     name: str = ""
     """The job's, once the node has told it."""
     _results: ResultReader = field(init=False)
@@ -232,11 +236,11 @@ class Collector:
             if frame not in self.ceded and self._useless.get(frame) != _made_of(self._results.ready[frame]):
                 yield frame
 
-    def attempt(self, frame: int, existing: Existing) -> FrameWritten | None:
-        """Writes a frame, or records in `outstanding` or `ceded` why not. Raises DamagedClaim, and the errors of the writer
-        and the disk."""
+    def attempt(self, frame: int, existing: Existing, check: CheckFiles | None = None) -> FrameWritten | None:
+        """Writes a frame, or records in `outstanding` or `ceded` why not. Raises DamagedClaim, the errors of the writer
+        and the disk, and those of `check`."""
         try:
-            return self._write(frame, existing)
+            return self._write(frame, existing, check)
         except FileTaken:
             self.ceded.add(frame)
             self.outstanding.forget(frame)
@@ -286,7 +290,7 @@ class Collector:
             if written := self.attempt(frame, self.existing):
                 yield written
 
-    def _write(self, frame: int, existing: Existing) -> FrameWritten:
+    def _write(self, frame: int, existing: Existing, check: CheckFiles | None) -> FrameWritten:
         """Fetch a frame's payloads and have it written. Raises RefusedByNode or DownloadBroken where a
         payload cannot be had for now, PayloadUseless where they are no frame, and FileTaken."""
         assert self._picture is not None, "a job that has results has begun"
@@ -299,14 +303,16 @@ class Collector:
                     if owners
                     else nullcontext(()) as keep
                 ):
+                    if existing is Existing.OVERWRITE or frame in self._own:
+                        self.before_replacing()
                     for false in set(map(Path, self._own.get(frame, ()))) - {
                         self.pattern.folder / name for name in keep
                     }:
                         if self.may_replace is None or self.may_replace(real_file(false)):
                             system_files.remove(false)
                     self._own.pop(frame, None)
-                    if self.may_replace is not None and existing is Existing.OVERWRITE:
-                        written = self._write_sparing(replace(request, keep=keep), self.may_replace)
+                    if (self.may_replace or check) and existing is Existing.OVERWRITE:
+                        written = self._write_sparing(replace(request, keep=keep), check)
                     else:
                         written = self.writer.write(replace(request, keep=keep))
                     self._add_receipts(frame, (dict(written.files) | dict.fromkeys(written.kept, "")).items())
@@ -316,10 +322,13 @@ class Collector:
             raise disk_error(error, self.pattern.folder) from error
         return self._count_written(frame, written)
 
-    def _write_sparing(self, request: WriteFrame, may_replace: Callable[[str], bool]) -> Written:
+    def _write_sparing(self, request: WriteFrame, check: CheckFiles | None) -> Written:
         """Only the result has the names of all its files, so they are written elsewhere first."""
         others, kept = {str(self.pattern.folder / name) for name in request.keep}, []
+        may_replace = self.may_replace or (lambda _path: True)
         with self._staged(request) as (written, staged):
+            if check is not None:
+                check(request.frame, [(file, digest) for file, digest in written.files if file not in others])
             for (file, digest), source in zip(written.files, staged, strict=True):
                 # An interrupted attempt may have written it, but not its receipt.
                 is_free = file not in others and (may_replace(real_file(file)) or read_digest(file) == digest)

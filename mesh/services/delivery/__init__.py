@@ -7,6 +7,10 @@
     progress.py   its state, from its record and what the farm has rendered
     problems.py   its messages while it is held
     earlier_files.py     which files of earlier versions an update replaces, and which it leaves
+    guard.py      keeps a job from replacing files that were written while the node was off
+    baselines.py  the files that a destination had when the user asked for frames there
+    uptime.py     when this node has run, as far as its data folder knows
+    file_times.py whether a file's times lie in one of those runs
     ownership.py  claims its file names, and finds out which of them other jobs own
     record.py     what is stored of a delivery, and the rules for which frames are due
     written.py    follows up on written frames: has them confirmed, and warns if the rest will not fit

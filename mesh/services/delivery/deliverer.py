@@ -31,13 +31,14 @@ from mesh.jobs.results.recipes import Records
 from mesh.jobs.results.remounts import yield_to_later_jobs
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.delivery import UNDER_WAY, DeliveryState
-from mesh.model.frames import frames_in_words
 from mesh.model.ids import JobId, short
 from mesh.node.errors import HomeUnwritable
 from mesh.sched.events import ActOnJob, ReportWarning, Watch
 from mesh.sched.ledger.delivery import delivery_words
 from mesh.services.delivery import problems
+from mesh.services.delivery.baselines import Baseline, Baselines
 from mesh.services.delivery.earlier_files import may_replace, orphans_warning
+from mesh.services.delivery.guard import RestartGuard, WrittenWhileOff
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.ownership import FileOwnership
 from mesh.services.delivery.place import Place
@@ -46,6 +47,7 @@ from mesh.services.delivery.record import DeliveryRecord, PackageOrder, frames_i
 from mesh.services.delivery.sharing import SharedWriting
 from mesh.services.delivery.slots import FrameSlots
 from mesh.services.delivery.threads import DiskThreads
+from mesh.services.delivery.uptime import Uptime
 from mesh.services.delivery.written import FollowUp
 from mesh.services.shelf import Shelf
 from mesh.system.real_paths import mount_point
@@ -77,6 +79,8 @@ class Depot:
     owners: Owners
     drives: Drives
     records: Callable[[], Records]
+    uptime: Uptime
+    baselines: Baselines
     review_rivals: Callable[[Deliverer, bool], Awaitable[None]]
     """Called when a job has written files, or has given its file names back, and with whether it has no more to write."""
     mark_overwritten: Callable[[JobId], None]
@@ -106,6 +110,7 @@ class Deliverer:
         """Grows whenever the set of written frames changes."""
         self._saved = record if saved else None
         self._collector: Collector | None = None
+        self._guard: RestartGuard | None = None
         self._shared = SharedWriting(host.volumes, host.views, host.feed, depot.threads)
         self._follow_up = host.confirm and FollowUp(host.views, host.feed, host.confirm, self._in_thread)
         self._ownership = FileOwnership(depot.owners, host, frames, self._in_thread)
@@ -135,14 +140,13 @@ class Deliverer:
         if time.monotonic() - self._calling_since > _SILENT_SECONDS:
             return f"writing to {self.record.place.folder} has taken over a minute; check that its drive responds"
         if self.record.spared and not (self.problem or self.waiting):
-            frames = frames_in_words(frames_in(self.record.spared))
-            return f"--update has kept the files of {frames}, which were changed or are not from this shot"
+            return problems.spared(self.record, self.frames)
         return self.problem or self.waiting
 
     def change(self, record: DeliveryRecord) -> None:
         """Replaces the record from outside. A turn in progress stops after its current frame."""
         self._set(record)
-        self._collector = self._saved = None
+        self._collector = self._guard = self._saved = None
         self._changes += 1
         self.packaging.cancel()
         self.problem, self.waiting = "", ""
@@ -180,6 +184,12 @@ class Deliverer:
                 self._wake(await self._follow_up.run(self.record, self.frames))
             except DiskFault:
                 self._wake(trio.current_time() + _USUAL_RETRY)
+
+    async def baselines(self) -> tuple[Baseline, ...]:
+        """They are read from the data folder, so a destination that hangs does not hold this up."""
+        job = self.record.job
+        submitted_ms = manifest.submitted_ms if (manifest := self._host.views.manifest(job)) else 0
+        return await trio.to_thread.run_sync(self._depot.baselines.of, job, self.frames, submitted_ms)
 
     async def leave_old_place(self) -> None:
         if self._host.volumes and not self.is_foreign:
@@ -308,8 +318,10 @@ class Deliverer:
                 await self.check_owners()
             if self._progress.has_ready() and record.package:
                 await self._on_own_drive(record.place, lambda: None)
-                await self._write_package()
-                more = True
+                problem = await self._check_package()
+                if not problem:
+                    await self._write_package()
+                    more = True
             elif self._progress.has_ready():
                 problem, more = await self._write()
             elif self._progress.is_unverified() and not self._progress.expects_more():
@@ -376,8 +388,12 @@ class Deliverer:
         collector = self._collector = self._collector or self._new_collector()
         written: list[FrameWritten] = []
         problem, changes, spared = "", self._changes, set[int]()
+        held: set[int] = set()
+        guard = await self._current_guard()
         try:
             await self._on_own_drive(place, partial(place.open, job))
+            if guard.blocking:
+                await self._in_thread(guard.release_changed)
             await self._in_thread(self._yield_to_later_jobs, self.record, self.due)
             # A fast farm always has more results, so writing starts as soon as any frame is ready.
             while (
@@ -385,18 +401,21 @@ class Deliverer:
             ) and not collector.has_ready:
                 pass
             until = trio.current_time() + _TURN_SECONDS
-            for frame in collector.turns():
-                has_news = written or collector.outstanding.coming or collector.outstanding.file_in_use()
+            for frame in (frame for frame in collector.turns() if frame not in guard.blocking):
+                outstanding = collector.outstanding
+                has_news = written or held or outstanding.coming or outstanding.file_in_use()
                 if self._collector is not collector or (trio.current_time() > until and has_news):
                     break
                 try:
-                    if done := await self._write_frame(collector, frame):
+                    if done := await self._write_frame(collector, guard, frame):
                         written.append(done)
                         self._depot.arrived(job, done)
                         if await self._is_spared(collector, done):
                             spared.add(frame)
                 except NameTaken as error:
                     problem = problem or problems.in_the_way(self.record, error)
+                except WrittenWhileOff:
+                    held.add(frame)
             await self._warn_of_old_files(written)
         finally:
             # This raises at once if the node is stopping. The frames of this turn are then written again after its restart.
@@ -409,6 +428,9 @@ class Deliverer:
                     self.record.with_written([done.frame for done in written if done.frame not in spared])
                 )
                 self._set(self.record.with_spared(spared))
+        if held:
+            await self._hold(guard, held)
+        problem = problem or self._why_held(guard)
         outstanding = collector.outstanding
         if not problem and (in_use := outstanding.file_in_use()):
             problem = f"{in_use} This node keeps trying"
@@ -416,8 +438,32 @@ class Deliverer:
             outstanding.words(None).rstrip(".") if outstanding.held or outstanding.off_hours else ""
         )
         if not self.due:
-            self._collector = None
-        return problem, bool(written or has_more or outstanding.coming or collector.ceded)
+            self._collector = self._guard = None
+        return problem, bool(written or held or has_more or outstanding.coming or collector.ceded)
+
+    async def _current_guard(self) -> RestartGuard:
+        if self._guard is not None:
+            return self._guard
+        depot, record, changes = self._depot, self.record, self._changes
+        guard = RestartGuard(record, await self.baselines(), depot.uptime, depot.records)
+        if self._changes == changes:
+            self._guard = guard
+        return guard
+
+    async def _hold(self, guard: RestartGuard, frames: Iterable[int]) -> None:
+        """Something has written to the destination while the node was off, so the written frames are checked too."""
+        record = self.record
+        written = set(frames_in(record.written)).difference(frames_in(record.ceded))
+        lost = await self._in_thread(guard.check_written, written)
+        if self._guard is guard:
+            self._set(self.record.with_outdated(lost).with_held((*frames, *lost)))
+            if lost:
+                self._collector = None
+
+    def _why_held(self, guard: RestartGuard) -> str:
+        if not (held := self.due.intersection(guard.blocking)):
+            return ""
+        return problems.written_while_off(self.record, self.frames, held, guard.blocking[min(held)])
 
     def _yield_to_later_jobs(self, record: DeliveryRecord, due: frozenset[int]) -> None:
         """It blocks. The drive may have had another mount point since the last turn."""
@@ -444,8 +490,10 @@ class Deliverer:
         for warning in filter(None, warnings):
             self._host.feed(ReportWarning(record.job, warning))
 
-    async def _write_frame(self, collector: Collector, frame: int) -> FrameWritten | None:
-        """Raises NameTaken rather than replace a file that has appeared since the job was submitted."""
+    async def _write_frame(
+        self, collector: Collector, guard: RestartGuard, frame: int
+    ) -> FrameWritten | None:
+        """Raises NameTaken or WrittenWhileOff rather than replace a file that the job's request does not cover."""
         record = self.record
         existing = record.existing(frame)
         if slot := await self._shared.slot(record, frame):
@@ -464,8 +512,11 @@ class Deliverer:
                 return None
             self._set(self.record.beginning(frame))
             await self.try_to_save()
+        # An update replaces only files that match a receipt.
+        is_guarded = guard.applies_to(frame) and not record.destination.update
+        check = partial(guard.check, earlier=dict(slot.files if slot else ())) if is_guarded else None
         try:
-            written = await self._in_thread(collector.attempt, frame, existing)
+            written = await self._in_thread(collector.attempt, frame, existing, check)
         except NameTaken:
             self._set(self.record.not_begun(frame))
             raise
@@ -499,6 +550,22 @@ class Deliverer:
             owners=depot.owners,
             may_replace=partial(may_replace, depot.records(), record) if record.destination.update else None,
         )
+
+    async def _check_package(self) -> str:
+        """Returns why the package in the folder must not be replaced, or an empty string."""
+        record, frame = self.record, self.frames[0]
+        assert record.package is not None
+        guard = await self._current_guard()
+        if not guard.applies_to(frame):
+            return ""
+        await self._in_thread(record.place.check_reachable)
+        try:
+            if await self._in_thread(record.package.would_overwrite, record.place):
+                await self._in_thread(guard.check, frame, [(str(record.place.whole), "")])
+        except WrittenWhileOff:
+            await self._hold(guard, self.frames)
+            return self._why_held(guard)
+        return ""
 
     async def _write_package(self) -> None:
         """A package is written whole, by a process that may need hours."""

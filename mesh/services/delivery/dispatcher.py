@@ -59,6 +59,12 @@ class Dispatcher:
 
     async def run(self) -> None:
         """Serves until cancelled. It sleeps until the node's status changes or a retry is due, so an idle node pays nothing."""
+        try:
+            await self._run()
+        finally:
+            self._depot.uptime.save()
+
+    async def _run(self) -> None:
         revision = self._host.revision
         async with trio.open_nursery() as nursery:
             known = {job.hex() for job in self._host.views.jobs()}
@@ -122,6 +128,8 @@ class Dispatcher:
             if folder is not None:
                 self._busy.discard(folder)
                 self._close_writers_at = trio.current_time() + _WRITER_SECONDS
+        if folder is not None:
+            self._depot.uptime.save_now_and_then()
         record = deliverer.record
         if record.hook_due and record.job not in self._hooks and self._is_current(deliverer):
             self._hooks.add(record.job)
@@ -181,4 +189,5 @@ class Dispatcher:
             deliverer.is_serving = False
         del self._deliverers[job]
         with suppress(OSError):  # it is found again at the next start
+            self._depot.baselines.forget(job)
             self._depot.shelf.forget(job)

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Sequence
+
 from mesh.engines.output.writer_client import NameTaken
 from mesh.jobs.results.drives import forget_command
+from mesh.model.frames import format_frames, frames_in_words
 from mesh.model.ids import short
-from mesh.services.delivery.record import DeliveryRecord
+from mesh.services.delivery.record import DeliveryRecord, frames_in
 
 
 def cannot_write(record: DeliveryRecord, cause: Exception | str) -> str:
@@ -26,3 +29,36 @@ def waits_for_drive(record: DeliveryRecord) -> str:
 def in_the_way(record: DeliveryRecord, error: NameTaken) -> str:
     command = f"mesh collect {short(record.job)} --deliver"
     return f"{error} Keep existing files with `{command} --skip-existing`, or replace them with `{command} --overwrite`"
+
+
+def written_while_off(record: DeliveryRecord, frames: Sequence[int], held: Collection[int], file: str) -> str:
+    """`frames` are all frames of the job, and `file` is the first that is in the way."""
+    command = _collect_command(record, frames)
+    cause = "while this node was off, as far as its data folder knows, and may be from a newer job"
+    if record.package:
+        delete = f"mesh delete {short(record.job)}"
+        return (
+            f"{file} was written {cause}. Replace it with `{command} --overwrite`, or keep it with `{delete}`"
+        )
+    what, them = f"{file} was written", "it"
+    if len(held) > 1:
+        what, them = f"the files of {frames_in_words(held)}, such as {file}, were written", "them"
+    return f"{what} {cause}. Replace {them} with `{command} --overwrite`, or keep {them} with `{command} --skip-existing`"
+
+
+def spared(record: DeliveryRecord, frames: Sequence[int]) -> str:
+    kept, command = frames_in_words(frames_in(record.spared)), _collect_command(record, frames)
+    return (
+        f"--update has kept the files of {kept}, which were changed or are not from this shot. "
+        f"Replace them with `{command} --overwrite`"
+    )
+
+
+def _collect_command(record: DeliveryRecord, frames: Sequence[int]) -> str:
+    """Without --frames, it would also take back the frames that other jobs own, and add those that nobody has asked for."""
+    command = f"mesh collect {short(record.job)} --deliver"
+    unwritten = record.due(frames).union(frames_in(record.spared))
+    is_whole = len(unwritten) + len(frames_in(record.written)) == len(frames)
+    if record.package or (is_whole and not record.ceded and not record.replaced):
+        return command
+    return f"{command} --frames {format_frames(unwritten)}"

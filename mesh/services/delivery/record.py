@@ -35,6 +35,14 @@ class PackageOrder:
     def is_replaced(self, place: Place) -> bool:
         return (place.whole / "ASSETMAP.xml").exists() and not self.is_there(place)
 
+    def would_overwrite(self, place: Place) -> bool:
+        """Whether --overwrite lets it replace another package that is in the folder. Also raises BadSpec."""
+        if self.request.update or self.was_written or not self.is_replaced(place):
+            return False
+        from mesh.jobs.spec.package_values import request_of
+
+        return request_of("", self.request).overwrite
+
 
 @dataclass(frozen=True, slots=True)
 class DeliveryRecord:
@@ -81,6 +89,10 @@ class DeliveryRecord:
     spared: str = ""
     """Frames with a file that an update was not allowed to replace. They are neither written nor due."""
     package: PackageOrder | None = None
+    held: str = ""
+    """Frames with a file that was written while the node was off. They stay due, and no file time can release them."""
+
+    OMITTED_IF_EMPTY = ("held",)
 
     @property
     def pattern(self) -> OutputPattern:
@@ -146,12 +158,16 @@ class DeliveryRecord:
             begun=_minus(self.begun, frames),
             incomplete=_minus(self.incomplete, frames),
             spared=_minus(self.spared, frames),
+            held=_minus(self.held, frames),
             has_written=self.has_written or bool(frames),
             hook_due=self.hook_due or not all(map(frames_in(self.written).__contains__, frames)),
         )
 
     def with_spared(self, frames: Collection[int]) -> DeliveryRecord:
         return replace(self, spared=_plus(self.spared, frames), has_written=True) if frames else self
+
+    def with_held(self, frames: Iterable[int]) -> DeliveryRecord:
+        return replace(self, held=_plus(self.held, frames))
 
     def with_outdated(self, frames: Collection[int]) -> DeliveryRecord:
         """These frames have to be written again, because they get other results or their files are gone."""
@@ -197,6 +213,10 @@ class DeliveryRecord:
         outdated = {*frames_in(old.outdated), *frames_in(old.begun)}
         if before.deliver and before.overwrite:
             outdated |= old.due(frames).difference(frames_in(old.incomplete))
+        held = set(frames_in(old.held))
+        decided = held.intersection(self.chosen(frames)) if new.overwrite or new.skip_existing else set()
+        if new.skip_existing:
+            outdated -= decided
         has_flag = new.overwrite or new.skip_existing or new.update
         flags = before if before.deliver and not has_flag else new
         return replace(
@@ -207,6 +227,7 @@ class DeliveryRecord:
             outdated=format_frames(outdated - taken_back),
             ceded=_minus(old.ceded, taken_back),
             replaced=_minus(old.replaced, taken_back),
+            held=format_frames(held - decided),
             displaced=old.displaced,
             left=old.left,
             family=old.family,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Collection, Container
+from collections.abc import AsyncIterator, Callable, Collection, Container, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from functools import partial
@@ -30,8 +30,10 @@ from mesh.model.frames import format_frames
 from mesh.model.ids import JobId, short
 from mesh.model.manifest import Manifest
 from mesh.model.status import ENDED, JobStatus
+from mesh.node.errors import HomeUnwritable
 from mesh.node.status.relations import without_review
 from mesh.packages.errors import BadPackageRequest
+from mesh.services.delivery.baselines import Baselines
 from mesh.services.delivery.deliverer import Deliverer, Depot
 from mesh.services.delivery.dispatcher import Dispatcher
 from mesh.services.delivery.former_packages import former_packages
@@ -41,6 +43,7 @@ from mesh.services.delivery.record import DeliveryRecord, PackageOrder, frames_i
 from mesh.services.delivery.succession import Successions
 from mesh.services.delivery.takeover import Takeovers
 from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
+from mesh.services.delivery.uptime import Uptime
 from mesh.services.delivery.verdicts import VerdictTracker
 from mesh.services.shelf import Shelf
 from mesh.system.real_paths import current_mount
@@ -70,6 +73,9 @@ class Deliveries:
         self._drives = Drives(paths)
         self.verdicts = VerdictTracker(host, records, self._deliverers)
         self._takeovers = Takeovers(host, self._deliverers, self.verdicts)
+        self.requested_ns: Callable[[JobId], int] = lambda _shot: 0
+        """When the user made the stored request that is submitting this shot's movie or package right now, or else 0."""
+        uptime = Uptime(paths)
         self._depot = Depot(
             host,
             shelf,
@@ -77,6 +83,8 @@ class Deliveries:
             self._owners,
             self._drives,
             records,
+            uptime,
+            Baselines(folder.with_name("baselines"), paths.owners, uptime),
             self._takeovers.review_rivals,
             self._takeovers.mark_overwritten,
         )
@@ -146,10 +154,10 @@ class Deliveries:
 
     @asynccontextmanager
     async def opening(
-        self, job: JobId, manifest: Manifest, destination: Destination | None
+        self, job: JobId, manifest: Manifest, destination: Destination | None, asked_ns: int = 0
     ) -> AsyncIterator[None]:
         """Stores the destination of a job that the caller submits inside the block, so that the job never exists without it.
-        Raises what `deliver` raises."""
+        `asked_ns` is the time of its request, if that was stored earlier. Raises what `deliver` raises."""
         if destination is None or job in self._deliverers:
             yield
             return
@@ -158,6 +166,7 @@ class Deliveries:
         try:
             # A job that has waited for its files leaves the names to those that were submitted meanwhile.
             deliverer = await self._prepare(record, manifest, partial(self._is_newer, manifest))
+            await self._take_baseline(record, record.chosen(manifest.frames), asked_ns)
             yield
         except MeshError:
             with suppress(OSError):
@@ -175,7 +184,7 @@ class Deliveries:
         if view.submitter != self._host.me and job not in self._deliverers:
             raise NotSubmittedHere(name=view.manifest.name, job=short(job))
         if (old := self._deliverers.get(job)) and old.record.package:
-            await self._restore_package(old, old.record.package)
+            await self._restore_package(old, old.record.package, overwrite=destination.overwrite)
             return
         record = await self._locate(job, view.manifest, destination)
         if destination.deliver and not (
@@ -187,23 +196,28 @@ class Deliveries:
             lambda: check_spares_originals(self._depot.records().recipe(job.hex()), pattern, frames)
         )
         async with self._changing.setdefault((job, name_key(record.place.real_folder)), trio.Lock()):
+            is_new_request = destination.overwrite or not (old and record.writes_like(old.record))
             record = await self._with_progress(record)
             if old and old.record.ceded and record.destination.update and not destination.update:
                 # The earlier --update does not cover the names that another job has taken since.
                 ceded = sorted(set(frames_in(old.record.ceded)).intersection(frames))
                 await in_own_thread(partial(record.place.check, ceded, Existing.REFUSE))
                 await self._take(record, ceded, Existing.REFUSE, lambda _: False)
-            await self._install(await self._prepare(record, view.manifest))
+            deliverer = await self._prepare(record, view.manifest)
+            if is_new_request:
+                await self._take_baseline(record, frames)
+            await self._install(deliverer)
 
-    async def deliver_package(self, record: DeliveryRecord) -> None:
+    async def deliver_package(self, record: DeliveryRecord, asked_ns: int = 0) -> None:
         """The caller has checked that the package may replace what is there. Raises what `deliver` raises."""
         await in_own_thread(partial(self._drives.check_mounted, record.place.folder))
         await in_own_thread(
             partial(self._drives.remember_folder, record.place.mount, record.place.real_folder)
         )
-        await self._install(
-            await self._prepare(replace(record, verified=True), self._host.view(record.job).manifest)
-        )
+        manifest = self._host.view(record.job).manifest
+        deliverer = await self._prepare(replace(record, verified=True), manifest)
+        await self._take_baseline(record, manifest.frames, asked_ns)
+        await self._install(deliverer)
 
     def package_of(self, shot: JobId, request: ShotPackageRequest) -> JobId | None:
         graph = self._host.views.graph
@@ -212,7 +226,7 @@ class Deliveries:
             (job for job, one in orders if one and one.request == request and graph.owner(job) == shot), None
         )
 
-    async def _restore_package(self, deliverer: Deliverer, order: PackageOrder) -> None:
+    async def _restore_package(self, deliverer: Deliverer, order: PackageOrder, *, overwrite: bool) -> None:
         """A package keeps its place. Raises BadPackageRequest."""
         place = deliverer.record.place
         if deliverer.record.ceded:
@@ -220,6 +234,10 @@ class Deliveries:
                 f"another package has taken over {place.whole}. Make this one elsewhere with `mesh package`"
             )
             raise BadPackageRequest(reason=reason)
+        if overwrite and deliverer.record.held:
+            await self._take_baseline(deliverer.record, deliverer.frames)
+            await self._install(Deliverer(self._depot, replace(deliverer.record, held=""), deliverer.frames))
+            return
         with suppress(OSError):  # the write reports what is wrong with the disk
             if bool(deliverer.due) or await in_own_thread(partial(order.is_there, place)):
                 return
@@ -286,7 +304,11 @@ class Deliveries:
             or len(frames) <= len(frames_in(deliverer.record.written))
         ):
             return
+        is_new_place = deliverer is copy or not record.writes_like(deliverer.record)
         deliverer.change(record.with_report(frames, kept, left))
+        if is_new_place:  # the node writes there after a retry or a rerender
+            with suppress(HomeUnwritable), trio.move_on_after(DISK_SECONDS):
+                await self._take_baseline(record, view.manifest.frames)
         # A client also reports frames that were taken over since, and those whose extra files it had to leave.
         if record.ceded or record.replaced or deliverer is copy:
             deliverer.owners_changed()
@@ -327,6 +349,10 @@ class Deliveries:
         )
         await deliverer.save()
         return deliverer
+
+    async def _take_baseline(self, record: DeliveryRecord, frames: Sequence[int], asked_ns: int = 0) -> None:
+        """Call it after the claim, when older jobs no longer write these files. Raises HomeUnwritable."""
+        await in_own_thread(partial(self._depot.baselines.take, record, frames, asked_ns))
 
     async def _take(
         self,

@@ -14,6 +14,7 @@ from mesh.errors import MeshError
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.frames import format_frames
 from mesh.model.ids import JobId
+from mesh.node.errors import HomeUnwritable
 from mesh.services.delivery.deliverer import Deliverer, Depot
 from mesh.services.delivery.place import existing_of
 from mesh.services.delivery.record import DeliveryRecord, frames_in
@@ -91,6 +92,8 @@ class Successions:
         relatives = (one for one in rivals if one.record.job in chain)
         added = set(frames).difference(old.frames, *(one.frames for one in relatives))
         new = Deliverer(self._depot, record, frames)
+        with suppress(HomeUnwritable):  # a resubmission is no new request, so it lifts no hold
+            await trio.to_thread.run_sync(self._depot.baselines.save, job, await old.baselines())
         with trio.move_on_after(DISK_SECONDS):
             if record.destination.deliver and added and not (is_foreign or record.package):
                 await self._take_added(record, added)
@@ -123,6 +126,7 @@ class Successions:
         def take() -> None:
             place.check_reachable()
             self._depot.owners.take(record.job.hex(), place.pattern, frames, existing)
+            self._depot.baselines.take(record, sorted(frames))
 
         with suppress(OSError, MeshError):  # the delivery reports what is wrong with the disk
             await in_own_thread(take)
@@ -175,5 +179,6 @@ def _inherited(
         ceded_to=before.ceded_to,
         verified=before.package is not None,
         package=before.package,
+        held=format_frames(set(frames_in(before.held)).intersection(frames)),
     )
     return record.with_outdated(replaceable.intersection(frames)).ceding(ceded.intersection(frames))

@@ -42,7 +42,7 @@ class ShotPackages:
         await run_worker(self._node, task, self._node.paths.home, take)
         (record,) = filter(None, records)
         try:
-            await self._deliveries.deliver_package(record)
+            await self._deliveries.deliver_package(record, self._deliveries.requested_ns(shot))
         except MeshError:
             self._node.feed(DeleteJob(record.job))
             raise

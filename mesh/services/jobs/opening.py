@@ -79,7 +79,8 @@ class Opening:
         """Like `open`, for a job of a request that has waited. Also raises AttemptObsolete."""
         stored = requests.attempted(request.terms.attempt)
         request = replace(request, terms=stored.edits.applied_to(request.terms))
-        open_one = partial(self._open, admitting=partial(requests.admitting, stored.attempt))
+        admitting = partial(requests.admitting, stored.attempt)
+        open_one = partial(self._open, admitting=admitting, asked_ns=requests.asked_ns(stored))
         if stored.kind is not RequestKind.JOB:
             return await self.bakes.open(request, now_ms, open_one)
         # It keeps its date, so that later jobs keep their files. What has changed while it waited does not outdate it.
@@ -143,6 +144,7 @@ class Opening:
         request: SubmitRequest,
         submitted_ms: int,
         admitting: Callable[[JobId], AbstractAsyncContextManager[object]] = nullcontext,
+        asked_ns: int = 0,
     ) -> JobId:
         node = self._node
         policy = self.check(request)
@@ -157,7 +159,9 @@ class Opening:
         if not node.jobs.takes(manifest):
             raise TooMuchSubmitted(days=node.config.jobs.keep_days)
         is_bake = manifest.traits.chained  # it has the terms of its shot
-        async with self._deliveries.opening(job, manifest, request.terms.destination):
+        if owner and not asked_ns:
+            asked_ns = self._deliveries.requested_ns(owner[0])
+        async with self._deliveries.opening(job, manifest, request.terms.destination, asked_ns):
             if request.source is not None and self._remember is not None:
                 await self._remember(manifest.scene_root, request.source)
             await self._deliveries.verdicts.add(job, "" if is_bake else request.terms.recipe, manifest)

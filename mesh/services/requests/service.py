@@ -69,6 +69,11 @@ class RequestService:
         """The node reads the scenes of these requests itself, with its own permissions."""
         return [Path(request.body.scene).parent for request in self.all_listed()]
 
+    def requested_ns(self, job: JobId) -> int:
+        """When the user made the open request that has created this job, or 0 if there is none."""
+        creators = (request for request in self._store.open_requests() if job in request.created)
+        return next(map(self.asked_ns, creators), 0)
+
     def deleted_names(self) -> dict[JobId, str]:
         return {job: request.name for job, request in self._store.deleted.items()}
 
@@ -203,7 +208,7 @@ class RequestService:
             sender = self.attempted(fulfilment.terms.attempt) if fulfilment.terms.attempt else None
             if sender and request in self.dependencies.updates_of_same_shot(sender):
                 return  # it still gets its turn
-            if sender and self._asked_ns(request) > self._asked_ns(sender):
+            if sender and self.asked_ns(request) > self.asked_ns(sender):
                 return  # the sender has waited, so it is the older of the two
             if request.is_open and request.kind is RequestKind.UPDATE:
                 destination = request.body.terms.destination
@@ -215,7 +220,7 @@ class RequestService:
             elif request.started and request.kind is RequestKind.JOB:  # it has started during that update
                 self._jobs.cancel(request.started)
 
-    def _asked_ns(self, request: Request) -> int:
+    def asked_ns(self, request: Request) -> int:
         """The waiting update of a press is as old as the press, which may have been queued for a while."""
         presses = (one for one in self._store.requests.values() if one.kind is RequestKind.PRESS)
         ticket = ticket_of(request)
