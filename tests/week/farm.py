@@ -23,6 +23,7 @@ from tools.harness.processes import LOOPBACK, NodeProcess, running_mesh, start_n
 
 DISKS = ("local", "shared", "direct")
 """Where a week's folder can be: on the artist's own disk, on a shared volume, or on one that rendering nodes write to."""
+_NIGHT_SECONDS = 60.0
 _POLL_SECONDS = 0.1
 """Files and processes change without a new status, so a wait for one ends after this long."""
 
@@ -81,6 +82,9 @@ class Farm:
             wait_for_members(node, len(self.nodes))
         self.wait_for_renderer()
 
+    def pass_night(self) -> None:
+        """Call this while a node is off. Real nodes take long enough to stop and start."""
+
     def wait_for_renderer(self) -> None:
         for client in self.clients.values():
             wait_for(client, lambda mesh: not any(node.exploring for node in mesh.nodes))
@@ -103,6 +107,10 @@ class VirtualFarm(Farm):
     """Their encoders and writers are processes."""
     looks_at_every_change = False
     """That also finds a success that is reported a moment too early, but doubles the cost."""
+
+    def pass_night(self) -> None:
+        """Files get their times from the real clock, which must not catch up with the node's next start."""
+        time.sleep(_NIGHT_SECONDS)
 
     def moments(self) -> Iterator[None]:
         """Time passes only once both nodes are idle, so one look after a pause usually finds the end of the step."""

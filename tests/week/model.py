@@ -217,6 +217,8 @@ class Model:
         self.jobs: list[Job] = []
         self.commands: list[Command] = []
         self.files: dict[str, object] = {}
+        self.unknown_files: set[str] = set()
+        """Those that were written after a backup that has been restored since. No earlier request may replace them."""
         self.job_files: dict[str, JobFile] = {}
         """By shot."""
         self.versions: Counter[str] = Counter()
@@ -247,6 +249,11 @@ class Model:
         """Whether a node is still going to write frames of the job."""
         due = self.owned(job, job.output.due) if job.output and not job.deleted else set()
         return bool(due) and (not job.ended or not due.isdisjoint(job.rendered))
+
+    def held(self, job: Job) -> set[int]:
+        """The rendered frames that wait for the user's decision, because a restored data folder does not know their files."""
+        ready = self.owned(job, job.output.due & job.rendered.keys()) if job.output else ()
+        return {frame for frame in ready if job.output.path(frame) in self.unknown_files}
 
     def allows(
         self, pattern: str, frames: Iterable[int], existing: str, job: Job | None = None
@@ -532,6 +539,11 @@ class Model:
         """Returns False if the frame is held, because a file has appeared that no flag covers."""
         output = job.output
         path = output.path(frame)
+        if path in self.unknown_files:
+            lost = {one for one in self.owned(job, output.written) if output.path(one) in self.unknown_files}
+            output.written -= lost
+            output.due |= lost
+            return False
         if path not in self.files or output.existing == OVERWRITE or frame in output.replaceable:
             # Other machines hear of a delivery only from the job's submitter.
             self._replace(

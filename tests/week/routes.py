@@ -11,9 +11,9 @@ from dataclasses import replace
 
 from mesh.errors import MeshError
 from mesh.model.frames import format_frames
-from tests.support.real_nodes import PATIENCE
+from tests.support.real_nodes import PATIENCE, wait_for
 from tests.support.web_requests import WebUser, zipped
-from tests.week.model import DELIVER, DETACH, PLATE, REFUSE, WAIT, Job, JobFile, Request
+from tests.week.model import DELIVER, DETACH, PLATE, REFUSE, WAIT, Job, JobFile, Request, Stamp, path_of
 from tests.week.painter import HEIGHT, WIDTH
 from tests.week.studio import RunningCommand, Studio, Violation, name_of
 
@@ -132,6 +132,19 @@ def by_python(studio: Studio, request: Request) -> None:
     except MeshError as error:
         refusal = str(error)
     _record(studio, [request], refusal)
+
+
+def render_and_forget(studio: Studio, request: Request) -> None:
+    """A job writes its frames and is deleted. The model gets only its files, as a data folder from before it would."""
+    client, model = studio.client(request.machine), studio.model
+    (job,) = client.submit_spec(_spec(studio, request)).jobs
+    wait_for(client, lambda _: client.job(job.job).status.delivery == "delivered")
+    client.delete_jobs(job.job)
+    for other in studio.farm.clients.values():
+        wait_for(other, lambda mesh: all(one.job != job.job for one in mesh.jobs))
+    for frame in request.frames:
+        version = model.scenes[request.shot, request.scene]
+        model.files[path_of(request.pattern, frame)] = Stamp(version, frame, model.take)
 
 
 def by_page(studio: Studio, request: Request) -> None:

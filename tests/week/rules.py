@@ -90,6 +90,8 @@ def is_idle(studio: Studio, seen: Observation) -> Iterator[str]:
             shown["written"] = (status.frames_delivered, len(job.output.written))
             if not _is_unaware(model, job):
                 shown["under way"] = (status.delivery in UNDER_WAY, model.is_under_way(job))
+            if model.unknown_files:
+                shown["held"] = ("node was off" in status.delivery_waiting, bool(model.held(job)))
             shown["delivered"] = (status.delivery is DeliveryState.DELIVERED, job.is_written)
         for what, (found, wanted) in shown.items():
             if found != wanted:

@@ -5,6 +5,8 @@ To add one, write a function with `@step`. Its arguments are plain values, so th
 
 from __future__ import annotations
 
+import re
+import shlex
 import shutil
 import time
 from collections.abc import Callable, Sequence
@@ -27,8 +29,10 @@ from tests.week.model import (
     Job,
     Model,
     Request,
+    Stamp,
     path_of,
 )
+from tests.week.painter import png_of
 from tests.week.studio import Studio
 
 Choices = Sequence[object] | Callable[[Studio], Sequence[object]]
@@ -94,7 +98,7 @@ def copy_shot(studio: Studio, shot: str = "010", with_frames: bool = False) -> N
     model, new = studio.model, f"0{len(studio.model.shots) + 1}0"
     left_out = (
         ".mesh-?????????*[0-9a-f]",
-        *(() if with_frames else ("out", "final", "test", "v0*", "*.mp4")),
+        *(() if with_frames else ("out", "final", "test", "night*", "v0*", "*.mp4")),
     )
     shutil.copytree(studio.folder / shot, studio.folder / new, ignore=shutil.ignore_patterns(*left_out))
     model.shots.append(new)
@@ -268,6 +272,72 @@ def resume_machine(studio: Studio, drained: bool = False) -> None:
 @step(1, machine=(DESK, DESK, RACK), kill=(False, True))
 def restart(studio: Studio, machine: str = DESK, kill: bool = False) -> None:
     studio.restart(machine, kill=kill)
+
+
+def _shots_that_render(studio: Studio) -> Sequence[str]:
+    return studio.model.shots if studio.model.is_rendering and not studio.model.broken else ()
+
+
+@step(
+    3,
+    shot=_shots_that_render,
+    newer=((1, 2, 3), (1, 2, 3), (1,), (2, 3)),
+    has_begun=SOMETIMES,
+    is_running=(False, True),
+    kill=(False, True),
+    boots=(1, 1, 2),
+)
+def restore_data_folder(
+    studio: Studio,
+    shot: str = "010",
+    newer: Sequence[int] = (1, 2, 3),
+    has_begun: bool = False,
+    is_running: bool = False,
+    kill: bool = False,
+    boots: int = 1,
+) -> None:
+    """A backup has an unfinished --overwrite job. Some of its files are written again before the backup is restored."""
+    model, backups = studio.model, []
+    request = Request(shot, frames=(1, 2, 3), folder=f"night{model.take}", existing=OVERWRITE)
+    _copy_in(studio, request, version=200)  # the job is meant to replace these
+    routes.by_python(studio, replace(request, paused=not has_begun, scout=int(has_begun)))
+    old = model.jobs[-1]
+    model.run_until_idle()
+    rules.check(studio)
+    if is_running:
+        backups.append(studio.back_up(DESK))
+    else:
+        studio.restart(DESK, kill=kill, meanwhile=lambda: backups.append(studio.back_up(DESK)))
+
+    studio.save_scene(shot, "bg")
+    request = replace(request, frames=tuple(newer))
+    if studio.disk == "local":
+        routes.render_and_forget(studio, request)
+    else:  # a job would leave its claim on the volume, as in `replace_overnight`
+        _copy_in(studio, request, version=model.scenes[shot, "bg"])
+    model.unknown_files.update(path_of(request.pattern, frame) for frame in newer)
+
+    for _ in range(boots):
+        studio.restore_backup(DESK, *backups, kill=kill)
+    resume(studio, old)
+
+
+def _copy_in(studio: Studio, request: Request, version: int) -> None:
+    """Frames from outside the farm, which keep their old modification times."""
+    for frame in request.frames:
+        path = path_of(request.pattern, frame)
+        stamp = studio.model.files[path] = Stamp(version, frame, studio.model.take)
+        studio.save(path, png_of(stamp))
+
+
+@step(4, job=jobs(lambda job, model: model.held(job) and not job.successor))
+def replace_held_frames(studio: Studio, job: Job) -> None:
+    """Run the command that the job's status offers."""
+    output = job.output
+    reason = studio.client(output.machine).job(studio.ids[job]).status.delivery_waiting
+    (command,) = re.findall(r"`mesh ([^`]* --overwrite)`", reason)
+    routes.agree(True, routes.refusal_of(studio.start(output.machine, *shlex.split(command))))
+    studio.model.unknown_files.difference_update(map(output.path, output.due))
 
 
 # --- operations -------------------------------------------------------------------------------------------

@@ -6,6 +6,7 @@ import os
 import shutil
 from collections.abc import Callable
 from concurrent.futures import Executor, Future
+from contextlib import suppress
 from functools import lru_cache
 from io import BytesIO
 from itertools import count
@@ -91,11 +92,30 @@ class Studio:
         self.farm.restart(machine, kill=kill, meanwhile=while_off)
         self.model.stop(machine)
 
-    def save(self, path: str, text: str) -> Path:
+    def back_up(self, machine: str) -> Path:
+        """Copy a node's data folder as a backup program does, whether or not the node is running."""
+
+        def copy(source: str, target: str) -> None:
+            with suppress(FileNotFoundError):
+                if os.path.isfile(source):  # not its socket
+                    shutil.copy2(source, target)
+
+        backup = self.folder / f".backup{self.model.take}"
+        return shutil.copytree(self.farm.nodes[machine].home, backup, symlinks=True, copy_function=copy)
+
+    def restore_backup(self, machine: str, backup: Path, *, kill: bool = False) -> None:
+        def put_back() -> None:
+            shutil.rmtree(home := self.farm.nodes[machine].home)
+            shutil.copytree(backup, home, symlinks=True)
+            self.farm.pass_night()
+
+        self.restart(machine, kill=kill, meanwhile=put_back)
+
+    def save(self, path: str, content: str | bytes) -> Path:
         """Each file gets a later time, as it would if people worked at their own pace."""
         file = self.folder / path
         file.parent.mkdir(exist_ok=True)
-        file.write_text(text)
+        file.write_bytes(content.encode() if isinstance(content, str) else content)
         os.utime(file, (next(_MOMENTS),) * 2)
         return file
 

@@ -16,6 +16,12 @@ WEEKS = {
         submit(route="command", mode="wait", existing="overwrite", paused=True)
         submit(existing="overwrite", edited=True)
         resume(job=0)""",
+    "restored_data_folder": """
+        restore_data_folder(newer=(2, 3), has_begun=True, is_running=True, kill=True, boots=2)
+        restart()
+        rerender(job=0)
+        resubmit(job=0)
+        replace_held_frames(job=1)""",
     "copied_shot": """
         submit(route="watched folder")
         copy_shot()""",
