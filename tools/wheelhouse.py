@@ -18,6 +18,7 @@ from packaging.requirements import Requirement
 from packaging.utils import parse_wheel_filename
 
 import mesh
+from mesh.bundling.cpp_runtime import source_wheel
 from mesh.bundling.downloads import LEFT_OUT, WheelCache
 from mesh.bundling.platforms import AddonPlatform
 from mesh.bundling.targets import PYTHONS, WheelTarget
@@ -63,6 +64,7 @@ def prepare_extension() -> Path:
     cache = WheelCache(folder, print)
     for target in targets:
         cache.resolve(requirements(), target)
+    source_wheel(cache)
     return folder
 
 

@@ -11,7 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 
 import mesh
-from mesh.bundling import wheels
+from mesh.bundling import cpp_runtime, wheels
 from mesh.bundling.addon_files import PACKAGE, addon_files, write_zip
 from mesh.bundling.downloads import WheelCache
 from mesh.bundling.platforms import AddonPlatform
@@ -59,8 +59,10 @@ def _build(platform: AddonPlatform, cache: Path, report: Callable[[str], None]) 
     for target in targets:
         for name, wheel in downloads.resolve(wheels.requirements(), target).items():
             libraries[name].append(wheel)
-    own = wheels.own_files()
-    build = _digest(own, (wheel.name for found in libraries.values() for wheel in found))
+    own, runtime = wheels.own_files(), {}
+    if platform is AddonPlatform.WINDOWS:
+        runtime = cpp_runtime.runtime_files(cpp_runtime.source_wheel(downloads))
+    build = _digest(own | runtime, (wheel.name for found in libraries.values() for wheel in found))
     archive = cache / f"{platform}-{build}.zip"
     if archive.exists():
         return archive
@@ -73,6 +75,7 @@ def _build(platform: AddonPlatform, cache: Path, report: Callable[[str], None]) 
     )
     files = {
         **addon_files(),
+        **runtime,
         **{f"wheels/{name}": content for name, content in carried},
         "bundle.json": json.dumps(about).encode(),
         "blender_manifest.toml": manifest.encode(),

@@ -1,6 +1,6 @@
 """Runs inside a Blender without a window, and uses the extension as an artist does. It prints what happened as JSON.
 
-python addon_extension.py join EXTENSION.zip FOLDER CODE ADDRESS
+python addon_extension.py join EXTENSION.zip FOLDER CODE ADDRESS [denoised]
 python addon_extension.py upgrade NEWER.zip OLDER.zip
 """
 
@@ -47,7 +47,7 @@ def refusal(operator, **properties):
     return ""
 
 
-def join(archive, folder, code, address):
+def join(archive, folder, code, address, denoised=False):
     session, buttons = install(archive), bpy.ops.render_mesh
     facts = {"offline": [refusal(buttons.join, code=code), refusal(buttons.frame, start=True)]}
     bpy.context.preferences.system.use_online_access = True
@@ -65,6 +65,8 @@ def join(archive, folder, code, address):
     scene.render.resolution_x, scene.render.resolution_y = 48, 27
     scene.render.engine, scene.cycles.samples, scene.cycles.use_denoising = "CYCLES", 2, False
     scene.render_mesh.wait = False
+    # The node itself passes a progressive still to the denoiser, as an EXR.
+    scene.render_mesh.progressive = scene.cycles.use_denoising = bool(denoised)
     bpy.ops.wm.save_as_mainfile(filepath=os.path.join(folder, "shot.blend"))
     buttons.frame()
     frame = session.sent[0]
@@ -74,7 +76,7 @@ def join(archive, folder, code, address):
 
     # The animation stays unfinished, because the only machine that renders is taken back.
     session.farm.node.post("/v1/busy", {})
-    scene.frame_end, scene.render.filepath = 2, "//out/"
+    scene.frame_end, scene.render.filepath, scene.cycles.use_denoising = 2, "//out/", False
     buttons.animation()
     animation = session.sent[0]
     until(lambda: animation.job or animation.is_over)

@@ -29,14 +29,17 @@ PYTHON_VERSION = "3.13"
 """That of Blender 5.1 and later."""
 _PYTHON_OF_USUAL = "3.11"
 """Each version of `bpy` is built for one Python."""
+_RUNTIME_OF_BLENDER = "vs2015_runtime=14.29.30139"
+"""The C++ runtime of Blender 4.2 to 5.0."""
 
 WINE_SETTINGS = {
     "WINEDEBUG": "-all",
     # No installers, menu entries or debugger windows. numpy aborts with Wine's own C runtime.
     # Wine would ask its mount manager in every `stat`, which takes most of a command's time. `st_dev` is 0 without it.
+    # Wine's own C++ runtime must not stand in for an old or a missing one.
     # The drivers for game controllers and USB poll even when the computer is idle.
     "WINEDLLOVERRIDES": "mscoree=;mshtml=;winemenubuilder.exe=d;winedbg.exe=d;ucrtbase=n,b;mountmgr.sys=d;"
-    "winebus.sys=d;winehid.sys=d;wineusb.sys=d",
+    "msvcp140=n;winebus.sys=d;winehid.sys=d;wineusb.sys=d",
 }
 
 _REVISION = 2
@@ -67,12 +70,17 @@ def on_drive_t(path: Path) -> PureWindowsPath:
     return PureWindowsPath("T:/", path.relative_to(CACHE))
 
 
-def base_python(version: str = PYTHON_VERSION) -> Path:
-    """Return the folder of conda-forge's Python for Windows."""
+def base_python(version: str = PYTHON_VERSION, runtime: str = "") -> Path:
+    """Return the folder of conda-forge's Python for Windows. The package `runtime` replaces its C++ runtime."""
 
     def build(folder: Path) -> None:
-        create = ("micromamba", "create", "--quiet", "--yes", "--prefix", folder, "--platform", "win-64")
-        subprocess.run((*create, "--channel", "conda-forge", f"python={version}"), check=True)
+        _install_from_conda(folder, f"python={version}")
+        if runtime:
+            _install_from_conda(folder / "runtime", "--no-deps", runtime)
+            for library in (folder / "runtime").glob("*.dll"):
+                for place in (folder, folder / "Library/bin"):
+                    (place / library.name).unlink(missing_ok=True)  # it may be a hard link into the cache
+                    shutil.copy(library, place)
         # Before 3.13, micromamba puts pip where Linux would look for it. Windows cannot distinguish `lib` from `Lib`.
         for misplaced in list(folder.glob("lib/python*/site-packages")):
             shutil.copytree(misplaced, folder / "Lib/site-packages", dirs_exist_ok=True)
@@ -80,7 +88,12 @@ def base_python(version: str = PYTHON_VERSION) -> Path:
         # Wine 8 aborts in this module's queries. `platform` also works without it.
         (folder / "DLLs/_wmi.pyd").unlink(missing_ok=True)
 
-    return _cached("python", version, build)
+    return _cached("python", version + runtime, build)
+
+
+def _install_from_conda(folder: Path, *arguments: str) -> None:
+    create = ("micromamba", "create", "--quiet", "--yes", "--prefix", folder, "--platform", "win-64")
+    subprocess.run((*create, "--channel", "conda-forge", *arguments), check=True)
 
 
 def mesh_environment() -> Path:
@@ -93,7 +106,7 @@ def mesh_environment() -> Path:
 
     def build(folder: Path) -> None:
         site = _create_environment(
-            folder, PYTHON_VERSION, ("--constraint", str(constraints), *wanted, *_FOR_TESTS)
+            folder, base_python(), PYTHON_VERSION, ("--constraint", str(constraints), *wanted, *_FOR_TESTS)
         )
         (site / "checkout.pth").write_text("M:\\\nC:\\metadata\n", "utf-8")
         # Wine 8 lacks this function too. `shutil` uses it only if it exists.
@@ -114,12 +127,13 @@ def mesh_environment() -> Path:
 
 
 def blender_environment() -> Path:
-    """Return a virtual environment with Blender for Windows as a Python module."""
+    """Return a virtual environment with Blender for Windows as a Python module, and Blender's old C++ runtime."""
     wanted = (f"bpy=={USUAL}.*", "numpy<2")
+    base = base_python(_PYTHON_OF_USUAL, _RUNTIME_OF_BLENDER)
     return _cached(
         "blender",
-        (base_python(_PYTHON_OF_USUAL).name, wanted),
-        lambda folder: _create_environment(folder, _PYTHON_OF_USUAL, wanted),
+        (base.name, wanted),
+        lambda folder: _create_environment(folder, base, _PYTHON_OF_USUAL, wanted),
     )
 
 
@@ -147,9 +161,9 @@ def template_prefix() -> Path:
     return _cached("prefix", version, build)
 
 
-def _create_environment(folder: Path, version: str, requirements: Iterable[str]) -> Path:
+def _create_environment(folder: Path, base: Path, version: str, requirements: Iterable[str]) -> Path:
     """Lay out what `python -m venv` would, install Windows wheels into it, and return its site-packages."""
-    base, site = base_python(version), folder / "Lib/site-packages"
+    site = folder / "Lib/site-packages"
     (folder / "Scripts").mkdir(parents=True)
     for name in ("python.exe", "pythonw.exe"):
         shutil.copy(base / "Lib/venv/scripts/nt" / name, folder / "Scripts")

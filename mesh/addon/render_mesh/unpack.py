@@ -34,6 +34,11 @@ def unpack(extension, runtime, *library_folders):
     with open(os.path.join(packages, "blender.pth"), "w", encoding="ascii") as file:
         for folder in library_folders:
             file.write(f"import os; os.path.isdir({folder!a}) and os.add_dll_directory({folder!a})\n")
+        # This comes last, because the C++ runtime itself needs libraries from those folders.
+        if os.path.isdir(os.path.join(extension, "crt")):
+            own = shutil.copytree(os.path.join(extension, "crt"), os.path.join(runtime, "crt"))
+            folders = [os.path.abspath(own), *library_folders]
+            file.write(f"import mesh.system.windows.cpp_runtime as crt; crt.load_newest(*{folders!a})\n")
 
     # See `mesh.config.extension.added_libraries`. Python ignores a folder that does not exist when it starts.
     added = os.path.join(os.path.dirname(os.path.dirname(runtime)), "engines", "site-packages")

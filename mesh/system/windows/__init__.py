@@ -6,6 +6,7 @@
     spawning                starts a process with a restricted token
     handshake               authenticates both ends of the control channel
     quoting, path_rules     command lines and paths, as pure functions
+    cpp_runtime             chooses the C++ runtime of the extension's processes
     registry                reads the registry
     supervisor, boot_task   run the node at login or at boot
 
