@@ -57,6 +57,10 @@ SAMPLE = {
         "addon_handler one_frame split two_nodes",
         "extension_driver one_frame progressive",
         "addon_handler unticked_in_library other_case h264",
+        "defocused_cut reused two_nodes",
+        "exposure_of_camera one_frame split two_nodes",
+        "failing_driver linked",
+        "bone_reads_itself every_second_frame",
     ),
     NEWEST: (
         "extension_driver ffv1 side_by_side one_frame",

@@ -20,6 +20,7 @@ from mesh.engines.blender.addons.planning import PlannedAddons, plan_addons
 from mesh.engines.blender.baking.planning import plan_baking, plan_rendering
 from mesh.engines.blender.builds import BuildLocation, find
 from mesh.engines.blender.cards import piece_side
+from mesh.engines.blender.carried_state import plan_carried_state
 from mesh.engines.blender.colors import color_config
 from mesh.engines.blender.header import saved_by
 from mesh.engines.blender.inside.piece_versions import CUTS_SINCE, SUMS_SINCE
@@ -116,10 +117,15 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     )
     if options.device is Device.ANY and not (_uses_cycles(facts) or options.addon_renderers):
         options = replace(options, device=None)  # Eevee and Workbench have no choice of device
-    (first, last, _), frames = facts["frames"], job_frames(facts, wish)
+    (first, last, step), frames = facts["frames"], job_frames(facts, wish)
     if wish.live and wish.snapshot and frames[0] == facts["frame"]:
         options = replace(options, keeps_unkeyed=facts["has_unkeyed"])
     name = default_job_name(scene.stem, options.scene, facts["scenes"]) if wish.name_after_scene else ""
+    carried_notes: list[str] = []
+    if "carried" in facts:  # a live view has no previous frame
+        options, carried_notes = plan_carried_state(
+            facts["carried"], inspection.printed, options, frames, step
+        )
     options, reuse_notes = plan_reuse(wish, options, facts, frames)
     if options.reuses:  # every machine then needs that frame's files
         facts["timing"]["saved_frames"].append(COMPARED_FRAME)
@@ -139,7 +145,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     is_small, whole = max(facts["size"]) <= _SMALL, list(_kept_whole_by(facts, options))
     if min(frames) < 0:
         whole.append("its negative frame number")
-    notes += reuse_notes
+    notes += [*carried_notes, *reuse_notes]
     if device_of(facts, options) is Device.CPU:
         picture = _picture(facts, whole=is_small or bool(whole) or options.reuses or options.no_split)
     else:

@@ -252,6 +252,8 @@ class Options:
     """Nodes up to release 0.4.0 would take a namesake of the scene or camera, or composite wrongly, so they must not take part."""
     corrected_scene: bool = added(False, Feature.SCENE_CORRECTIONS)
     """Nodes up to release 0.5.0 would render the scene wrongly, so they must not take part."""
+    camera_lag: Annotated[int, Range(0, 1 << 21)] = added(0, Feature.SCENE_CORRECTIONS)
+    """The compositor sees the camera of the frame that is so many frames earlier. See `inside/frame_start.py`."""
 
     def in_folder(self, name: str) -> str:
         """Return the name that a file of a frame gets, as in `File.name`."""
@@ -284,6 +286,7 @@ class Options:
             "view": self.view,
             "look": self.look,
             "exposure": self.exposure,
+            "camera_lag": self.camera_lag,
         }
 
 

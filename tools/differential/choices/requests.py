@@ -41,6 +41,7 @@ def as_saved(_: Shot) -> None:
 @choice(Slot.OVERRIDE)
 def other_camera(shot: Shot) -> None:
     shot.arguments += ["--camera", "Side"]
+    shot.overrides.append(lambda: shot.scene.timeline_markers.clear())  # noqa: PLW0108 - the file is opened again
     shot.overrides.append(lambda: setattr(shot.scene, "camera", shot.scene.objects["Side"]))
 
 

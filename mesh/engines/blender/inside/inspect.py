@@ -12,6 +12,7 @@ import bpy
 from . import addons
 from .animation import unresolved
 from .bakes import missing_bakes
+from .carried_state import carried_state, written_sequences
 from .choice_checks import ChoiceCheck
 from .datablocks import animated_blocks, grease_pencils, node_trees, strips
 from .files import Scan, open_at_home
@@ -103,7 +104,7 @@ def look(
     renderers = {scene_name(shown): shown.render.engine for shown in scenes_of(scene)}
     of_addons = addons.renderers()
     moved, beside, output = {}, [], output_path(scene)
-    name_notes = list(output_notes(scene))
+    name_notes, written = list(output_notes(scene)), written_sequences(scene)
     try:
         check_camera(scene)
     except RuntimeError as error:
@@ -184,6 +185,8 @@ def look(
         facts["can_sum"] = not inspect_sums(scene)["obstacles"]
     usage = RenderUsage(scene, is_live=mode == "live", bakes=bool(unbaked) or to_bake, with_sound=bool(movie))
     _inspected = usage, scan, second_scan
+    if mode != "live":
+        facts["carried"] = carried_state(scene, usage, written)
     return facts | _about_rendered_data(scene, usage)
 
 

@@ -119,7 +119,7 @@ def evaluated_in(scene: Any, candidates: set[Any]) -> set[Any]:
 
     for layer in layers:
         if doubtful - present:
-            _with_render_graph(scene, layer, collect)
+            with_render_graph(scene, layer, collect)
     return present
 
 
@@ -136,7 +136,7 @@ class GraphEngine(bpy.types.RenderEngine):  # type: ignore[misc]
         self.report({"ERROR"}, ABORTED)
 
 
-def _with_render_graph(scene: Any, layer: Any, read: Callable[[Any], None]) -> None:
+def with_render_graph(scene: Any, layer: Any, read: Callable[[Any], None]) -> None:
     """Call `read` with the graph of a view layer. Raises RuntimeError if Blender builds none."""
     GraphEngine.readers[:] = [read]
     bpy.utils.register_class(GraphEngine)

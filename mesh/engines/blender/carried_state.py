@@ -1,0 +1,75 @@
+"""Decides at submit how a job treats state that Blender carries from frame to frame, because the farm renders frames in any order."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from itertools import pairwise
+from typing import TypedDict
+
+from mesh.engines.blender.settings import Options
+from mesh.scenes.pack import listed
+
+_CYCLE = "Dependency cycle detected"
+"""Blender only prints this."""
+
+
+class CarriedState(TypedDict):
+    """What `inside/carried_state.py` finds. The lists hold names for users."""
+
+    has_cuts: bool
+    reads_camera: bool
+    """Whether the compositor or a driver of the scene reads a camera that markers switch."""
+    late_readers: list[str]
+    """Those of them that see the camera of the previous frame in the Blender that inspected the file."""
+    starts_with_other_camera: bool
+    """Whether the saved camera differs from that of the first frame."""
+    has_fallible_drivers: bool
+    in_kept_data: list[str]
+    """What depends on the previous frame if Persistent Data is on."""
+    keeps_data: bool
+    """Whether the file has Persistent Data on."""
+    unrepeatable: list[str]
+    """What depends on the previous frame in any case."""
+    has_frame_handlers: bool
+
+
+def plan_carried_state(
+    state: CarriedState, printed: Iterable[str], options: Options, frames: Sequence[int], step: int
+) -> tuple[Options, list[str]]:
+    """Return the options that give Blender's frames, and notes on what may still differ. `step` is the scene's frame step."""
+    has_cycle = any(_CYCLE in line for line in printed)
+    is_animation = len(frames) > 1 and not options.sampling
+    if (has_cycle or state["in_kept_data"]) and not options.sampling:
+        options = replace(options, no_persistent_data=True)
+    if state["reads_camera"] or (state["has_cuts"] and options.allow_scripts):
+        # An update renders only some frames of a shot, so wider gaps between them are not the animation's step.
+        gaps = (later - earlier for earlier, later in pairwise(sorted(frames)))
+        options = replace(options, corrected_scene=True, camera_lag=min(step, *gaps) if is_animation else 0)
+    if is_animation and state["has_fallible_drivers"]:
+        options = replace(options, corrected_scene=True)
+    return options, list(_notes(state, options, has_cycle=has_cycle)) if is_animation else []
+
+
+def _notes(state: CarriedState, options: Options, *, has_cycle: bool) -> Iterator[str]:
+    if state["late_readers"]:
+        note = (
+            f"Blender passes a camera cut to {listed(state['late_readers'])} one frame late. As in the scene's own "
+            "animation, the first frame after each cut uses the settings of the previous camera there"
+        )
+        if state["starts_with_other_camera"]:
+            note += ". The scene's first frame uses its own camera, although Blender would use the one at the playhead"
+        yield note
+    causes = sorted({*state["unrepeatable"], *(state["in_kept_data"] if state["keeps_data"] else ())})
+    if has_cycle:
+        causes.append("a dependency cycle, which Blender lists in its console when it opens the file")
+    if causes:
+        yield (
+            f"the frames may differ from Blender's own animation because of {listed(causes)}. "
+            "The farm renders frames in any order, so nothing can build on the previous frame. Change that in the file, or bake its result"
+        )
+    if state["has_frame_handlers"] and options.allow_scripts:
+        yield (
+            "a script runs at every frame, and the farm renders frames in any order. "
+            "If it builds on the frame before, as a simulation does, bake its result first"
+        )

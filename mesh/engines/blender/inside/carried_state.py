@@ -1,0 +1,227 @@
+"""Finds what makes a frame depend on the frames that were rendered before it, other than simulations.
+
+`frame_start.py` reproduces some of this state. `../carried_state.py` decides what a job does about the rest.
+"""
+
+from __future__ import annotations
+
+import ast
+import os
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Any, NamedTuple
+
+import bpy
+
+from .compositor_inputs import node_label
+from .datablocks import animated_blocks, rendered_layers
+from .frame_start import camera_at, switched_late
+from .identity import active_cameras
+from .names import names
+from .outputs import compositing_nodes, file_outputs, files_of, frame_path, shown_in
+from .pieces import scenes_of
+from .sim_graph import with_render_graph
+from .sim_viewport import layer_objects
+from .usage import RenderUsage
+
+_CAMERA_NODES = re.compile(r"Defocus|Camera")
+_CAMERA_PATH = re.compile(r"(.*\.)?camera\b")
+_BONE_PATH = re.compile(r'pose\.bones\["(?:[^"\\]|\\.)*"\]')
+_EVALUATED_POSE = re.compile(r"\.(matrix(?!_basis)|head|tail)")
+_CHANNELS = {"LOC": ".location", "ROT": ".rotation", "SCA": ".scale"}
+_PARTIAL_FUNCTIONS = ("sqrt", "log", "pow", "fmod", "asin", "acos")
+_FRAME_HANDLER = re.compile(r"\b(frame_change_(pre|post)|render_(pre|post|write))\b")
+_FRAME_NUMBER = re.compile(r"[\d#]*(\.\w+)?$")
+
+
+class _PoseMemory(NamedTuple):
+    name: str
+    accumulates: bool = False
+    """Whether it builds on its own result. It then changes with every render, even without Persistent Data."""
+
+
+def written_sequences(scene: Any) -> set[str]:
+    """Return the paths that a render writes, without frame numbers. Call this before the output is redirected."""
+    paths = [path for node in file_outputs(scene) for path, _ in files_of(node)]
+    if not scene.render.is_movie_format:
+        paths.append(frame_path(scene, 1))
+    return {_stem(bpy.path.abspath(path)) for path in paths}
+
+
+def carried_state(scene: Any, usage: RenderUsage, written: set[str]) -> dict[str, object]:
+    """Return the `CarriedState` of `../carried_state.py`."""
+    shown = scenes_of(scene)
+    _build_missing_graphs(shown)
+    with_cuts = [
+        one for one in shown_in(scene) if any(map(_has_cuts, switched_late(one, in_strip=one != scene)))
+    ]
+    readers = dict(reader for one in with_cuts for reader in _camera_readers(one))
+    poses = usage.rendered(_poses_with_memory)
+    unrepeatable = [
+        *(what for one in shown for what in (*_scene_drivers_with_memory(one), *_random_strokes(one))),
+        *(pose.name for pose in poses if pose.accumulates),
+        *usage.rendered(lambda: _sequences_among(written)),
+    ]
+    return {
+        "has_cuts": bool(with_cuts),
+        "reads_camera": bool(readers),
+        "late_readers": sorted(reader for reader, is_late in readers.items() if is_late),
+        "starts_with_other_camera": any(
+            one.camera != camera_at(one, scene.frame_start) for one in switched_late(scene, in_strip=False)
+        ),
+        "has_fallible_drivers": any(_may_fail(curve) for _, curve in _drivers()),
+        "in_kept_data": sorted({pose.name for pose in poses}),
+        "keeps_data": any(one.render.use_persistent_data for one in shown),
+        "unrepeatable": sorted(set(unrepeatable)),
+        "has_frame_handlers": any(text.use_module for text in bpy.data.texts)
+        and any(_FRAME_HANDLER.search(text.as_string()) for text in bpy.data.texts),
+    }
+
+
+def _has_cuts(scene: Any) -> bool:
+    return len(active_cameras(scene)) > 1
+
+
+def _build_missing_graphs(shown: list[Any]) -> None:
+    """Blender prints dependency cycles as it builds a graph. Opening the file has built only that of one viewport.
+
+    Another graph costs an evaluation of the scene, so it is built only for drivers and constraints that the first lacks.
+    """
+    opened = bpy.context.view_layer.depsgraph
+    driven = {owner for owner, curve in _drivers() if curve.driver.variables}
+    for scene in shown:
+        linked = (
+            thing
+            for thing in scene.objects
+            if thing in driven or thing.constraints or thing.pose or thing.instance_collection
+        )
+        unseen = {thing for thing in linked if not (thing.hide_render or _is_in(opened, thing))}
+        if scene in driven and not _is_in(opened, scene):
+            unseen.add(scene)
+        for layer in rendered_layers(scene) if unseen else ():
+            if scene in unseen or not unseen.isdisjoint(layer_objects(layer.layer_collection, "hide_render")):
+                with suppress(RuntimeError):  # the job reports why it cannot be rendered
+                    with_render_graph(scene, layer, lambda _graph: None)
+
+
+def _is_in(graph: Any, block: Any) -> bool:
+    return bool(graph and block.evaluated_get(graph).is_evaluated)
+
+
+def _drivers() -> Iterator[tuple[Any, Any]]:
+    """Yield the F-curve of each driver, after the data-block that owns it."""
+    for owner, block in animated_blocks():
+        yield from ((owner, curve) for curve in block.animation_data.drivers if not curve.mute)
+
+
+def _targets(curve: Any) -> Iterator[tuple[Any, Any]]:
+    return ((variable, target) for variable in curve.driver.variables for target in variable.targets)
+
+
+def _camera_readers(scene: Any) -> Iterator[tuple[str, bool]]:
+    """Yield what reads the active camera before some version of Blender has switched it, and whether this version does."""
+    nodes = list(compositing_nodes(scene))
+    for node in nodes:
+        if _CAMERA_NODES.search(node.bl_idname) and any(socket.is_linked for socket in node.outputs):
+            yield f"the compositor node {node_label(node)}", bpy.app.version < (5, 1)
+    early = {scene, *(node.id_data for node in nodes)}
+    for _, curve in _drivers():
+        if curve.id_data in early and _reads_camera(curve):
+            yield _driver_label(curve), curve.id_data == scene or bpy.app.version < (5, 2)
+
+
+def _reads_camera(curve: Any) -> bool:
+    return any(_CAMERA_PATH.match(target.data_path) for _, target in _targets(curve))
+
+
+def _driver_label(curve: Any) -> str:
+    return f"the driver of {curve.data_path} in {curve.id_data.name!r}"
+
+
+def _may_fail(curve: Any) -> bool:
+    """Whether a driver may fail in only some frames, because it divides by zero or one of the cameras lacks a property."""
+    return _has_partial_operation(curve.driver) or _reads_camera(curve)
+
+
+def _has_partial_operation(driver: Any) -> bool:
+    try:
+        parts = ast.walk(ast.parse(driver.expression.strip() if driver.type == "SCRIPTED" else ""))
+    except (SyntaxError, ValueError):  # it fails in every frame
+        return False
+    for part in parts:
+        divides = isinstance(part, ast.BinOp) and isinstance(part.op, ast.Div | ast.FloorDiv | ast.Mod)
+        if divides and not isinstance(getattr(part, "right", None), ast.Constant):
+            return True
+        if isinstance(part, ast.Name) and part.id in _PARTIAL_FUNCTIONS:
+            return True
+    return False
+
+
+def _poses_with_memory() -> Iterator[tuple[Any, _PoseMemory]]:
+    """Yield the rigs that start from their last pose, although Blender reports no dependency cycle."""
+    for rig in (thing for thing in bpy.data.objects if thing.pose):
+        has_ik = any(one.type == "IK" for bone in rig.pose.bones for one in bone.constraints)
+        if has_ik and rig.pose.ik_solver == "ITASC" and rig.pose.ik_param.mode == "SIMULATION":
+            yield rig, _PoseMemory(f"the iTaSC simulation of {rig.name!r}")
+        curves = [curve for curve in getattr(rig.animation_data, "drivers", ()) if not curve.mute]
+        driven = [curve.data_path for curve in curves]
+        for curve in curves:
+            for channel, is_evaluated in _reads_of_own_bone(rig, curve):
+                accumulates = any(path.startswith(channel) for path in driven)
+                if is_evaluated or accumulates:
+                    yield rig, _PoseMemory(f"a driver in {rig.name!r} that reads its own bone", accumulates)
+
+
+def _reads_of_own_bone(rig: Any, curve: Any) -> Iterator[tuple[str, bool]]:
+    """Yield the start of the paths that a bone's driver reads of that bone, and whether it reads them from the evaluated pose.
+
+    Blender runs the driver before it evaluates the bone, so that pose is the previous one.
+    """
+    if not (match := _BONE_PATH.match(curve.data_path)):
+        return
+    bone = match[0]
+    for variable, target in _targets(curve):
+        if target.id != rig:
+            continue
+        if variable.type == "SINGLE_PROP":
+            if target.data_path.startswith(bone) and _EVALUATED_POSE.match(target.data_path, len(bone)):
+                yield bone, True
+        elif f'pose.bones["{bpy.utils.escape_identifier(target.bone_target)}"]' == bone:
+            if variable.type == "TRANSFORMS":
+                yield bone + _CHANNELS[target.transform_type[:3]], target.transform_space != "TRANSFORM_SPACE"
+            else:
+                yield bone + _CHANNELS[variable.type[:3]], True
+
+
+def _scene_drivers_with_memory(scene: Any) -> Iterator[str]:
+    """A render runs a scene's own drivers in the order of their list, and never runs one again that has failed."""
+    curves = [curve for _, curve in _drivers() if curve.id_data == scene]
+    for index, curve in enumerate(curves):
+        own = (one for variable, one in _targets(curve) if one.id == scene or variable.type == "CONTEXT_PROP")
+        read = {re.sub(r"\[\d+\]$", "", target.data_path) for target in own}
+        if any(later.data_path in read for later in curves[index:]):
+            yield f"{_driver_label(curve)}, which reads a value of the previous frame"
+        elif _has_partial_operation(curve.driver):
+            yield f"{_driver_label(curve)}, which Blender disables for the following frames if it fails"
+
+
+def _random_strokes(scene: Any) -> Iterator[str]:
+    """These Freestyle modifiers continue one sequence of random numbers through all frames."""
+    layers = [layer for layer in rendered_layers(scene) if scene.render.use_freestyle and layer.use_freestyle]
+    linesets = (one for layer in layers for one in layer.freestyle_settings.linesets if one.show_render)
+    for style in filter(None, (lineset.linestyle for lineset in linesets)):
+        for modifier in style.geometry_modifiers:
+            is_random = getattr(modifier, "use_pure_random", False) or getattr(modifier, "seed", 0) < 0
+            if modifier.use and is_random:
+                yield f"the random noise of the line style {style.name!r}"
+
+
+def _sequences_among(written: set[str]) -> Iterator[tuple[Any, str]]:
+    for name in names():
+        if name.kind == "sequence" and name.owner and _stem(name.path) in written:
+            yield name.owner, f"the image sequence {name.owner.name!r}, which the render also writes"
+
+
+def _stem(path: str) -> str:
+    return os.path.normcase(os.path.normpath(_FRAME_NUMBER.sub("", path, count=1)))

@@ -1,0 +1,112 @@
+"""Gives each frame the state that it has in Blender's own animation, whichever frames this process has rendered before.
+
+Blender evaluates the scene's own drivers first, and only then switches to the frame's camera. Up to 5.1 that also affects the compositor.
+In an animation they therefore see the camera of the previous frame. In our renders of one frame, they would see the one at the playhead.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from ctypes import c_float
+from typing import Any
+
+import bpy
+
+from .compositor_inputs import reads_render
+from .datablocks import animated_blocks
+from .open_render import assign, handling
+from .outputs import compositing_nodes
+
+
+class FrameStart:
+    def __init__(self, scene: Any, camera_lag: int) -> None:
+        """Create it while the scene is as it was opened. `camera_lag` is as in the job's options."""
+        self._scene, self._camera_lag, self._first_frame = scene, camera_lag, scene.frame_start
+        self._valid_drivers = {curve.data_path for curve in _drivers_of(scene) if curve.driver.is_valid}
+        self.has_failed_driver = False
+        """Whether a driver failed in the last render. Blender then disables it for as long as it keeps that render's data."""
+
+    @contextmanager
+    def rendering(self, frame: int) -> Iterator[None]:
+        """Render the frame within this block."""
+        handlers, self.has_failed_driver = bpy.app.handlers, False
+        # Blender leaves the compositor's other scenes at the rendered frame.
+        moved = switched_late(self._scene, in_strip=False)
+        playheads = [(one, {"frame_current": one.frame_current}) for one in moved]
+        for curve in _drivers_of(self._scene):
+            if curve.data_path in self._valid_drivers and not curve.driver.is_valid:
+                curve.driver.is_valid = True
+
+        def switch_cameras(scene: Any, *_: object) -> None:
+            self._switch_cameras(frame, scene)
+
+        def restore_playheads(scene: Any, *_: object) -> None:
+            if scene == self._scene:
+                assign(playheads)
+
+        with ExitStack() as stack:
+            stack.enter_context(handling(handlers.render_init, switch_cameras, first=True))
+            stack.enter_context(handling(handlers.render_complete, restore_playheads))
+            stack.enter_context(handling(handlers.render_cancel, restore_playheads))
+            if self._scene.render.use_persistent_data:
+                stack.enter_context(handling(handlers.frame_change_post, self._check_drivers))
+            yield
+
+    def sees_other_camera(self, frame: int) -> bool:
+        """Whether the compositor gets another camera than the one that the frame is rendered from."""
+        earlier, switched = frame - self._lag_at(frame), switched_late(self._scene, in_strip=False)
+        return any(camera_at(one, earlier) != camera_at(one, frame) for one in switched)
+
+    def _lag_at(self, frame: int) -> int:
+        """Blender gives its first frame the camera at the playhead. We do not, so that the playhead stays without effect."""
+        return self._camera_lag if frame - self._camera_lag >= self._first_frame else 0
+
+    def _switch_cameras(self, frame: int, scene: Any) -> None:
+        """`scene` is about to be rendered. If it is that of a strip, the sequencer has set its frame."""
+        in_strip = scene != self._scene
+        earlier = (scene.frame_current if in_strip else frame) - self._lag_at(frame)
+        assign(
+            [(one, {"camera": camera_at(one, earlier)}) for one in switched_late(scene, in_strip=in_strip)]
+        )
+        # Newer versions start by switching to the camera at the playhead.
+        if (
+            bpy.app.version >= (5, 2)
+            and not in_strip
+            and scene.camera != camera_at(scene, scene.frame_current)
+        ):
+            scene.frame_current = earlier
+
+    def _check_drivers(self, _scene: Any, graph: Any) -> None:
+        for _, block in animated_blocks():
+            if (evaluated := block.evaluated_get(graph)) != block:
+                pairs = zip(_drivers_of(block), _drivers_of(evaluated), strict=False)
+                if any(saved.driver.is_valid and not used.driver.is_valid for saved, used in pairs):
+                    self.has_failed_driver = True
+
+
+def camera_at(scene: Any, frame: int) -> Any:
+    """Return the camera that Blender switches to. Asking Blender would mean evaluating the whole scene at that frame."""
+    markers = [marker for marker in scene.timeline_markers if marker.camera and not marker.camera.hide_render]
+    if not markers:
+        return scene.camera
+    stretch = c_float(scene.render.frame_map_old / scene.render.frame_map_new).value
+    time = int(c_float(frame * stretch).value)
+    if passed := [marker for marker in markers if marker.frame <= time]:
+        return max(passed, key=lambda marker: marker.frame).camera
+    return min(markers, key=lambda marker: marker.frame).camera
+
+
+def switched_late(scene: Any, *, in_strip: bool) -> list[Any]:
+    """Return the scenes whose cameras Blender switches only after it has evaluated the compositor of `scene`."""
+    return _composited(scene) if in_strip else [scene, *_composited(scene)]
+
+
+def _composited(scene: Any) -> list[Any]:
+    """Return the other scenes that Blender renders for the compositor."""
+    read = dict.fromkeys(node.scene for node in compositing_nodes(scene) if reads_render(node))
+    return [other for other in read if other and other != scene]
+
+
+def _drivers_of(block: Any) -> Any:
+    return block.animation_data.drivers if block.animation_data else ()
