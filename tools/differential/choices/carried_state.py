@@ -49,9 +49,9 @@ def defocused_cut(shot: Shot) -> None:
     shot.remove_feature = shot.after_route.clear
 
 
-@choice(Slot.WHAT, has="settled")
+@choice(Slot.WHAT, has="settled", avoids="other_exposure")
 def exposure_of_camera(shot: Shot) -> None:
-    """A driver of the scene reads the active camera."""
+    """A driver of the scene reads the active camera. `--exposure` would replace that driver."""
     add()
 
     def drive() -> None:
