@@ -106,9 +106,8 @@ def every_layer(shot: Shot) -> None:
     def keep(name: str) -> None:
         for layer in shot.scene.view_layers:
             layer.use = layer.name == name
-        if shot.scene.render.image_settings.file_format != "OPEN_EXR_MULTILAYER":
-            tree = getattr(shot.scene, "compositing_node_group", None) or shot.scene.node_tree
-            tree.nodes["Render Layers"].layer = name
+        tree = getattr(shot.scene, "compositing_node_group", None) or shot.scene.node_tree
+        tree.nodes["Render Layers"].layer = name
 
     shot.scene.view_layers.new("Dark").use_sky = False
     compositor(shot.scene)
