@@ -122,7 +122,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         options = replace(options, keeps_unkeyed=facts["has_unkeyed"])
     name = default_job_name(scene.stem, options.scene, facts["scenes"]) if wish.name_after_scene else ""
     carried_notes: list[str] = []
-    if "carried" in facts:  # a live view has no previous frame
+    if "carried" in facts:  # a live view and a bake render no animation
         options, carried_notes = plan_carried_state(
             facts["carried"], inspection.printed, options, frames, step
         )

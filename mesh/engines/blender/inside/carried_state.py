@@ -53,34 +53,39 @@ def carried_state(scene: Any, usage: RenderUsage, written: set[str]) -> dict[str
     """Return the `CarriedState` of `../carried_state.py`."""
     shown = scenes_of(scene)
     _build_missing_graphs(shown)
-    with_cuts = [
-        one for one in shown_in(scene) if any(map(_has_cuts, switched_late(one, in_strip=one != scene)))
-    ]
-    readers = dict(reader for one in with_cuts for reader in _camera_readers(one))
+    with_cuts = [shot for shot in shown_in(scene) if _has_cuts(shot, in_strip=shot != scene)]
+    readers = dict(reader for shot in with_cuts for reader in _camera_readers(shot))
+    switched = switched_late(scene, in_strip=False)
     poses = usage.rendered(_poses_with_memory)
-    unrepeatable = [
-        *(what for one in shown for what in (*_scene_drivers_with_memory(one), *_random_strokes(one))),
-        *(pose.name for pose in poses if pose.accumulates),
-        *usage.rendered(lambda: _sequences_among(written)),
-    ]
+    unrepeatable = {pose.name for pose in poses if pose.accumulates}
+    unrepeatable.update(usage.rendered(lambda: _sequences_among(written)))
+    for shot in shown:
+        unrepeatable.update(_scene_drivers_with_memory(shot), _random_strokes(shot))
     return {
         "has_cuts": bool(with_cuts),
         "reads_camera": bool(readers),
         "late_readers": sorted(reader for reader, is_late in readers.items() if is_late),
         "starts_with_other_camera": any(
-            one.camera != camera_at(one, scene.frame_start) for one in switched_late(scene, in_strip=False)
+            shot.camera != camera_at(shot, scene.frame_start) for shot in switched
         ),
         "has_fallible_drivers": any(_may_fail(curve) for _, curve in _drivers()),
         "in_kept_data": sorted({pose.name for pose in poses}),
-        "keeps_data": any(one.render.use_persistent_data for one in shown),
-        "unrepeatable": sorted(set(unrepeatable)),
-        "has_frame_handlers": any(text.use_module for text in bpy.data.texts)
-        and any(_FRAME_HANDLER.search(text.as_string()) for text in bpy.data.texts),
+        "keeps_data": any(shot.render.use_persistent_data for shot in shown),
+        "unrepeatable": sorted(unrepeatable),
+        "has_frame_handlers": _has_frame_handlers(),
     }
 
 
-def _has_cuts(scene: Any) -> bool:
-    return len(active_cameras(scene)) > 1
+def _has_cuts(scene: Any, *, in_strip: bool) -> bool:
+    return any(len(active_cameras(switched)) > 1 for switched in switched_late(scene, in_strip=in_strip))
+
+
+def _has_frame_handlers() -> bool:
+    """The scan runs no scripts. A registered text may import its handler from another text."""
+    texts = bpy.data.texts
+    return any(text.use_module for text in texts) and any(
+        _FRAME_HANDLER.search(text.as_string()) for text in texts
+    )
 
 
 def _build_missing_graphs(shown: list[Any]) -> None:
@@ -161,7 +166,7 @@ def _has_partial_operation(driver: Any) -> bool:
 def _poses_with_memory() -> Iterator[tuple[Any, _PoseMemory]]:
     """Yield the rigs that start from their last pose, although Blender reports no dependency cycle."""
     for rig in (thing for thing in bpy.data.objects if thing.pose):
-        has_ik = any(one.type == "IK" for bone in rig.pose.bones for one in bone.constraints)
+        has_ik = any(constraint.type == "IK" for bone in rig.pose.bones for constraint in bone.constraints)
         if has_ik and rig.pose.ik_solver == "ITASC" and rig.pose.ik_param.mode == "SIMULATION":
             yield rig, _PoseMemory(f"the iTaSC simulation of {rig.name!r}")
         curves = [curve for curve in getattr(rig.animation_data, "drivers", ()) if not curve.mute]
@@ -198,7 +203,11 @@ def _scene_drivers_with_memory(scene: Any) -> Iterator[str]:
     """A render runs a scene's own drivers in the order of their list, and never runs one again that has failed."""
     curves = [curve for _, curve in _drivers() if curve.id_data == scene]
     for index, curve in enumerate(curves):
-        own = (one for variable, one in _targets(curve) if one.id == scene or variable.type == "CONTEXT_PROP")
+        own = (
+            target
+            for variable, target in _targets(curve)
+            if target.id == scene or variable.type == "CONTEXT_PROP"
+        )
         read = {re.sub(r"\[\d+\]$", "", target.data_path) for target in own}
         if any(later.data_path in read for later in curves[index:]):
             yield f"{_driver_label(curve)}, which reads a value of the previous frame"
@@ -209,7 +218,7 @@ def _scene_drivers_with_memory(scene: Any) -> Iterator[str]:
 def _random_strokes(scene: Any) -> Iterator[str]:
     """These Freestyle modifiers continue one sequence of random numbers through all frames."""
     layers = [layer for layer in rendered_layers(scene) if scene.render.use_freestyle and layer.use_freestyle]
-    linesets = (one for layer in layers for one in layer.freestyle_settings.linesets if one.show_render)
+    linesets = (lines for layer in layers for lines in layer.freestyle_settings.linesets if lines.show_render)
     for style in filter(None, (lineset.linestyle for lineset in linesets)):
         for modifier in style.geometry_modifiers:
             is_random = getattr(modifier, "use_pure_random", False) or getattr(modifier, "seed", 0) < 0

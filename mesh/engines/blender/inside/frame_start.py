@@ -33,7 +33,7 @@ class FrameStart:
         handlers, self.has_failed_driver = bpy.app.handlers, False
         # Blender leaves the compositor's other scenes at the rendered frame.
         moved = switched_late(self._scene, in_strip=False)
-        playheads = [(one, {"frame_current": one.frame_current}) for one in moved]
+        playheads = [(shot, {"frame_current": shot.frame_current}) for shot in moved]
         for curve in _drivers_of(self._scene):
             if curve.data_path in self._valid_drivers and not curve.driver.is_valid:
                 curve.driver.is_valid = True
@@ -56,7 +56,7 @@ class FrameStart:
     def sees_other_camera(self, frame: int) -> bool:
         """Whether the compositor gets another camera than the one that the frame is rendered from."""
         earlier, switched = frame - self._lag_at(frame), switched_late(self._scene, in_strip=False)
-        return any(camera_at(one, earlier) != camera_at(one, frame) for one in switched)
+        return any(camera_at(shot, earlier) != camera_at(shot, frame) for shot in switched)
 
     def _lag_at(self, frame: int) -> int:
         """Blender gives its first frame the camera at the playhead. We do not, so that the playhead stays without effect."""
@@ -67,7 +67,7 @@ class FrameStart:
         in_strip = scene != self._scene
         earlier = (scene.frame_current if in_strip else frame) - self._lag_at(frame)
         assign(
-            [(one, {"camera": camera_at(one, earlier)}) for one in switched_late(scene, in_strip=in_strip)]
+            [(shot, {"camera": camera_at(shot, earlier)}) for shot in switched_late(scene, in_strip=in_strip)]
         )
         # Newer versions start by switching to the camera at the playhead.
         if (

@@ -104,7 +104,8 @@ def look(
     renderers = {scene_name(shown): shown.render.engine for shown in scenes_of(scene)}
     of_addons = addons.renderers()
     moved, beside, output = {}, [], output_path(scene)
-    name_notes, written = list(output_notes(scene)), written_sequences(scene)
+    name_notes = list(output_notes(scene))
+    written = written_sequences(scene)
     try:
         check_camera(scene)
     except RuntimeError as error:
@@ -185,7 +186,7 @@ def look(
         facts["can_sum"] = not inspect_sums(scene)["obstacles"]
     usage = RenderUsage(scene, is_live=mode == "live", bakes=bool(unbaked) or to_bake, with_sound=bool(movie))
     _inspected = usage, scan, second_scan
-    if mode != "live":
+    if mode != "live" and not to_bake:
         facts["carried"] = carried_state(scene, usage, written)
     return facts | _about_rendered_data(scene, usage)
 
