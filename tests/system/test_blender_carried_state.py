@@ -102,4 +102,4 @@ def test_what_cannot_be_repeated_is_named_before_rendering(blender, folder, name
 def test_older_nodes_take_part_if_nothing_reads_a_switched_camera(blender, folder, name, options):
     plan = planned(blender, folder / f"{name}.blend", options)
 
-    assert (plan.options.corrected_scene, plan.options.camera_lag, plan.notes) == (False, 0, ())
+    assert (plan.options.corrected_scene, plan.options.camera_lag, plan.notes) == (False, None, ())

@@ -42,7 +42,8 @@ def plan_carried_state(
     is_animation = len(frames) > 1 and not options.sampling
     if (has_cycle or state["in_kept_data"]) and not options.sampling:
         options = replace(options, no_persistent_data=True)
-    if state["reads_camera"] or (state["has_cuts"] and options.allow_scripts):
+    runs_handlers = bool(options.addons) or (options.allow_scripts and state["has_frame_handlers"])
+    if state["reads_camera"] or (state["has_cuts"] and runs_handlers):  # `render_pre` comes before the switch
         # An update renders only some frames of a shot, so wider gaps between them are not the animation's step.
         gaps = (later - earlier for earlier, later in pairwise(sorted(frames)))
         options = replace(options, corrected_scene=True, camera_lag=min(step, *gaps) if is_animation else 0)

@@ -252,8 +252,9 @@ class Options:
     """Nodes up to release 0.4.0 would take a namesake of the scene or camera, or composite wrongly, so they must not take part."""
     corrected_scene: bool = added(False, Feature.SCENE_CORRECTIONS)
     """Nodes up to release 0.5.0 would render the scene wrongly, so they must not take part."""
-    camera_lag: Annotated[int, Range(0, 1 << 21)] = added(0, Feature.SCENE_CORRECTIONS)
-    """The compositor sees the camera of the frame that is so many frames earlier. See `inside/frame_start.py`."""
+    camera_lag: Annotated[int, Range(0, 1 << 21)] | None = added(None, Feature.SCENE_CORRECTIONS)
+    """A frame starts with the camera of the frame that is so many frames earlier (`inside/frame_start.py`). None if nothing reads
+    that camera, because setting it has Blender evaluate the scene again in spite of Persistent Data."""
 
     def in_folder(self, name: str) -> str:
         """Return the name that a file of a frame gets, as in `File.name`."""

@@ -137,6 +137,9 @@ def _camera_readers(scene: Any) -> Iterator[tuple[str, bool]]:
 
 
 def _reads_camera(curve: Any) -> bool:
+    driver = curve.driver
+    if driver.type == "SCRIPTED" and not driver.is_simple_expression and "camera" in driver.expression:
+        return True
     return any(_CAMERA_PATH.match(target.data_path) for _, target in _targets(curve))
 
 

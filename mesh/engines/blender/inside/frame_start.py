@@ -20,7 +20,7 @@ from .outputs import compositing_nodes
 
 
 class FrameStart:
-    def __init__(self, scene: Any, camera_lag: int) -> None:
+    def __init__(self, scene: Any, camera_lag: int | None) -> None:
         """Create it while the scene is as it was opened. `camera_lag` is as in the job's options."""
         self._scene, self._camera_lag, self._first_frame = scene, camera_lag, scene.frame_start
         self._valid_drivers = {curve.data_path for curve in _drivers_of(scene) if curve.driver.is_valid}
@@ -46,7 +46,8 @@ class FrameStart:
                 assign(playheads)
 
         with ExitStack() as stack:
-            stack.enter_context(handling(handlers.render_init, switch_cameras, first=True))
+            if self._camera_lag is not None:
+                stack.enter_context(handling(handlers.render_init, switch_cameras, first=True))
             stack.enter_context(handling(handlers.render_complete, restore_playheads))
             stack.enter_context(handling(handlers.render_cancel, restore_playheads))
             if self._scene.render.use_persistent_data:
@@ -60,21 +61,17 @@ class FrameStart:
 
     def _lag_at(self, frame: int) -> int:
         """Blender gives its first frame the camera at the playhead. We do not, so that the playhead stays without effect."""
-        return self._camera_lag if frame - self._camera_lag >= self._first_frame else 0
+        lag = self._camera_lag or 0
+        return lag if frame - lag >= self._first_frame else 0
 
     def _switch_cameras(self, frame: int, scene: Any) -> None:
         """`scene` is about to be rendered. If it is that of a strip, the sequencer has set its frame."""
         in_strip = scene != self._scene
         earlier = (scene.frame_current if in_strip else frame) - self._lag_at(frame)
-        assign(
-            [(shot, {"camera": camera_at(shot, earlier)}) for shot in switched_late(scene, in_strip=in_strip)]
-        )
-        # Newer versions start by switching to the camera at the playhead.
-        if (
-            bpy.app.version >= (5, 2)
-            and not in_strip
-            and scene.camera != camera_at(scene, scene.frame_current)
-        ):
+        switched = switched_late(scene, in_strip=in_strip)
+        assign([(shot, {"camera": camera_at(shot, earlier)}) for shot in switched])
+        starts_at_playhead = bpy.app.version >= (5, 2) and not in_strip  # it switches to that camera again
+        if starts_at_playhead and scene.camera != camera_at(scene, scene.frame_current):
             scene.frame_current = earlier
 
     def _check_drivers(self, _scene: Any, graph: Any) -> None:
