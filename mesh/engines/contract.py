@@ -216,6 +216,11 @@ class Scene(Generic[Options]):
     """Call this when a unit begins to wait for a graphics card's kernels, and when it continues."""
     needs: tuple[str, ...] = ()
     """Those of `Plan.needs`, and the kind of graphics card that the mesh has chosen, if any."""
+    report_activity: Callable[[bool], None] = lambda _is_progress: None
+    """Call this with True after a step of the work that `Control.progress` cannot show. Call it with False every few seconds
+    while a device works and the processor does not."""
+    is_computing: Callable[[], bool] = lambda: False
+    """Returns whether this process, or one that it has started, computed during the node's latest measurement."""
 
 
 @dataclass(frozen=True, slots=True)

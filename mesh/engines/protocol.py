@@ -116,6 +116,21 @@ class CompilingKernels(Message):
 
 
 @dataclass(frozen=True, slots=True)
+class Active(Message):
+    """The renderer is not asleep, even if it uses no processor time."""
+
+    is_progress: bool
+    """It has finished a step of its work that no `Progress` shows."""
+
+
+@dataclass(frozen=True, slots=True)
+class Computing(Message):
+    """From the node, after each measurement of the renderer and of the programs that it has started."""
+
+    is_computing: bool
+
+
+@dataclass(frozen=True, slots=True)
 class Opened(Message):
     warnings: Annotated[tuple[Text, ...], AtMost(256)] = ()
 
@@ -370,6 +385,8 @@ _TYPES: tuple[type[Message], ...] = (
     FindEarlier,
     Earlier,
     CompilingKernels,
+    Active,
+    Computing,
 )
 _NUMBERS = {cls: number for number, cls in enumerate(_TYPES)}
 

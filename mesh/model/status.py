@@ -322,7 +322,8 @@ class JobStatus:
     has_added_files: bool = False
     """Files were uploaded after the job had started."""
     warnings: tuple[str, ...] = ()
-    """What renderers reported about frames that they rendered all the same, such as a script that failed."""
+    """What renderers reported about frames that they rendered all the same, such as a script that failed. Frames
+    that have shown no progress for 30 minutes are listed too, for as long as that is true."""
     submitter_node: str = ""
     """The ID of the node that submitted it. It is empty while the job waits for its files on this node."""
     latest: LatestFrame | None = None

@@ -11,8 +11,8 @@ from mesh.wire.effects import (
     RenderEnded,
     RenderEvent,
     RenderFailed,
-    RenderPreparing,
     RenderProgress,
+    RenderWorking,
 )
 
 
@@ -37,8 +37,8 @@ class Answers:
             return
         if isinstance(event, RenderProgress):
             self._components.runner.on_progress(job, event)
-        elif isinstance(event, RenderPreparing):
-            self._components.runner.on_preparing(job, event)
+        elif isinstance(event, RenderWorking):
+            self._components.runner.on_working(job, event)
         elif isinstance(event, RenderEnded):
             self._components.room.expect(job, event.size)
             self._components.runner.on_ended(job, event)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import NodeId
+from mesh.model.stalls import COMPUTING_SECONDS, NOTICE_SECONDS
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,8 +36,10 @@ class SchedConfig:
     lease_seconds: float = 12.0
     """A claim that is not renewed for so long is nobody's."""
     progress_seconds: float = 600.0
-    """A unit that shows no progress for so long has failed. That its scene is being opened is progress, while the engine
-    is seen to work."""
+    """A unit whose renderer neither progresses nor computes for so long has failed."""
+    notice_seconds: float = NOTICE_SECONDS
+    computing_seconds: float = COMPUTING_SECONDS
+    """These two are the fixed times of `mesh/model/stalls.py`. Only the simulator shortens them."""
     late_seconds: float = 5.0
     """A timer so late tells that this process stood still, and others may have taken over what it claimed."""
     rescue_seconds: float = 0.25

@@ -13,6 +13,7 @@ from mesh.sched.state.core import Core
 from mesh.sched.state.dependencies import dependencies
 from mesh.sched.state.estimates import seconds_to_end
 from mesh.sched.state.job import Job
+from mesh.sched.state.stalls import stalled_for
 from mesh.sched.state.stored import SceneState
 from mesh.sched.storage.copy_views import is_restoring
 from mesh.sched.storage.part_copies import lost_parts, uncopied_parts
@@ -185,12 +186,19 @@ def _too_far(core: Core, job: Job) -> tuple[tuple[str, float], ...]:
 def activities_in(core: Core, job: Job) -> list[ActivityView]:
     size = job.manifest.divisions
     here = [
-        ActivityView(job.id, core.me, job.layout.unit(run.start, run.stop), size, run.fraction)
+        ActivityView(
+            job.id,
+            core.me,
+            job.layout.unit(run.start, run.stop),
+            size,
+            run.fraction,
+            stalled_for(core, job, run),
+        )
         for run in job.work.runs.values()
         if run.start < run.stop
     ]
     there = [
-        ActivityView(job.id, node, activity.unit, size, activity.fraction)
+        ActivityView(job.id, node, activity.unit, size, activity.fraction, activity.stalled_for)
         for node, claim in job.replica.claims.items()
         for activity in claim.activities
     ]

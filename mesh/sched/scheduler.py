@@ -43,8 +43,8 @@ from mesh.wire.effects import (
     RenderEnded,
     RenderEvent,
     RenderFailed,
-    RenderPreparing,
     RenderProgress,
+    RenderWorking,
     SendFailed,
     SetTimer,
     SumsMerged,
@@ -275,7 +275,7 @@ class Scheduler:
                 self._inbox.receive(sender, message)
             case SendFailed(to, message):
                 self._inbox.send_failed(to, message)
-            case RenderProgress() | RenderPreparing() | RenderEnded() | RenderDone() | RenderFailed():
+            case RenderProgress() | RenderWorking() | RenderEnded() | RenderDone() | RenderFailed():
                 self._answers.on_render(event)
             case BlobReady() | BlobFailed():
                 self._answers.on_blob(event)

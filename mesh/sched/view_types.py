@@ -42,6 +42,8 @@ class ActivityView:
     buckets: int
     """Of the whole frame."""
     fraction: float
+    stalled_for: float = 0.0
+    """As in `Activity`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -74,15 +74,16 @@ class RenderProgress:
 
 
 @dataclass(frozen=True, slots=True)
-class RenderPreparing:
-    """The engine has no pixels of the unit yet, and was seen to work toward them a moment ago: it opens the scene, or is
-    being compiled. Comes every few seconds, unless the engine hangs."""
+class RenderWorking:
+    """The unit's renderer is not asleep. This comes every few seconds while it computes (`mesh/model/stalls.py`)."""
 
     job: JobId
     unit: Unit
     attempt: Attempt
     kernel_seconds: float = 0.0
     """It has just spent so long compiling kernels, which says nothing about its speed."""
+    is_progress: bool = False
+    """It has finished a step that no fraction shows, or the unit waits for a device."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -228,7 +229,7 @@ Event = (
     | MessageReceived
     | SendFailed
     | RenderProgress
-    | RenderPreparing
+    | RenderWorking
     | RenderEnded
     | RenderDone
     | RenderFailed
@@ -241,7 +242,7 @@ Event = (
     | Together
 )
 
-RenderEvent = RenderProgress | RenderPreparing | RenderEnded | RenderDone | RenderFailed
+RenderEvent = RenderProgress | RenderWorking | RenderEnded | RenderDone | RenderFailed
 """What an engine says of a unit."""
 
 
@@ -314,7 +315,7 @@ class StoreBlob:
 @dataclass(frozen=True, slots=True)
 class Render:
     """Render on this node's engine, after what it was given before; the scene is here. Answered by
-    RenderPreparing and RenderProgress (several) and RenderDone or RenderFailed, unless StopRender comes first."""
+    RenderWorking and RenderProgress (several) and RenderDone or RenderFailed, unless StopRender comes first."""
 
     job: JobId
     manifest: Manifest

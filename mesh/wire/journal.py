@@ -10,6 +10,7 @@ from typing import Annotated
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.bounds import SITE_FORM, AtMost, Range, Time
+from mesh.model.extensible import added
 from mesh.model.features import Features
 from mesh.model.ids import JobId, NodeId
 from mesh.wire.base import Message
@@ -75,6 +76,8 @@ class Alert:
     node_name: Label = ""
     last_seen: tuple[Counter, Counter] = (0, 0)
     """The boot and incarnation of a lost node. A later pair shows that it has returned."""
+    frame_of: JobId | None = added(None)
+    """The job, if the alert is about a frame on `node`. `job` is then empty, because a keeper of 0.5.0 would clear the alert."""
 
 
 @dataclass(frozen=True, slots=True)

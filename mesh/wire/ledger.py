@@ -272,6 +272,10 @@ class Activity:
     fraction: Annotated[float, Range(0, 1)]
     age: Seconds
     """Since it was started."""
+    is_overdue: bool = added(False)
+    """It has shown no progress for so long that an idle node should try it too."""
+    stalled_for: Seconds = added(0.0)
+    """The time without progress, if the user should be notified of it. Otherwise 0."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -374,3 +378,5 @@ class JobSummary(Message):
     """Until the job is done, for a receiver that lacks its scene; None where nobody can tell."""
     rerenders: Counter = added(0, Feature.RERENDER)
     """The `Rerenders.stamp` of the sender. A receiver with another stamp ignores the summary."""
+    longest_frame: Seconds = added(0.0)
+    """The render time of the job's longest frame so far."""

@@ -55,6 +55,8 @@ class StealGrant(Message):
     """The victim's seconds a bucket; 0 while unknown."""
     speculative: bool = False
     """The victim goes on rendering them: whoever is done first publishes (`mesh/sched/stealing/speculation.py`)."""
+    is_overdue: bool = added(False)
+    """The victim shows no progress on them. They may never finish, so the thief returns them as soon as it has other work."""
 
 
 @dataclass(frozen=True, slots=True)

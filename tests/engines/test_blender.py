@@ -6,14 +6,15 @@ import gzip
 import json
 import re
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 import zstandard
 
-from mesh.engines.blender import Blender, builds, discovery, install
+from mesh.engines.blender import Blender, builds, discovery, install, sleep_watch
 from mesh.engines.blender import plan as plans
-from mesh.engines.blender import session as sessions
 from mesh.engines.blender.builds import BuildLocation, version_name
 from mesh.engines.blender.inspection import inspecting
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
@@ -21,12 +22,12 @@ from mesh.engines.blender.progress import ProgressEstimator
 from mesh.engines.blender.session import (
     BlenderSession,
     FrameFailed,
-    Hanging,
     NoDevice,
     NotAllWritten,
     outgrown,
 )
 from mesh.engines.blender.settings import Device, Options
+from mesh.engines.blender.sleep_watch import Hanging
 from mesh.engines.contract import Build, Files, GivenUp, Plan, Scene, Wish
 from mesh.engines.playback_files import PLAYBACK_FILE
 from mesh.jobs.submission import Prepared, names_of
@@ -137,28 +138,62 @@ def test_frames_from_a_second_private_bake_come_with_a_warning(opened: Opens) ->
     assert "baked again for frame 3" in warning
 
 
-def test_a_blender_that_neither_speaks_nor_computes_is_found_out(
-    opened: Opens, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    session = opened(_1="hang")
-    monkeypatch.setattr(sessions, "IDLE_SECONDS", 0.2)
-    monkeypatch.setattr(sessions, "LOOK_SECONDS", 0.1)
+class QuietFrame:
+    """Renders a frame in which Blender is silent, while each poll takes a minute on the watch's clock."""
 
-    with pytest.raises(Hanging, match="End of its log: stand-in"):
-        render(session, 1)
+    def __init__(self, monkeypatch):
+        self.minutes, self.computes, self.activity = 0, False, []
+        monkeypatch.setattr(sleep_watch, "time", SimpleNamespace(monotonic=self.now))
+        monkeypatch.setattr(Program, "worked", lambda _: self.now() * self.computes)
+
+    def now(self):
+        return self.minutes * 60.0
+
+    def render(self, session, **of_scene):
+        """Raises GivenUp after ten hours."""
+
+        def limit():
+            self.minutes += 1
+            return int(self.minutes < 600)
+
+        session._scene = replace(session._scene, report_activity=self.activity.append, **of_scene)
+        session._blender.poll_seconds = 0.0
+        render(session, 1, Control(limit))
 
 
-def test_a_blender_may_be_idle_while_metal_compiles_for_it(opened, monkeypatch):
-    monkeypatch.setattr(sessions.HangDetector, "look", lambda *_: False)
-    loaded = {"done": {"devices": ["metal"], "files": ["*.png"], "layers": 1}}
-    on_metal = opened(offers=("metal",), load=loaded, _1="compile")
-    on_cpu = opened(offers=("metal",), _1="hang")
-    monkeypatch.setattr(sessions, "IDLE_SECONDS", 0.0)
-    monkeypatch.setattr(sessions, "LOOK_SECONDS", 0.1)
+def test_a_blender_that_sleeps_is_ended_after_two_minutes(opened, monkeypatch):
+    with pytest.raises(Hanging, match="no progress for 2 minutes"):
+        QuietFrame(monkeypatch).render(opened(offers=("metal",), _1="hang"))
 
-    assert render(on_metal, 1)[1] == "1"
-    with pytest.raises(Hanging):
-        render(on_cpu, 1)
+
+@pytest.mark.parametrize("has_estimate", [False, True])
+def test_a_blender_may_sleep_for_half_an_hour_on_metal(opened, monkeypatch, has_estimate):
+    frame, loaded = QuietFrame(monkeypatch), {"done": {"devices": ["metal"], "files": ["*.png"], "layers": 1}}
+    session = opened(offers=("metal",), load=loaded, _1="hang")
+    if has_estimate:
+        render(session, 2)
+
+    with pytest.raises(Hanging, match="no progress for 30 minutes"):
+        frame.render(session)
+    assert set(frame.activity) == ({False} if has_estimate else set()), "otherwise stall_minutes applies too"
+
+
+@pytest.mark.parametrize("computer", ["blender", "its child"])
+def test_the_session_never_ends_a_blender_that_computes(opened, monkeypatch, computer):
+    frame = QuietFrame(monkeypatch)
+    frame.computes = computer == "blender"
+
+    with pytest.raises(GivenUp):
+        frame.render(opened(_1="hang"), is_computing=lambda: not frame.computes)
+
+
+def test_a_status_line_is_progress(opened):
+    session, activity = opened(), []
+    session._scene = replace(session._scene, report_activity=activity.append)
+
+    render(session, 1)
+
+    assert activity == [True]
 
 
 def test_a_frame_that_lacks_memory_is_rendered_again_with_the_files_persistent_data(opened):
@@ -258,7 +293,7 @@ def test_before_the_first_sample_the_frame_before_tells_how_far_it_is() -> None:
     pace.begin(10.0)
 
     assert pace.fraction(15.0) == pytest.approx(0.5)
-    assert pace.fraction(60.0) < 1
+    assert pace.fraction(60.0) == pace.fraction(600.0) < 1, "waiting is no progress"
 
 
 # --- what is told at submit ---------------------------------------------------------------------------------

@@ -14,7 +14,7 @@ from mesh.engines.blender.session import failure_of
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.contract import CardFull
 from mesh.engines.hosting import host as hosting
-from mesh.engines.hosting.events import EngineDone, EnginePreparing
+from mesh.engines.hosting.events import EngineDone, EngineWorking
 from mesh.engines.hosting.hosts import EngineHosts, Sharing
 from mesh.engines.options import pack
 from mesh.model.units import Unit
@@ -137,7 +137,7 @@ def test_a_frame_that_waits_for_the_larger_card_leaves_the_other_empty_and_does_
         assert [host.current for host in hosts.lanes] == [None, 1]
         async with trio.open_nursery() as nursery:
             nursery.start_soon(hosts._report_waiting)  # without hosts that would start processes
-            assert await receive.receive() == [EnginePreparing(2)]
+            assert await receive.receive() == [EngineWorking(2, is_progress=True)]
             nursery.cancel_scope.cancel()
 
     trio.run(main, clock=trio.testing.MockClock(autojump_threshold=0))

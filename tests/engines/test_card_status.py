@@ -15,7 +15,7 @@ from mesh.model.traits import Picture
 from mesh.model.units import Unit
 from mesh.node.rendering.installed import announced_cards
 from mesh.node.status.time_left import time_left
-from mesh.wire.effects import RenderPreparing, RenderProgress
+from mesh.wire.effects import RenderProgress, RenderWorking
 from tests.sched.test_too_large import small_node, view_of
 from tests.support.engine_lab import hears, sleeping_job
 from tools.sim.farm import manifest
@@ -76,7 +76,7 @@ def test_the_time_left_needs_evidence_and_leaves_out_the_kernels():
     job = bench.submit(replace(manifest(frames=3), picture=Picture(64, 64, files=("*.png",))))
     render = bench.render()
     bench.wait(90)
-    bench.tell(RenderPreparing(job, render.unit, render.attempt, kernel_seconds=90))
+    bench.tell(RenderWorking(job, render.unit, render.attempt, kernel_seconds=90))
     bench.wait(10)
 
     bench.tell(RenderProgress(job, render.unit, render.attempt, 1 / 400))

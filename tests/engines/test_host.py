@@ -41,7 +41,7 @@ def test_what_a_renderer_has_computed_is_counted(tmp_path: Path) -> None:
     async def body(host: EngineHost, listener: Listener) -> None:
         host.render(Attempt(1), sleeping_job(), Unit(1, 0, 8), tmp_path)
         await listener.next()
-        assert host._open.jobs[-1].renderer.worked() > 0.0, "it has at least loaded its modules"
+        assert host._open.jobs[-1].renderer.processor_use().total > 0.0, "it has at least loaded its modules"
 
     with_host(tmp_path, body)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Sequence
+from io import BytesIO
 from pathlib import Path
 
 import pytest
@@ -10,11 +11,23 @@ import trio
 from trio.testing import MockClock
 
 from mesh.engines.hosting import open_jobs
-from mesh.engines.hosting.events import EngineEvent, EngineFailed, EnginePreparing, EngineProgress
-from mesh.engines.hosting.hang_detection import LOOK_SECONDS, HangDetector
+from mesh.engines.hosting.events import EngineEvent, EngineFailed, EngineProgress, EngineWorking
 from mesh.engines.hosting.host import EngineHost
+from mesh.engines.hosting.processor_use import CHECK_SECONDS, ProcessorMeter, ProcessorUse
 from mesh.engines.hosting.starter_client import Starter
-from mesh.engines.protocol import Compiling, Done, Open, Opened, OpenRefused, Progress, RenderUnit
+from mesh.engines.protocol import (
+    Active,
+    Compiling,
+    Computing,
+    Done,
+    Open,
+    Opened,
+    OpenRefused,
+    Progress,
+    RenderUnit,
+    frame,
+)
+from mesh.engines.worker import child
 from mesh.model.units import Unit
 from mesh.system.linux.resources import machine_memory
 from mesh.wire.base import Message
@@ -26,20 +39,22 @@ HOURS = scaled(1, 3) * 3600.0
 
 
 @pytest.mark.parametrize(
-    ("worked", "logged", "at_work"),
+    ("total", "own", "runs_program", "computes"),
     [
-        pytest.param(5.0, 0, True, id="computes"),
-        pytest.param(0.2, 0, True, id="reads from a slow disk"),
-        pytest.param(0.01, 0, False, id="looks at a lock"),
-        pytest.param(0.0, 0, False, id="hangs"),
-        pytest.param(0.0, 80, True, id="writes a line"),
+        pytest.param(5.0, 5.0, False, True, id="computes"),
+        pytest.param(0.2, 0.2, False, True, id="reads from a slow disk"),
+        pytest.param(0.01, 0.01, False, False, id="polls a lock"),
+        pytest.param(0.0, 0.0, False, False, id="hangs"),
+        pytest.param(0.2, 0.1, True, True, id="its program reads from a slow disk"),
+        pytest.param(0.2, 0.2, True, False, id="watches a program that sleeps"),
+        pytest.param(5.0, 5.0, True, True, id="computes beside a program that sleeps"),
     ],
 )
-def test_who_computes_or_says_something_is_at_work(worked: float, logged: int, at_work: bool) -> None:
-    diligence = HangDetector(100.0)
-    assert diligence.look(105.0, 1.0, 40)
-    assert diligence.look(110.0, 1.0 + worked, 40 + logged) is at_work
-    assert not diligence.look(115.0, 1.0 + worked, 40 + logged), "what it did before counts once"
+def test_processor_time_shows_whether_a_renderer_computes(total, own, runs_program, computes) -> None:
+    meter, use = ProcessorMeter(100.0), ProcessorUse(1.0 + total, 1.0 + own, runs_program)
+    assert meter.has_computed(105.0, ProcessorUse(1.0, 1.0))
+    assert meter.has_computed(110.0, use) is computes
+    assert not meter.has_computed(115.0, use), "earlier work counts once"
 
 
 class FakeRenderer:
@@ -59,8 +74,8 @@ class FakeRenderer:
     def say(self, message: Message) -> None:
         self.said.append(message)
 
-    def worked(self) -> float:
-        return trio.current_time() if self.busy else 0.0
+    def processor_use(self) -> ProcessorUse:
+        return ProcessorUse(trio.current_time() if self.busy else 0.0)
 
     def held(self) -> int:
         return 1 << 20
@@ -109,28 +124,45 @@ def play(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, body: Body) -> None:
 
 def prepared(news: list[EngineEvent]) -> list[Attempt]:
     """Which units were said to be prepared since this was last asked."""
-    said = [each.attempt for each in news if isinstance(each, EnginePreparing)]
+    said = [each.attempt for each in news if isinstance(each, EngineWorking)]
     news.clear()
     return said
 
 
-def test_as_long_as_a_renderer_computes_its_unit_is_being_prepared(
+def test_as_long_as_a_renderer_computes_its_unit_is_reported_as_working(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def body(host: EngineHost, _renderer: FakeRenderer, news: list[EngineEvent]) -> None:
+    async def body(host: EngineHost, renderer: FakeRenderer, news: list[EngineEvent]) -> None:
         await trio.sleep(HOURS)
         said = prepared(news)
         assert set(said) == {1}, "of those that wait behind it nobody says so"
-        assert len(said) >= HOURS / LOOK_SECONDS - 1
+        assert len(said) >= HOURS / CHECK_SECONDS - 1
         # the scene is open, and the renderer is compiled
         hears(host, Compiling(), Opened())
         await trio.sleep(HOURS)
         assert prepared(news)
-        # there are pixels: from here on only progress counts
+        # and also once there are pixels
         hears(host, Progress(1, 0.1))
         assert news == [EngineProgress(Attempt(1), 0.1)]
         await trio.sleep(HOURS)
+        assert prepared(news)
+        assert Computing(is_computing=True) in renderer.said
+
+    play(tmp_path, monkeypatch, body)
+
+
+def test_output_counts_as_activity_only_until_progress_can_be_expected(tmp_path, monkeypatch) -> None:
+    async def body(host: EngineHost, renderer: FakeRenderer, news: list[EngineEvent]) -> None:
+        renderer.busy, renderer.logged = False, 80
+        await trio.sleep(60.0)
+        assert prepared(news) == [1]
+        hears(host, Opened(), Progress(1, 0.5))
+        renderer.logged = 160
+        await trio.sleep(60.0)
         assert not prepared(news)
+        assert Computing(is_computing=True) not in renderer.said
+        hears(host, Active(is_progress=True))
+        assert news == [EngineWorking(Attempt(1), is_progress=True)]
 
     play(tmp_path, monkeypatch, body)
 
@@ -179,3 +211,12 @@ def test_a_scene_that_fits_only_alone_is_opened_once_the_other_job_has_given_its
         assert [type(one) for one in news] == [EngineFailed]
 
     play(tmp_path, monkeypatch, body)
+
+
+def test_a_renderer_process_learns_that_the_node_saw_it_compute(monkeypatch) -> None:
+    monkeypatch.setattr(child, "end_all", lambda: None)
+    renderer = child.RendererChild(None, BytesIO(frame(Computing(is_computing=True))), None)
+
+    renderer._read()
+
+    assert renderer._is_computing

@@ -210,7 +210,7 @@ def test_a_program_that_ends_while_it_is_measured_does_not_end_the_node(
         renderer.may_have(1 << 32)
 
         assert renderer.held() > 0
-        assert renderer.worked() < 1
+        assert renderer.processor_use().total < 1
 
 
 def test_a_program_in_the_home_folder_does_not_open_that_to_scenes(

@@ -52,7 +52,9 @@ def test_a_notification_that_a_failure_interrupts_is_sent_by_the_next_run(journa
         raise KeyError
 
     monkeypatch.setattr(service, "send_to_all", send)
-    alert = Mock(event=AlertEvent.JOB_FAILED, title="shot", text="", job=None, job_name="", node_name="")
+    alert = Mock(
+        event=AlertEvent.JOB_FAILED, title="shot", text="", job=None, frame_of=None, job_name="", node_name=""
+    )
     journal._perform(events.SendAlerts((alert,), 1))
     for _ in range(2):
         with pytest.RaisesGroup(KeyError):

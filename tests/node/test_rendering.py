@@ -16,7 +16,7 @@ import trio.testing
 
 from mesh.blocks.errors import DiskFault, DiskFull, NoRoomToUnpack
 from mesh.blocks.split import FRAMES_FILE
-from mesh.engines.hosting.events import EngineDone, EngineEvent, EngineFailed, EnginePreparing
+from mesh.engines.hosting.events import EngineDone, EngineEvent, EngineFailed, EngineWorking
 from mesh.engines.protocol import Failed, OpenRefused
 from mesh.engines.work import SumSamples
 from mesh.errors import MeshError
@@ -30,7 +30,7 @@ from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.free_space import FreeSpaceMonitor
 from mesh.sched.events import SetRenderers
 from mesh.system import files
-from mesh.wire.effects import Attempt, Render, RenderFailed, RenderPreparing, Together
+from mesh.wire.effects import Attempt, Render, RenderFailed, RenderWorking, Together
 from tests.support.engine_lab import hears, sleeping_job
 
 JOB = JobId(b"j" * 32)
@@ -107,9 +107,11 @@ def heard(
 
 
 def test_that_files_are_written_and_that_a_scene_is_being_opened_are_signs_of_work(tmp_path: Path) -> None:
-    sign = RenderPreparing(JOB, UNIT, Attempt(1))
-    assert heard(tmp_path) == [sign]
-    assert heard(tmp_path, EnginePreparing(Attempt(1))) == [sign, Together((sign,))]
+    sign = RenderWorking(JOB, UNIT, Attempt(1))
+    step = replace(sign, is_progress=True)
+    assert heard(tmp_path) == [step]
+    assert heard(tmp_path, EngineWorking(Attempt(1))) == [step, Together((sign,))]
+    assert heard(tmp_path, EngineWorking(Attempt(1), is_progress=True)) == [step, Together((step,))]
 
 
 @pytest.mark.parametrize(
@@ -146,7 +148,7 @@ def test_a_scene_that_does_not_fit_onto_the_disk_is_no_fault_of_its_units(
 
 def test_of_a_unit_that_nobody_wants_any_more_nothing_is_said(tmp_path: Path) -> None:
     gone = EngineFailed(Attempt(9), "it broke", "", retryable=True)
-    assert heard(tmp_path, gone, EnginePreparing(Attempt(9))) == heard(tmp_path)
+    assert heard(tmp_path, gone, EngineWorking(Attempt(9))) == heard(tmp_path)
 
 
 def test_a_placeholder_that_was_read_is_no_failure_unless_the_unit_had_all_files(tmp_path: Path) -> None:

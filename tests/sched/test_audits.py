@@ -23,7 +23,7 @@ from mesh.wire.effects import (
     Compared,
     Fetch,
     RenderDone,
-    RenderPreparing,
+    RenderWorking,
     StopRender,
 )
 from mesh.wire.gossip import EngineBuild
@@ -84,7 +84,7 @@ def test_an_audit_that_hangs_is_given_up_and_one_whose_scene_is_being_opened_is_
     patience = SchedConfig().progress_seconds
     for _ in range(3):
         auditor.wait(0.9 * patience)
-        auditor.tell(RenderPreparing(auditor.job, render.unit, render.attempt))
+        auditor.tell(RenderWorking(auditor.job, render.unit, render.attempt))
     assert render.attempt not in stopped(auditor)
     auditor.wait(1.1 * patience)
     assert stopped(auditor).count(render.attempt) == 1

@@ -8,7 +8,7 @@ from unittest.mock import patch
 
 import trio
 
-from mesh.engines.hosting.events import EngineEvent, EnginePreparing, EngineProgress, EngineWarned
+from mesh.engines.hosting.events import EngineEvent, EngineProgress, EngineWarned, EngineWorking
 from mesh.engines.hosting.host import EngineHost
 from mesh.engines.registry import TEST_ENGINES
 from mesh.engines.sandbox.launch import CACHE
@@ -52,7 +52,7 @@ class Listener:
         for each in news:
             if isinstance(each, EngineProgress):
                 self.progress.append(each)
-            elif not isinstance(each, EnginePreparing):
+            elif not isinstance(each, EngineWorking):
                 self._answers.send_nowait(each)
 
     async def outcome(self) -> EngineEvent:

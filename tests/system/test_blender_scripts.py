@@ -12,11 +12,12 @@ import pytest
 from mesh.api.bodies.missing import FileDecision
 from mesh.config.paths import Paths
 from mesh.control.client import Client
-from mesh.engines.blender import session as sessions
+from mesh.engines.blender import sleep_watch
 from mesh.engines.blender.program import Program
 from mesh.engines.blender.progress import ProgressEstimator
-from mesh.engines.blender.session import BlenderSession, Hanging, NotAllWritten
+from mesh.engines.blender.session import BlenderSession, NotAllWritten
 from mesh.engines.blender.settings import Options
+from mesh.engines.blender.sleep_watch import Hanging
 from mesh.model.units import Unit
 from tests.engines.test_blender import Control
 from tests.integration.test_commands import mesh_command
@@ -60,8 +61,8 @@ def test_a_hidden_simulation_that_a_script_could_show_is_reported(
 
 def test_a_blender_that_hangs_is_found_out(opens: Opens, monkeypatch: pytest.MonkeyPatch) -> None:
     session = opens("troubles")
-    monkeypatch.setattr(sessions, "IDLE_SECONDS", 2.0)
-    monkeypatch.setattr(sessions, "LOOK_SECONDS", 0.5)
+    monkeypatch.setattr(sleep_watch, "BLENDER_ASLEEP_SECONDS", 2.0)
+    monkeypatch.setattr(sleep_watch, "CHECK_SECONDS", 0.5)
 
     with pytest.raises(Hanging, match="waiting for a licence"):
         render(session, 2)

@@ -19,6 +19,8 @@ _STEERING = "tests/sched/test_steering.py -k 'not second'"
 _RIGHTS = "tests/node/test_rights.py"
 _VANISHED = "tests/sched/test_vanished.py"
 _LIFE = "tests/sched/test_life.py"
+_STALLS = "tests/sched/test_stalls.py"
+_LONG_FRAMES = f"{_STALLS} -k generated"
 _FORGOTTEN = "tests/sched/test_forgotten.py"
 _AWAY = "tests/sched/test_away.py"
 
@@ -92,7 +94,7 @@ MUTANTS = (
         _AHEAD,
     ),
     Mutant(
-        "waiting-unit-is-late", "sched/running/runner", "if run.queued or core.now", "if core.now", _AHEAD
+        "waiting-unit-is-late", "sched/running/runner", "if not run.queued and (stall", "if (stall", _AHEAD
     ),
     Mutant(
         "cancel-lets-run-on",
@@ -209,7 +211,7 @@ MUTANTS = (
         "(lambda *_: None)(receivers[0], WorkReturned",
         _LIFE,
     ),
-    Mutant("stall-unnoticed", "sched/running/runner", "core.now < run.moved + limit", "True", _LIFE),
+    Mutant("stall-unnoticed", "model/stalls", "now >= self.active_at + limits.asleep", "False", _STALLS),
     Mutant(
         "too-large-tried-again",
         "sched/state/constraints",
@@ -260,14 +262,49 @@ MUTANTS = (
         "job.replica.summary_complete |= summary.complete",
         "tests/sched/test_done.py",
     ),
-    Mutant("opening-taken-for-a-stall", "sched/running/runner", "if not run.fraction or", "if", _LIFE),
     Mutant(
-        "any-work-taken-for-progress", "sched/running/runner", "if not run.fraction or", "if True or", _LIFE
+        "computing-taken-for-sleep",
+        "sched/running/runner",
+        "run.clock.note_activity(now, is_progress=event.is_progress)",
+        "pass",
+        _LONG_FRAMES,
+    ),
+    Mutant("any-work-taken-for-progress", "model/stalls", "if is_progress:", "if True:", _LONG_FRAMES),
+    Mutant(
+        "second-pass-is-no-progress",
+        "model/stalls",
+        "fraction != self._fraction",
+        "fraction > self._fraction",
+        _LONG_FRAMES,
+    ),
+    Mutant(
+        "overdue-frame-gets-no-helper",
+        "sched/stealing/speculation",
+        "return self._needs_second_try(job, unit)",
+        "return False",
+        _LONG_FRAMES,
+    ),
+    Mutant(
+        "second-try-blocks-other-jobs",
+        "sched/running/runner",
+        "if not any(map(self._has_waiting_unit, jobs)):",
+        "if True:",
+        _LONG_FRAMES,
+    ),
+    Mutant(
+        "third-try-continues", "sched/running/runner", "self._earlier_tries(job, run) > 1", "False", _STALLS
+    ),
+    Mutant(
+        "returned-try-still-counts",
+        "sched/stealing/speculation",
+        " or fact in self._returned.get(job.id, ())",
+        "",
+        _LONG_FRAMES,
     ),
     Mutant(
         "opening-stalls-an-audit",
         "sched/trust/audits",
-        "if isinstance(event, RenderPreparing):",
+        "if isinstance(event, RenderWorking):",
         "if False:",
         "tests/sched/test_audits.py -k hangs",
     ),

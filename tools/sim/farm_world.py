@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 import random
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from mesh.model.ids import Digest, JobId, NodeId
@@ -34,8 +34,8 @@ from mesh.wire.effects import (
     RenderDone,
     RenderEnded,
     RenderFailed,
-    RenderPreparing,
     RenderProgress,
+    RenderWorking,
     Shorten,
     StopRender,
     StoreBlob,
@@ -44,7 +44,7 @@ from mesh.wire.effects import (
 from tools.sim.disks import Disk
 from tools.sim.host import Host
 from tools.sim.pixels import HashedPictures, Pictures, is_small
-from tools.sim.rendering import Rendering
+from tools.sim.rendering import Rendering, Stuck
 from tools.sim.simulation import Simulation
 from tools.sim.sums import SimulatedSums
 from tools.sim.transfers import Transfers
@@ -53,8 +53,8 @@ from tools.sim.uplinks import Uplinks
 PIXEL_BYTES = 100_000
 SMALL_BYTES = 100
 """Of every other unit's pixels, which travel with the request to keep them."""
-PREPARING_SECONDS = 5.0
-"""Between two signs of an engine that opens a scene."""
+WORKING_SECONDS = 5.0
+"""Between two signs of an engine that computes."""
 _ROUNDING = 1e-6
 """Seconds; sums of less may not move the clock at all."""
 STORE_SECONDS = 0.005
@@ -77,6 +77,8 @@ class FarmWorld:
     """Bytes that a scene takes at least, where a host finds out that it has fewer; 0 where it has enough."""
     opening_seconds: Callable[[int], float] = lambda _host: 0.0
     """How long an engine is at opening a scene, unless it is still open; infinite where it hangs then."""
+    stuck: Callable[[int, Render], Stuck | None] = lambda _host, _effect: None
+    """Whether a host's renderer shows no progress for a while before it renders a unit."""
     open_scenes: int = OPEN_JOBS
     """So many stay open on a host."""
     loading: float = 0.0
@@ -317,14 +319,31 @@ class FarmWorld:
         if left == math.inf:
             return
         if left < _ROUNDING:
-            self._go_on(simulation, host, rendering)
+            self._hold(simulation, host, rendering, self.stuck(host.place.index, effect))
             return
 
         def look() -> None:
-            simulation.deliver(host, RenderPreparing(effect.job, effect.unit, effect.attempt))
+            simulation.deliver(host, RenderWorking(effect.job, effect.unit, effect.attempt))
             self._open(simulation, host, rendering)
 
-        self._after(simulation, host, rendering, min(left, PREPARING_SECONDS), look)
+        self._after(simulation, host, rendering, min(left, WORKING_SECONDS), look)
+
+    def _hold(self, simulation: Simulation, host: Host, rendering: Rendering, stuck: Stuck | None) -> None:
+        """Render once the renderer is no longer stuck. Until then, it sends the signs that a real one would."""
+        if stuck is None or stuck.seconds <= 0:
+            self._go_on(simulation, host, rendering)
+            return
+        effect, rest = rendering.effect, replace(stuck, seconds=stuck.seconds - WORKING_SECONDS)
+
+        def look() -> None:
+            if stuck.computes:
+                simulation.deliver(host, RenderWorking(effect.job, effect.unit, effect.attempt))
+            if stuck.pass_seconds:
+                fraction = (simulation.now - rendering.began) / stuck.pass_seconds % 1.0
+                simulation.deliver(host, RenderProgress(effect.job, effect.unit, effect.attempt, fraction))
+            self._hold(simulation, host, rendering, rest)
+
+        self._after(simulation, host, rendering, WORKING_SECONDS, look)
 
     def _go_on(self, simulation: Simulation, host: Host, rendering: Rendering) -> None:
         """Renders the next few buckets."""

@@ -7,6 +7,16 @@ from dataclasses import dataclass
 from mesh.wire.effects import Render
 
 
+@dataclass(frozen=True, slots=True)
+class Stuck:
+    """A time in which a renderer finishes no bucket."""
+
+    seconds: float
+    computes: bool = True
+    pass_seconds: float = 0.0
+    """If it is not 0, the renderer counts from 0 to 100 % again and again, and each pass takes this long."""
+
+
 @dataclass(slots=True)
 class Rendering:
     effect: Render

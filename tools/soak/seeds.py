@@ -39,6 +39,7 @@ STORIES = (
     "farm-storm",
     "farm-stalled",
     "farm-long-opening",
+    "farm-long-frame",
     "farm-long-buckets",
     "farm-storm",
     "farm-turned-away",

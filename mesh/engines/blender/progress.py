@@ -9,8 +9,6 @@ _SAMPLES = re.compile(r"(?:Sample|Rendering) (\d+) ?/ ?(\d+)")
 _TILES = re.compile(r"Rendered (\d+)/(\d+) Tiles")
 _NEARLY = 0.95
 """The estimate stops here, because the duration of the final compositing is unknown."""
-_CREEP = 1e-5
-"""The share of the remainder that is added on each call, so that a working renderer always shows progress."""
 COMPILING_SECONDS = 2.0
 """Blender also reports kernels that it only loads from its cache, which is quicker than this."""
 
@@ -83,6 +81,5 @@ class ProgressEstimator:
         said = (self._layer + self._part) / self._layers
         by_time = (now - self._began) / (self._before or float("inf"))
         known = min(_NEARLY, said if self._has_batch else max(said, by_time))
-        if known or self._fraction:
-            self._fraction = max(known, self._fraction + (1 - self._fraction) * _CREEP)
+        self._fraction = max(known, self._fraction)
         return self._fraction

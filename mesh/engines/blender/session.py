@@ -26,10 +26,10 @@ from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.progress import KernelWait, ProgressEstimator
 from mesh.engines.blender.reuse.backoff import ProbeBackoff
 from mesh.engines.blender.settings import Device, Options, SamplingMode, cache_folder
+from mesh.engines.blender.sleep_watch import Hanging, SleepWatch
 from mesh.engines.blender.versions import numbers
 from mesh.engines.comparing import CannotCompare
 from mesh.engines.contract import CardFull, Control, FailedHere, File, Files, GivenUp, Scene, Session
-from mesh.engines.hosting.hang_detection import LOOK_SECONDS, HangDetector
 from mesh.engines.payloads.complete import is_broken_image
 from mesh.engines.reuse import FindsEarlier
 from mesh.engines.sandbox.gpu_cache import JOB_CACHE
@@ -46,11 +46,6 @@ if TYPE_CHECKING:  # bring numpy, which whole frames do without
     from mesh.engines.blender.reuse.frames import SavedFrame
     from mesh.engines.blender.reuse.saved_keys import SavedScene
     from mesh.render.pixels import Payload
-
-IDLE_SECONDS = 120.0
-"""For so long a Blender may neither say anything new nor compute."""
-SILENT_SECONDS = 1800.0
-"""And for so long it may compute without a new word, as it does in a heavy simulation."""
 
 _FRAME = "frame"
 """The folder in which Blender writes all files of one."""
@@ -80,10 +75,6 @@ _NO_CARD_MEMORY = re.compile(
 
 class NoDevice(FailedHere):
     """This job needs the device {device}, but {version} finds none on this machine. Run `mesh engines` to list the available devices."""
-
-
-class Hanging(FailedHere):
-    """Blender is not responding: it has made no progress for {minutes:.0f} minutes{words}"""
 
 
 class NotAllWritten(FailedHere):
@@ -197,7 +188,9 @@ class BlenderSession(Session):
             raise MoreHasChanged("the files of its frames arrive in another folder")
         changed = changes(self._loaded, scene.folder, scene.entry)
         wishes = options.wishes((scene.picture.width, scene.picture.height))
-        self._note(blender.ask("adjust", look=HangWatch(blender).look, changes=changed, wishes=wishes))
+        self._note(
+            blender.ask("adjust", look=SleepWatch(blender, self._scene).look, changes=changed, wishes=wishes)
+        )
 
     def _start(self) -> Program:
         self._first = self._probed = 0
@@ -236,7 +229,7 @@ class BlenderSession(Session):
             opened = blender.ask(
                 "load",
                 hear=self._monitor.hear,
-                look=HangWatch(blender).look,
+                look=SleepWatch(blender, self._scene).look,
                 file=self._opened_path,
                 root=view.root,
                 absolute=bool(options.home),
@@ -347,7 +340,7 @@ class BlenderSession(Session):
 
         self._blender = blender = self._blender or self._start()
         try:
-            self._saved = read_saved_scene(blender, self._scene, view, HangWatch(blender).look)
+            self._saved = read_saved_scene(blender, self._scene, view, SleepWatch(blender, self._scene).look)
         except CannotCompare as error:
             self._saved = error
         except (BlenderDied, Hanging):
@@ -441,9 +434,8 @@ class BlenderSession(Session):
         """What a function in Blender returns, which is ended where that is not `wanted` any more. Raises GivenUp, Hanging and
         FrameFailed."""
         blender = self._blender or self._open()
-        # Metal compiles kernels and shaders in a system service, while Blender is silent and idle.
         uses_metal = Device.METAL.value in self._scene.build.offers and self._devices != [Device.CPU.value]
-        watch = HangWatch(blender, may_idle=uses_metal)
+        watch = SleepWatch(blender, self._scene, uses_metal=uses_metal)
         # The time of a check says nothing about a frame's.
         headway = ProgressEstimator(1) if function in ("probe", "describe_frame") else self._headway
         headway.begin(time.monotonic())
@@ -461,9 +453,13 @@ class BlenderSession(Session):
             kernels.check(time.monotonic())
             if fraction := headway.fraction(time.monotonic()):
                 progress(fraction)
+                if (
+                    uses_metal
+                ):  # the card may be silent for most of the frame, so `watch` alone sets the limit
+                    self._scene.report_activity(False)
 
         def hear(about: str, status: Any) -> None:
-            watch.heard()
+            watch.heard(about)
             if about == "begun":  # whatever it said before was of something else
                 headway.begin(time.monotonic())
             elif about == "kernels":
@@ -524,7 +520,7 @@ def start_blender(scene: Scene[Options], module: str, log: LogSplitter, monitor:
     )
     if scene.options.addons:
         try:
-            enable_for_job(blender, scene, place.addons, HangWatch(blender).look)
+            enable_for_job(blender, scene, place.addons, SleepWatch(blender, scene).look)
         except BaseException:
             blender.close()
             raise
@@ -547,27 +543,3 @@ def outgrown(first: int, held: int, total: int) -> bool:
     spread over several frames, and the machine is not filled up meanwhile."""
     grown = held - first
     return grown > max(first / 2, 1e9) or (grown > total / 20 and held > total * 0.7)
-
-
-class HangWatch:
-    """Detects that a Blender hangs."""
-
-    def __init__(self, blender: Program, *, may_idle: bool = False) -> None:
-        self._blender, self._may_idle = blender, may_idle
-        self._looked = self._heard = self._worked = time.monotonic()
-        self._diligence = HangDetector(self._looked)
-
-    def heard(self) -> None:
-        self._heard = time.monotonic()
-
-    def look(self) -> None:
-        """Raises Hanging."""
-        now = time.monotonic()
-        if now - self._looked < LOOK_SECONDS:
-            return
-        self._looked = now
-        if self._diligence.look(now, self._blender.worked(), 0) or self._may_idle:
-            self._worked = now
-        silent = now - self._heard
-        if silent > SILENT_SECONDS or (silent > IDLE_SECONDS and now - self._worked > IDLE_SECONDS):
-            raise Hanging(minutes=silent / 60, words=self._blender.last_words)

@@ -137,7 +137,7 @@ class ProgramRun:
             message = self._message.strip().rstrip(".")
             self._error = ErrorPrinted(program=program_name(self._template), line=message)
         for numbers in _PERCENT.findall(line)[-1:] if is_new else ():
-            # One percent of a long movie can take longer than the scheduler waits for progress.
+            # One percent of a long movie can take hours, so a new line with the same percentage is progress too.
             fraction = float("".join(numbers)) / 100
             is_same = 0 <= self._fraction - fraction < 0.01 and fraction > 0
             self.progress(self._fraction + 1e-7 if is_same else fraction)

@@ -3,5 +3,5 @@
 hosts, host, task, events   queue units for renderers, and report their results
 open_jobs, series           which process has which scene open
 renderer, starter_client    one renderer process, and its starter
-hang_detection              whether a renderer is still working
+processor_use               whether a renderer computes
 """

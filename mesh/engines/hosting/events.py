@@ -19,12 +19,12 @@ class EngineProgress:
 
 
 @dataclass(frozen=True, slots=True)
-class EnginePreparing:
-    """The unit has no pixels yet, but its renderer is busy opening the scene or compiling."""
+class EngineWorking:
+    """The unit's renderer is not asleep. The fields are those of `RenderWorking`."""
 
     attempt: Attempt
     kernel_seconds: float = 0.0
-    """As in `RenderPreparing`."""
+    is_progress: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,4 +82,4 @@ class EngineAsked:
     question: FindEarlier
 
 
-EngineEvent = EngineAsked | EngineProgress | EnginePreparing | EngineDone | EngineFailed | EngineWarned
+EngineEvent = EngineAsked | EngineProgress | EngineWorking | EngineDone | EngineFailed | EngineWarned

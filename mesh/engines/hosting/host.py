@@ -25,18 +25,20 @@ from mesh.engines.hosting.events import (
     EngineDone,
     EngineEvent,
     EngineFailed,
-    EnginePreparing,
     EngineProgress,
     EngineWarned,
+    EngineWorking,
 )
-from mesh.engines.hosting.hang_detection import LOOK_SECONDS, HangDetector
 from mesh.engines.hosting.open_jobs import OpenJob, OpenJobs
+from mesh.engines.hosting.processor_use import CHECK_SECONDS, ProcessorMeter
 from mesh.engines.hosting.renderer import Renderer, discard
 from mesh.engines.hosting.starter_client import Starter
 from mesh.engines.hosting.task import Task
 from mesh.engines.protocol import (
+    Active,
     Compiling,
     CompilingKernels,
+    Computing,
     Done,
     Failed,
     Opened,
@@ -289,7 +291,7 @@ class EngineHost:
 
     def worked(self) -> float:
         """Processor seconds that its renderers have used."""
-        return sum(job.renderer.worked() for job in self._open.jobs)
+        return sum(job.renderer.processor_use().total for job in self._open.jobs)
 
     @property
     def is_loading(self) -> bool:
@@ -311,7 +313,7 @@ class EngineHost:
                 async with trio.open_nursery() as nursery:
                     nursery.start_soon(self._rest)
                     nursery.start_soon(self._end_deaf)
-                    nursery.start_soon(self._look_at_it)
+                    nursery.start_soon(self._report_activity)
                     async for each in self._open.new:
                         if isinstance(each, Starter):
                             starting.start_soon(each.run)
@@ -358,20 +360,24 @@ class EngineHost:
                 self._stopped = trio.Event()
                 await self._stopped.wait()
 
-    async def _look_at_it(self) -> None:
-        """Tells that there will be pixels, as long as the renderer has none and is seen to work."""
-        looked_at, diligence = None, HangDetector(trio.current_time())
+    async def _report_activity(self) -> None:
+        """Report that the renderer is working, for as long as it computes."""
+        measured, meter, logged = None, ProcessorMeter(trio.current_time()), 0
         while True:
-            await trio.sleep(LOOK_SECONDS)
-            at = self._first
-            if at is None or at.job is None or (self.stage is Stage.READY and not at.silent):
+            await trio.sleep(CHECK_SECONDS)
+            task = self._first
+            if task is None or task.job is None or task.stopping:
                 continue
-            renderer = at.job.renderer
-            if renderer is not looked_at:
-                looked_at, diligence = renderer, HangDetector(trio.current_time() - LOOK_SECONDS)
-            works = diligence.look(trio.current_time(), renderer.worked(), renderer.logged)
-            if works and not at.stopping:
-                self._tell([EnginePreparing(at.attempt)])
+            renderer = task.job.renderer
+            if renderer is not measured:
+                measured, meter, logged = renderer, ProcessorMeter(trio.current_time() - CHECK_SECONDS), 0
+            has_computed = meter.has_computed(trio.current_time(), renderer.processor_use())
+            renderer.say(Computing(has_computed))
+            # Output counts only while no progress can be expected. Otherwise "waiting for a licence" would keep a program alive.
+            has_logged = renderer.logged > logged and (self.stage is not Stage.READY or task.silent)
+            logged = renderer.logged
+            if has_computed or has_logged:
+                self._tell([EngineWorking(task.attempt)])
 
     # --- what renderers say ---------------------------------------------------------------------------
 
@@ -422,6 +428,9 @@ class EngineHost:
                         raise BadMessage("the renderer asked for too many earlier results")
                     task.question = message
                     self._news.append(EngineAsked(task.attempt, message))
+            case Active(is_progress=is_progress):
+                for task in self._given(job.renderer)[:1]:
+                    self._news.append(EngineWorking(task.attempt, is_progress=is_progress))
             case Compiling():
                 job.compiling = True
             case CompilingKernels(is_active=is_active):
@@ -446,7 +455,7 @@ class EngineHost:
         now, task = time.monotonic(), self._first
         if job.kernels_since is not None and task is not None and task.job is job and not task.stopping:
             task.kernel_seconds += now - job.kernels_since
-            self._news.append(EnginePreparing(task.attempt, now - job.kernels_since))
+            self._news.append(EngineWorking(task.attempt, now - job.kernels_since, is_progress=True))
         job.kernels_since = now if is_active else None
 
     def _done(self, task: Task, job: OpenJob, done: Done) -> None:

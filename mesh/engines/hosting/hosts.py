@@ -14,10 +14,10 @@ from types import MappingProxyType
 import trio
 
 from mesh.engines.contract import Build
-from mesh.engines.hosting.events import EngineDone, EngineEvent, EngineFailed, EnginePreparing
-from mesh.engines.hosting.hang_detection import LOOK_SECONDS
+from mesh.engines.hosting.events import EngineDone, EngineEvent, EngineFailed, EngineWorking
 from mesh.engines.hosting.host import STOP_SECONDS, EngineHost
 from mesh.engines.hosting.open_jobs import build_of
+from mesh.engines.hosting.processor_use import CHECK_SECONDS
 from mesh.engines.hosting.renderer import discard
 from mesh.engines.hosting.task import Task
 from mesh.engines.registry import engine
@@ -110,9 +110,9 @@ class EngineHosts:
     async def _report_waiting(self) -> None:
         """The scheduler expects a unit on every card. One that waits for a larger card must not count as stalled."""
         while True:
-            await trio.sleep(LOOK_SECONDS)
-            if waiting := [EnginePreparing(attempt) for attempt in self._waiting if attempt in self._tasks]:
-                self._tell(waiting)
+            await trio.sleep(CHECK_SECONDS)
+            if waiting := [attempt for attempt in self._waiting if attempt in self._tasks]:
+                self._tell([EngineWorking(attempt, is_progress=True) for attempt in waiting])
 
     def limit(self, threads: int, memory: int) -> None:
         """Set the threads and the bytes of memory (0 for all) for the renderers that start from now on."""

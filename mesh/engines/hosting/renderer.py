@@ -12,6 +12,7 @@ from typing import TypeVar
 import psutil
 import trio
 
+from mesh.engines.hosting.processor_use import ProcessorUse
 from mesh.engines.hosting.starter_client import Forked, Starter
 from mesh.engines.protocol import Unframer, frame
 from mesh.engines.support.exit_status import describe_exit
@@ -56,10 +57,12 @@ class Renderer:
         """The end of what it wrote to its standard error."""
         return self._log.decode("utf-8", "replace")
 
-    def worked(self) -> float:
-        """Seconds of processors that it has used, with the processes that it started; and before it began, its starter."""
-        # The first four: its own, and those of its children that have ended.
-        return self._starter.worked() + sum(self._of_family(lambda one: sum(one.cpu_times()[:4])))
+    def processor_use(self) -> ProcessorUse:
+        """It includes the processes that it has started, and its starter, which loads the engine for it."""
+        times = self._of_family(psutil.Process.cpu_times)
+        # The first two are a process's own, and the next two those of its children that have ended.
+        total = self._starter.worked() + sum(sum(process[:4]) for process in times)
+        return ProcessorUse(total, own=sum(times[0][:2]) if times else 0.0, runs_program=len(times) > 1)
 
     def held(self) -> int:
         """Bytes of memory that it has, with the processes that it started."""

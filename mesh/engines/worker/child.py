@@ -7,6 +7,7 @@ a unit can be stopped while it renders; the main thread renders; a third sends t
 from __future__ import annotations
 
 import errno
+import math
 import os
 import queue
 import sys
@@ -29,8 +30,10 @@ from mesh.engines.payloads.pieces import finish
 from mesh.engines.protocol import (
     MAX_FRAME_LOG,
     PAYLOAD_MAX,
+    Active,
     Compiling,
     CompilingKernels,
+    Computing,
     Done,
     Failed,
     Open,
@@ -66,6 +69,9 @@ _FULL_BYTES = 64 << 10
 
 PROGRESS_SECONDS = 0.2
 """The least time between two reports of progress."""
+
+_ACTIVITY_SECONDS = 1.0
+"""The minimum time between two reports of activity."""
 
 GATHER_SECONDS = 0.002
 """The least time between two writes of answers."""
@@ -130,10 +136,19 @@ class RendererChild:
         self._open_early: Callable[[Scene[Any]], Session] | None = None
         self._worker: SampleWorker | None = None
         self._packing: threading.Thread | None = None
+        self._is_computing = False
+        self._active_at = {False: -math.inf, True: -math.inf}
+        """When activity was last reported, by whether it was progress."""
 
     def say(self, message: Message) -> None:
         self._to_say.append(frame(message))
         self._news.set()
+
+    def _report_activity(self, is_progress: bool) -> None:
+        now = time.monotonic()
+        if now - self._active_at[is_progress] >= _ACTIVITY_SECONDS:
+            self._active_at[is_progress] = now
+            self.say(Active(is_progress))
 
     def flush(self) -> None:
         """Write what was said."""
@@ -198,6 +213,8 @@ class RendererChild:
                 self._todo.put(attempt)
             elif isinstance(message, Open):
                 self._todo.put(message)
+            elif isinstance(message, Computing):
+                self._is_computing = message.is_computing
             elif isinstance(message, Stop | Shorten | Earlier):
                 running = self._attempts.get(message.attempt)
                 if running is not None:
@@ -210,7 +227,12 @@ class RendererChild:
         try:
             work.mkdir(exist_ok=True)
             renderer, scene = scene_of(self._job, work, lambda: self.say(Compiling()))
-            scene = replace(scene, compiling_kernels=lambda is_active: self.say(CompilingKernels(is_active)))
+            scene = replace(
+                scene,
+                compiling_kernels=lambda is_active: self.say(CompilingKernels(is_active)),
+                report_activity=self._report_activity,
+                is_computing=lambda: self._is_computing,
+            )
             if session is None:
                 session = (self._open_early or renderer.open)(scene)
             else:

@@ -82,7 +82,7 @@ def notification_for(alerts: Sequence[Alert], sender: str, unix_ms: int) -> Noti
     if len(alerts) > 1:
         title = _STYLES[AlertEvent(first.event)][2].format(len(alerts))
         return Notification(first.event, title, message, sender, unix_ms)
-    job = "" if first.job is None else first.job.hex()
+    job = (first.job or first.frame_of or b"").hex()
     names = _line(first.job_name), _line(first.node_name)
     return Notification(first.event, _line(first.title), message, sender, unix_ms, job, *names)
 

@@ -21,6 +21,7 @@ from mesh.model.alerts import AlertEvent, SendResult
 from mesh.model.features import Feature
 from mesh.net.discovery.saved import saved_addresses
 from mesh.node.errors import ServiceDown
+from mesh.node.journal.frame_watch import FrameWatch
 from mesh.node.journal.job_watch import JobWatch
 from mesh.node.journal.machine_watch import MachineWatch
 from mesh.node.journal.sending import Notification, NotifyTarget, notification_for, send_to_all, targets_of
@@ -101,6 +102,7 @@ class JournalService:
                 apply_entry(node.absences, name_of(entry), entry)
         writer = JournalWriter(self.journal, self._enter)
         self._jobs, self._machines = JobWatch(node, writer), MachineWatch(node, writer)
+        self._frames = FrameWatch(node, writer)
         self.feed(events.Start(unix_ms(), self._expects_peers))
         node.listeners.append(self._listen)
         node.before_leaving.append(self.finish)
@@ -195,6 +197,7 @@ class JournalService:
         while True:
             await trio.sleep(POLL_SECONDS)
             self._jobs.poll()
+            self._frames.poll()
             await self._machines.poll()
             self._wake.set()
 

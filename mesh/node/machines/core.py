@@ -48,8 +48,8 @@ from mesh.wire.effects import (
     RenderDone,
     RenderEnded,
     RenderFailed,
-    RenderPreparing,
     RenderProgress,
+    RenderWorking,
     Send,
     SendFailed,
     SetTimer,
@@ -124,7 +124,7 @@ _MACHINE_OF_EVENT: dict[type[object], MachineKind] = {
     **dict.fromkeys(
         (
             RenderProgress,
-            RenderPreparing,
+            RenderWorking,
             RenderEnded,
             RenderDone,
             RenderFailed,

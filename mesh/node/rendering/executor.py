@@ -24,9 +24,9 @@ from mesh.engines.hosting.events import (
     EngineDone,
     EngineEvent,
     EngineFailed,
-    EnginePreparing,
     EngineProgress,
     EngineWarned,
+    EngineWorking,
 )
 from mesh.engines.hosting.host import STOP_SECONDS
 from mesh.engines.hosting.hosts import EngineHosts
@@ -63,8 +63,8 @@ from mesh.wire.effects import (
     MergeSums,
     Render,
     RenderEnded,
-    RenderPreparing,
     RenderProgress,
+    RenderWorking,
     Shorten,
     StopRender,
     Together,
@@ -306,7 +306,7 @@ class RenderExecutor:
             if gone:
                 self._answer(DiskDamaged())
             return
-        self._answer(RenderPreparing(running.job, running.unit, effect.attempt))
+        self._answer(RenderWorking(running.job, running.unit, effect.attempt, is_progress=True))
         pieces = await self._pieces(effect, running) if effect.pieces else ()
         self._render(effect, running, folder, pieces)
 
@@ -383,7 +383,7 @@ class RenderExecutor:
         if events:
             self._answer(Together(tuple(events)))
 
-    def _hear(self, news: EngineEvent) -> RenderProgress | RenderPreparing | RenderEnded | None:
+    def _hear(self, news: EngineEvent) -> RenderProgress | RenderWorking | RenderEnded | None:
         """Handle an engine event, and return the event to pass to the state machines immediately, if any."""
         running = self._running.get(news.attempt)
         if running is None:
@@ -409,8 +409,10 @@ class RenderExecutor:
                 self._start_for(running, self._offer_earlier, question)
             case EngineProgress(attempt=attempt, fraction=fraction):
                 return RenderProgress(running.job, running.unit, attempt, fraction)
-            case EnginePreparing(attempt=attempt):
-                return RenderPreparing(running.job, running.unit, attempt, news.kernel_seconds)
+            case EngineWorking(attempt=attempt):
+                return RenderWorking(
+                    running.job, running.unit, attempt, news.kernel_seconds, news.is_progress
+                )
             case EngineWarned(sentence=sentence) if sentence.startswith(ABSENT_NOTICE):
                 path = sentence.removeprefix(ABSENT_NOTICE)
                 self._answer(ReportWarning(running.job, path, is_absent_file=True))

@@ -45,6 +45,7 @@ from mesh.node.status.job_subject import subject_fields
 from mesh.node.status.offline import offline_candidates, offline_renderers
 from mesh.node.status.pools import pool_name
 from mesh.node.status.relations import with_relations
+from mesh.node.status.stalls import stall_notice
 from mesh.node.status.stills import still_status
 from mesh.node.status.time_left import fraction_done, running_work, time_left
 from mesh.node.status.wait_reasons import WaitReasons, missing_paths
@@ -69,6 +70,7 @@ _PREPARING: dict[int, str] = {
 }
 SHOWN_FAILURES = 5
 SHOWN_MISSING = 20
+_SHOWN_STALLS = 5
 _feature_names = lru_cache(16)(feature_names)
 
 
@@ -358,7 +360,7 @@ def job_status(
         sending=transfers.sending_text(view.uploads, told.node_name),
         missing=missing_paths(view)[:SHOWN_MISSING],
         has_added_files=view.has_added_files,
-        warnings=tuple(f"{node.directory.node_name(author)}: {text}" for text, author in view.warnings),
+        warnings=_warnings(node, view),
         progressive=still_status(view, node.directory.node_name),
         machines=None if view.state in ENDED else _machines(node, view, told),
         mix_builds=mixes(manifest),
@@ -373,6 +375,14 @@ def job_status(
         awaits_turn=bool(waiting) and waiting == told.turn(view),
     )
     return with_relations(status, view, node.core.scheduler.views, told)
+
+
+def _warnings(node: Node, view: JobView) -> tuple[str, ...]:
+    """Stalled frames come first, because the add-on shows only a few warnings."""
+    running = () if view.state in ENDED else view.activities
+    stalls = [(stall_notice(view, activity), activity.node) for activity in running if activity.stalled_for]
+    warnings = (*dict.fromkeys(stalls[:_SHOWN_STALLS]), *view.warnings)
+    return tuple(f"{node.directory.node_name(author)}: {text}" for text, author in warnings)
 
 
 def _last_report_ms(node: Node, view: JobView) -> int:

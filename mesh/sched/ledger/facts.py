@@ -74,6 +74,8 @@ class Facts:
         self.results: list[tuple[NodeId, ResultFact]] = []
         """In the order in which this node learned of them; `counts` says which are to be believed."""
         self.effort = Effort()
+        self.longest_frame = 0.0
+        """The render time of the longest frame so far, summed over its pieces."""
         self.failures = Failures(layout, attempts)
         self.holders = Holders()
         self.verdicts = Verdicts()
@@ -324,8 +326,12 @@ class Facts:
         is_done = self.done.covers(*self._layout.bounds(place))
         if is_done:  # also if it was before, because the frame may now be made of this result
             self.changed_frames.append(fact.unit.frame)
+        self.longest_frame = max(self.longest_frame, fact.seconds)
         if new and is_done:
             self.frames_done += 1
+            pieces = (self.results[index][1] for index in self._by_frame.of(place))
+            seconds = sum(piece.seconds for piece in pieces if not self.is_replaced(piece))
+            self.longest_frame = max(self.longest_frame, seconds)
             authors = {self.results[index][0] for index in self._by_frame.of(place)}
             if len(authors) == 1:
                 self.effort.share(author).frames += 1

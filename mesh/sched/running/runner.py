@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from itertools import chain
 
-from mesh.model.ids import Digest
+from mesh.model.controls import time_span
+from mesh.model.ids import Digest, NodeId
+from mesh.model.stalls import Stall, StallClock, StallLimits
 from mesh.sched.events import SetRenderers
 from mesh.sched.fairness.ranking import Ranking
 from mesh.sched.ledger.intervals import Interval, IntervalSet
@@ -19,6 +21,7 @@ from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.estimates import inverse, seconds_left, usual_pace
 from mesh.sched.state.job import Job
+from mesh.sched.state.stalls import limits_of
 from mesh.sched.state.stored import SceneState
 from mesh.sched.state.work import Run
 from mesh.sched.storage.parts import PartFetcher
@@ -28,11 +31,12 @@ from mesh.wire.effects import (
     RenderDone,
     RenderEnded,
     RenderFailed,
-    RenderPreparing,
     RenderProgress,
+    RenderWorking,
     Shorten,
     StopRender,
 )
+from mesh.wire.stealing import WorkReturned
 
 _SAY_PROGRESS = 1.0
 """Seconds between two statements of progress to the keepers."""
@@ -42,6 +46,15 @@ _KEEP_SLOT = 1.0
 
 _SLACK = 0.001
 """Seconds by which a look ahead may come early, as it does where times are rounded."""
+
+
+def _stall_reason(stall: Stall, limits: StallLimits) -> str:
+    if stall is Stall.ASLEEP:
+        return f"no progress for {limits.asleep:.0f} s"
+    return (
+        f"no progress for {time_span(round(limits.computing))}, although the renderer was active. "
+        "If the frame needs longer, set --frame-timeout"
+    )
 
 
 class Runner:
@@ -90,6 +103,14 @@ class Runner:
                     jobs.append(job)
         return jobs, False
 
+    def has_overdue_unit(self) -> bool:
+        return any(run.is_overdue for run in self._slots.begun())
+
+    def second_tries(self) -> list[tuple[Job, Run, NodeId]]:
+        """Return the units that run here only because they are overdue on another node, each with that node."""
+        runs = ((self._core.jobs[run.job], run) for run in self._slots.begun())
+        return [(job, run, node) for job, run in runs if (node := job.original_renderer(run)) is not None]
+
     # --- starting -----------------------------------------------------------------------------------
 
     def fill(self) -> None:
@@ -99,10 +120,10 @@ class Runner:
         slots.kept = False
         if self._core.renderers:
             self._make_way()
-        while slots.idle():
-            if self._start_best() is None:
-                return
-        if not slots.may_look_ahead():
+        self._fill_free_slots()
+        if self._return_second_tries():
+            self._fill_free_slots()
+        if slots.idle() or not slots.may_look_ahead() or self.has_overdue_unit() or self.second_tries():
             return
         ahead = self._core.config.engine_ahead_seconds
         left = slots.busy_for()
@@ -112,6 +133,35 @@ class Runner:
                 break
             left += seconds_left(self._core.jobs[run.job], run, self._core.me, self._core.now)
         self._plan_ahead(left)
+
+    def _fill_free_slots(self) -> None:
+        while self._slots.idle():
+            if self._start_best() is None:
+                return
+
+    def _return_second_tries(self) -> bool:
+        """Stop the second tries that other work waits for, or that are really third ones. Returns whether any was stopped."""
+        tries = self.second_tries()
+        if not tries:
+            return False
+        jobs = (*self._ranking.with_inputs(), *self._ranking.renderable())
+        if not any(map(self._has_waiting_unit, jobs)):
+            tries = [(job, run, node) for job, run, node in tries if self._earlier_tries(job, run) > 1]
+        for job, run, node in tries:
+            self._stop(job, run, keep=False)
+            self._core.send(node, WorkReturned(job.id, (run.start, run.stop)))
+        return bool(tries)
+
+    def _earlier_tries(self, job: Job, run: Run) -> int:
+        """Count the nodes that began the unit before this one. It may have got several helpers before it was overdue."""
+        return sum(
+            job.layout.span(activity.unit)[0] == run.start and claim.at - activity.age < run.began
+            for claim in job.replica.claims.values()
+            for activity in claim.activities
+        )
+
+    def _has_waiting_unit(self, job: Job) -> bool:
+        return self.ready(job) and (job.work.gathered() is not None or self.first_to_try(job) is not None)
 
     def _start_best(self) -> Run | None:
         """Starts the next unit of the most deserving job that has any here. The last step of a frame goes before all units, and
@@ -248,7 +298,7 @@ class Runner:
             Render(job.id, job.current_manifest, unit, run.attempt, job.submitter, *pieces, parts, *timing)
         )
         core.notify(UnitStarted(job.id, unit))
-        core.wake((Alarm.STALL, job.id), core.now + core.config.progress_seconds)
+        core.wake((Alarm.STALL, job.id), run.clock.next_check(limits_of(core, job), core.now))
         core.claims_changed(job)
         return run
 
@@ -282,7 +332,7 @@ class Runner:
                     StopRender(job.id, job.layout.unit(run.start, run.begun_stop), run.attempt)
                 )
         if job.work.runs:
-            self._core.wake((Alarm.STALL, job.id), self._core.now + self._core.config.progress_seconds)
+            self._core.wake((Alarm.STALL, job.id), self._core.now)
 
     def _free(self, job: Job, attempt: Attempt) -> Run | None:
         """Engine and disk are done with a unit; None where it is not wanted any more."""
@@ -295,8 +345,12 @@ class Runner:
     def on_progress(self, job: Job, event: RenderProgress) -> None:
         core = self._core
         run = job.work.runs.get(event.attempt)
-        if run is None or event.fraction <= run.fraction:
+        if run is None:
             return
+        run.clock.note_fraction(core.now, event.fraction)
+        self._update_overdue(job, run)
+        if event.fraction < run.fraction:
+            return  # the views keep the highest fraction of a program with several passes
         size = event.unit.stop - event.unit.start
         run.fraction = min(1.0, event.fraction * size / (run.begun_stop - run.start))
         run.moved = core.now
@@ -304,24 +358,36 @@ class Runner:
         if core.now - job.replica.flushed_at >= _SAY_PROGRESS:
             core.claims_changed(job)
 
-    def on_preparing(self, job: Job, event: RenderPreparing) -> None:
-        """Before its first pixels, and at a frame's last step, a unit is not late while its engine is seen to work, however
-        long that takes."""
-        run = job.work.runs.get(event.attempt)
+    def on_working(self, job: Job, event: RenderWorking) -> None:
+        run, now = job.work.runs.get(event.attempt), self._core.now
         if run is None:
             return
+        run.clock.note_activity(now, is_progress=event.is_progress)
+        self._update_overdue(job, run)
         if event.kernel_seconds:
-            run.began = min(run.began + event.kernel_seconds, self._core.now)
-            run.moved = self._core.now
-        at = run.start + round(run.fraction * (run.begun_stop - run.start))
-        if not run.fraction or job.layout.is_last_step(at):
-            run.moved = self._core.now
+            run.began = min(run.began + event.kernel_seconds, now)
+        if event.kernel_seconds or not run.fraction:  # the estimates must not take loading for rendering
+            run.moved = now
+
+    def _update_overdue(self, job: Job, run: Run) -> None:
+        core = self._core
+        is_running = not (run.queued or run.rendered)
+        is_overdue = is_running and run.clock.has_not_progressed_for(limits_of(core, job).overdue, core.now)
+        if is_overdue == run.is_overdue:
+            return
+        run.is_overdue = is_overdue
+        core.claims_changed(job)
+        core.wake((Alarm.STALL, job.id), core.now)
+        if is_overdue:  # other nodes can steal the queued units only once the engine has given them back
+            for queued in self._slots.queued():
+                self.take_back(core.jobs[queued.job], queued)
 
     def on_ended(self, job: Job, event: RenderEnded) -> None:
         """The next unit may start while this one is being stored."""
         run = job.work.runs.get(event.attempt)
         if run is not None:
-            run.rendered = True
+            run.rendered, run.is_overdue = True, False
+            run.clock.note_activity(self._core.now, is_progress=True)
             if event.load_seconds:
                 job.work.loads += 1
                 job.work.load_seconds = event.load_seconds + event.preparing_seconds
@@ -351,19 +417,19 @@ class Runner:
                 self._failing.failed(job, (run.start, run.stop), event)
 
     def on_stall(self, job: Job) -> None:
-        """No progress for too long is a failure; otherwise look again later."""
-        core = self._core
-        limit = core.config.progress_seconds
+        """Fail the units that the stall rule ends, and plan the next check of the others."""
+        core, limits = self._core, limits_of(self._core, job)
         for run in list(job.work.runs.values()):
-            if run.queued or core.now < run.moved + limit:
-                continue
-            self._stop(job, run, keep=True)
-            unit = job.layout.unit(run.start, run.begun_stop)
-            failed = RenderFailed(job.id, unit, run.attempt, f"no progress for {limit:.0f} s")
-            self._failing.failed(job, (run.start, run.stop), failed)
-        moved = [core.now if run.queued else run.moved for run in job.work.runs.values()]
-        if moved:
-            core.wake((Alarm.STALL, job.id), min(moved) + limit)
+            if not run.queued and (stall := run.clock.stall(limits, core.now)):
+                self._stop(job, run, keep=True)
+                unit = job.layout.unit(run.start, run.begun_stop)
+                failed = RenderFailed(job.id, unit, run.attempt, _stall_reason(stall, limits))
+                self._failing.failed(job, (run.start, run.stop), failed)
+        for run in job.work.begun():
+            self._update_overdue(job, run)
+        for run in job.work.runs.values():
+            clock = StallClock(core.now) if run.queued else run.clock
+            core.wake((Alarm.STALL, job.id), clock.next_check(limits, core.now))
 
     def slept(self, seconds: float) -> None:
         """The machine stood still: that was no lack of progress, and no rendering time."""
@@ -371,6 +437,7 @@ class Runner:
             for run in job.work.runs.values():
                 run.began += seconds
                 run.moved = self._core.now
+                run.clock.skip(self._core.now, seconds)
 
     # --- stopping -----------------------------------------------------------------------------------
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import math
-from itertools import islice
+from collections.abc import Iterator
+from itertools import islice, takewhile
 
 from mesh.model.ids import JobId
 from mesh.sched.state.core import Core
@@ -34,6 +35,13 @@ class Slots:
         """One is kept free for a last step whose pieces are on their way."""
 
     # --- questions ----------------------------------------------------------------------------------
+
+    def begun(self) -> Iterator[Run]:
+        """Return the units that the engine is rendering, of all jobs."""
+        return takewhile(lambda run: not run.queued, self._engine.values())
+
+    def queued(self) -> list[Run]:
+        return [run for run in self._engine.values() if run.queued]
 
     def idle(self) -> bool:
         """Whether a slot is free, and the disk keeps up with what was rendered."""
@@ -116,6 +124,7 @@ class Slots:
             if run.queued:
                 run.queued = False
                 run.began = run.moved = core.now
+                run.clock.note_activity(core.now, is_progress=True)
 
     def storing(self, attempt: Attempt, size: int) -> None:
         """So many bytes of a unit's pixels go to the disk."""

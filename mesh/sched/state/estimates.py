@@ -116,6 +116,8 @@ def seconds_for(job: Job, buckets: int, node: NodeId) -> float:
 
 def seconds_left(job: Job, run: Run, node: NodeId, now: float) -> float:
     """Until a unit of `node`, which is this one, is rendered, once it is begun; infinite while nobody knows."""
+    if run.is_overdue:
+        return math.inf
     size = run.stop - run.start
     if job.layout.is_last_step(run.start):
         whole = job.facts.effort.last_step or math.inf

@@ -174,6 +174,14 @@ class Job:
         twice = self.trade.begun_twice()
         return [run for run in self.work.runs.values() if not run.rendered and run.start not in twice]
 
+    def original_renderer(self, run: Run) -> NodeId | None:
+        """Return the node that renders the unit too, if this node's run is only a second try that may never finish."""
+        if run.rendered or not (run.is_overdue or run.start in self.trade.overdue):
+            return None
+        others = (node for node, spans in self.trade.speculative.items() if run.start in spans)
+        failed = self.facts.failures.tried_by(run.start, run.stop)
+        return next((node for node in others if node not in failed), None)
+
     def open_work(self) -> IntervalSet:
         """What is missing and may be begun by whoever owns it."""
         allowed = self.allowed()

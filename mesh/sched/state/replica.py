@@ -61,6 +61,7 @@ class Replica:
     """What a keeper last said, where this node does not keep the ledger itself."""
     summary_failed: int = 0
     summary_complete: bool = False
+    summary_longest_frame: float = 0.0
     summary_seconds_left: float | None = None
     hinted_at: float = -1e9
     """When a keeper last told this node whom it might ask for work."""

@@ -52,6 +52,8 @@ class Trade:
     speculative: dict[NodeId, IntervalSet] = field(default_factory=dict)
     """By slow node: what this node has started although that one is at it. While both are, none of it is granted, or it
     would go round in a circle."""
+    overdue: IntervalSet = field(default_factory=IntervalSet)
+    """The part of `speculative` on which the other node showed no progress."""
     interrupted: IntervalSet = field(default_factory=IntervalSet)
     """What was being rendered by nodes that are gone now, and was not begun again here."""
     rich: dict[str, list[NodeId]] = field(default_factory=dict)
@@ -83,4 +85,5 @@ class Trade:
         """The job has ended: nothing is expected of thieves, or of those who have work."""
         self.granted_to.clear()
         self.speculative.clear()
+        self.overdue = IntervalSet()
         self.assigned.clear()

@@ -7,10 +7,12 @@ the ledger knows it.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from dataclasses import field
 from enum import Enum
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, JobId, NodeId
+from mesh.model.stalls import StallClock
 from mesh.sched.ledger.effort import Share
 from mesh.sched.ledger.intervals import Interval, IntervalSet
 from mesh.wire.effects import Attempt
@@ -63,7 +65,7 @@ class Run:
     stop: int
     began: float
     moved: float
-    """When it last made progress, or was seen to be prepared."""
+    """When it last reported `fraction`, or was seen to work before its first report."""
     fraction: float = 0.0
     """Of the unit as it was begun."""
     rendered: bool = False
@@ -72,6 +74,12 @@ class Run:
     """The engine has it, and renders another unit before it."""
     is_ending: bool = False
     """The engine was asked to return after the sample in hand."""
+    is_overdue: bool = False
+    """It has shown no progress for so long that nothing should wait for it."""
+    clock: StallClock = field(init=False)
+
+    def __post_init__(self) -> None:
+        self.clock = StallClock(self.began)
 
 
 @dataclass(frozen=True, slots=True)

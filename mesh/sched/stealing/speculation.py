@@ -6,10 +6,14 @@ estimated as by Zaharia et al., OSDI 2008). The first result counts, and `Runner
 
 Each such start is an entry in the ledger. A unit that is late on a node of ordinary pace may simply be expensive, so only a small
 part of a job is started again for that reason, and each unit once.
+
+An *overdue* unit has shown no progress for a long time (`mesh/model/stalls.py`). No pace predicts its end, so it gets one helper
+whatever the paces and the budget are.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from dataclasses import replace
 from heapq import nlargest
@@ -80,6 +84,7 @@ class Undelivered:
     """Its age, if its node has neither reported progress nor finished any unit. `seconds_left` is then only a guess."""
     run: Run | None = None
     """Set if this node's engine has it."""
+    is_overdue: bool = False
 
     @property
     def size(self) -> int:
@@ -97,6 +102,8 @@ class Speculation:
         """When the claims of each job were looked through, and whose units will take longest."""
         self._asked: dict[tuple[JobId, NodeId, int], SecondStart] = {}
         """By job, helper and its request: what it has not answered yet."""
+        self._returned: dict[JobId, set[SpeculationFact]] = {}
+        """The second starts that their helpers have given up for other work. The ledger does not record that."""
 
     def unit_to_start_again(
         self, thief: NodeId, request: StealRequest
@@ -162,6 +169,8 @@ class Speculation:
         for run in job.work.runs.values():
             if run.rendered or run.start == run.stop or job.layout.is_last_step(run.start):
                 continue
+            if job.original_renderer(run) is not None:  # a helper gets no helper of its own
+                continue
             size = run.stop - run.start
             done = run.fraction * (run.begun_stop - run.start)
             age = 0.0 if run.queued else core.now - run.began
@@ -169,7 +178,13 @@ class Speculation:
             before = left = left + (before if run.queued else 0.0)
             silent_for = 0.0 if done or job.stored.bucket_bytes else age
             yield Undelivered(
-                core.me, pace, (run.start, run.stop), pace.delivers_in(size, left), silent_for, run
+                core.me,
+                pace,
+                (run.start, run.stop),
+                pace.delivers_in(size, left),
+                silent_for,
+                run,
+                run.is_overdue,
             )
         for upload in job.stored.uploads:
             yield self._unsent(job, core.me, pace, upload, upload.seconds_left)
@@ -182,7 +197,12 @@ class Speculation:
         for activity, (unit, left) in zip(claim.activities, under_way(job, claim, now), strict=True):
             silent_for = activity.age + now - claim.at if pace.is_guess and not activity.fraction else 0.0
             yield Undelivered(
-                node, pace, job.layout.span(unit), pace.delivers_in(unit.size, left), silent_for
+                node,
+                pace,
+                job.layout.span(unit),
+                pace.delivers_in(unit.size, left),
+                silent_for,
+                is_overdue=activity.is_overdue,
             )
         for upload, left in sending_of(claim, now):
             yield self._unsent(job, node, pace, upload, left)
@@ -214,7 +234,9 @@ class Speculation:
         """Return the seconds that are left of a node's slowest unit that may be started again."""
         longest = 0.0
         for unit in self._claimed_units(job, node):
-            if _is_repeatable(job, unit.span) and node not in self._helped(job, unit.span, trials=False):
+            if unit.is_overdue:
+                longest = math.inf if self._needs_second_try(job, unit) else longest
+            elif _is_repeatable(job, unit.span) and node not in self._helped(job, unit.span, trials=False):
                 longest = max(longest, unit.seconds_left, unit.silent_for)
         return longest
 
@@ -240,6 +262,8 @@ class Speculation:
             return False
         if thief in job.facts.failures.tried_by(*unit.span):
             return False
+        if unit.is_overdue:
+            return self._needs_second_try(job, unit)
         if (pace.is_guess or unit.silent_for) and has_better_device(core, job, thief, unit.node):
             # A card that waited for both paces would idle for longer than it needs for the unit.
             return unit.node not in self._helped(job, unit.span, trials=_is_trial(pace, unit))
@@ -264,6 +288,15 @@ class Speculation:
         helped = self._helped(job, unit.span, trials=_is_trial(pace, unit))
         is_helped = unit.node in helped if is_slow else bool(helped)  # a helper may turn out to be slow too
         return not is_helped and (is_certain or self._is_within_budget(job, unit))
+
+    def _needs_second_try(self, job: Job, unit: Undelivered) -> bool:
+        """Return whether an overdue unit can be rendered elsewhere, and no other node is rendering it."""
+        if job.layout.is_gathered(unit.span[0]) or not _is_repeatable(job, unit.span):
+            return False
+        if unit.node == self._core.me:
+            return not self._helped(job, unit.span, trials=True)
+        others = (claim for node, claim in job.replica.claims.items() if node != unit.node)
+        return not (job.work.holds(unit.span[0]) or any(claim.spans.meets(*unit.span) for claim in others))
 
     def _is_within_budget(self, job: Job, unit: Undelivered) -> bool:
         """Any number of nodes may turn out to be slow at their first units, so the allowance for those grows with the farm."""
@@ -290,7 +323,7 @@ class Speculation:
         """A helper may have died, restarted, failed at the unit, or been taken back by its owner."""
         core = self._core
         helper = core.myself() if fact.helper == core.me else core.peers.get(fact.helper)
-        if helper is None or 0 < fact.helper_boot < helper.boot:
+        if helper is None or 0 < fact.helper_boot < helper.boot or fact in self._returned.get(job.id, ()):
             return False
         return core.can_render(job, helper) and fact.helper not in job.facts.failures.tried_by(*span)
 
@@ -305,9 +338,21 @@ class Speculation:
         fact = SpeculationFact(job.layout.unit(*unit.span), thief, is_trial, request.boot)
         self._asked[job.id, thief, request.request] = SecondStart(*unit.span, core.now, fact)
         pace = unit.pace.rendering
-        if not (unit.silent_for and has_better_device(core, job, thief, core.me)):  # that shows no pace
+        self._returned.get(job.id, set()).discard(fact)
+        if unit.is_overdue:
+            pace = 0.0  # the time that it has taken says nothing about other units
+        elif not (unit.silent_for and has_better_device(core, job, thief, core.me)):  # that shows no pace
             job.trade.overtaken_pace = pace
-        core.send(thief, StealGrant(job.id, request.request, request.boot, unit.span, pace, speculative=True))
+        grant = StealGrant(
+            job.id,
+            request.request,
+            request.boot,
+            unit.span,
+            pace,
+            speculative=True,
+            is_overdue=unit.is_overdue,
+        )
+        core.send(thief, grant)
 
     def _may_be_taken(self, asked: SecondStart) -> bool:
         return self._core.now - asked.at < self._core.config.lease_seconds / 2
@@ -326,7 +371,14 @@ class Speculation:
         self._asked.pop((job.id, helper, request), None)
 
     def on_returned(self, job: Job, helper: NodeId, spans: IntervalSet) -> None:
-        """It does not start what it was asked to."""
+        """It does not start what it was asked to, or has stopped it."""
+        if returned := {
+            fact
+            for start, stop, _, fact in job.facts.speculations
+            if fact.helper == helper and spans.meets(start, stop)
+        }:
+            self._returned = {key: facts for key, facts in self._returned.items() if key in self._core.awake}
+            self._returned.setdefault(job.id, set()).update(returned)
         for key, asked in list(self._asked.items()):
             if key[:2] == (job.id, helper) and spans.covers(asked.start, asked.stop):
                 del self._asked[key]

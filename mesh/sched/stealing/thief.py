@@ -104,7 +104,8 @@ class Thief:
         core = self._core
         if self._asking is not None or core.leaving or self._ask_tree_parent():
             return
-        if not self._slots.free_within(core.ahead()):
+        is_idle = self._is_idle()
+        if not (is_idle or self._slots.free_within(core.ahead())):
             return
         jobs, busy_anyway = self._runner.wanted()
         jobs = [job for job in jobs if not job.stored.is_backlogged]
@@ -122,18 +123,22 @@ class Thief:
         rest = jobs[self._skipped :]
         victim = choose_victim(self._candidates(rest), core.rng) if self._refusals < _REFUSALS else None
         if victim is not None:
-            self._ask(victim.node, self._wants(rest), self._slots.idle())
+            self._ask(victim.node, self._wants(rest), is_idle)
         elif busy_anyway:
             jobs[0].trade.refused_until = core.now + core.config.wait_seconds
             self._try_others()
         elif len(rest) > _WANTS and self._may_ask(owner := rest[_WANTS - 1].submitter):
-            self._ask(owner, self._wants(rest), self._slots.idle())  # it has the jobs that no node has begun
+            self._ask(owner, self._wants(rest), is_idle)  # it has the jobs that no node has begun
         elif len(rest) > _WANTS:
             self._skipped += _WANTS
             self._try_others()
-        elif self._slots.idle():
+        elif is_idle:
             self._skipped = 0
             self._wait(self._wants(jobs))
+
+    def _is_idle(self) -> bool:
+        """A second try of an overdue unit gives way to any other work, so this node keeps asking for some."""
+        return self._slots.idle() or bool(self._runner.second_tries())
 
     def _try_others(self) -> None:
         self._refusals = 0
@@ -149,7 +154,7 @@ class Thief:
             self._peek_at = core.now + _PEEK_SECONDS
             victim = choose_victim(self._candidates(known), core.rng)
             if victim is not None:
-                self._ask(victim.node, self._wants(known), self._slots.idle())
+                self._ask(victim.node, self._wants(known), self._is_idle())
 
     def on_grant(self, job: Job | None, sender: NodeId, grant: StealGrant) -> None:
         core = self._core
@@ -176,6 +181,9 @@ class Thief:
         self.look_again()
         spans = job.facts.missing.common(from_numbers(grant.spans, job.layout.total))
         taken = job.work.receive(spans)
+        job.trade.overdue.remove_all(spans)
+        if grant.is_overdue:
+            job.trade.overdue.add_all(taken)
         if grant.speculative:
             job.trade.speculative.setdefault(sender, IntervalSet()).add_all(taken)
         else:
@@ -239,8 +247,8 @@ class Thief:
             if job is None or job.tree.parent is None:
                 del self._parts_due[job_id]
             elif self._runner.ready(job):
-                if job.tree.parent in self._core.peers and (self._slots.idle() or job.work):
-                    self._ask(job.tree.parent, self._wants([job]), self._slots.idle(), dealt=job)
+                if job.tree.parent in self._core.peers and (self._is_idle() or job.work):
+                    self._ask(job.tree.parent, self._wants([job]), self._is_idle(), dealt=job)
                     return True
                 job.tree.asked()
         return False

@@ -170,6 +170,8 @@ class Victim:
         but units that it has failed at: whoever it passed them on to can have given them back before hearing of that."""
         if any(other.work.last_steps for other in self._ranking.with_inputs()):
             return False  # their units go first, and more of them may keep coming
+        if self._runner.has_overdue_unit():
+            return False
         ranked = self._ranking.ranked()
         is_next = bool(ranked) and ranked[0] is job and self._core.i_can_render(job)
         return is_next and self._runner.first_to_try(job) is not None

@@ -17,6 +17,7 @@ from mesh.sched.state.estimates import spare_of, speed_of
 from mesh.sched.state.job import Job
 from mesh.sched.state.pace import own_pace
 from mesh.sched.state.replica import WorkClaim
+from mesh.sched.state.stalls import stalled_for
 from mesh.wire.fields import MAX_SECONDS, MAX_SPAN_NUMBERS
 from mesh.wire.ledger import MAX_UPLOADS, Activity, ClaimSet
 
@@ -93,7 +94,13 @@ class Claims:
     def mine(self, job: Job) -> ClaimSet:
         core = self._core
         activities = tuple(
-            Activity(job.layout.unit(run.start, run.stop), run.fraction, max(0.0, core.now - run.began))
+            Activity(
+                job.layout.unit(run.start, run.stop),
+                run.fraction,
+                max(0.0, core.now - run.began),
+                run.is_overdue,
+                stalled_for(core, job, run),
+            )
             for run in job.work.runs.values()
             if run.start < run.stop
         )

@@ -177,7 +177,9 @@ class Replication:
         """Tells a worker how the job stands, and what of its claims is done already."""
         claim = job.replica.claims.get(worker)
         redundant = () if claim is None else job.facts.done.common(claim.spans).numbers(MAX_SPAN_NUMBERS)
-        if redundant or delta.runs or job.complete or worker not in job.facts.scene_holders:
+        # Before a worker ends a unit as stalled, it must know how long the other nodes' frames have taken.
+        is_overdue = claim is not None and any(activity.is_overdue for activity in claim.activities)
+        if redundant or is_overdue or delta.runs or job.complete or worker not in job.facts.scene_holders:
             self.tell_summary(job, worker, redundant)
 
     def tell_summary(self, job: Job, worker: NodeId, redundant: tuple[int, ...] = ()) -> None:
@@ -187,8 +189,12 @@ class Replication:
         left = None if worker in facts.scene_holders else self._core.seconds_left(job)
         left = left and min(left, MAX_SECONDS)
         stamp = facts.rerenders.stamp
+        longest = min(facts.longest_frame, MAX_SECONDS)
         self._core.send(
-            worker, JobSummary(job.id, done, failed, facts.complete, redundant, hints, left, stamp)
+            worker,
+            JobSummary(
+                job.id, done, failed, facts.complete, redundant, hints, left, stamp, longest_frame=longest
+            ),
         )
 
     # --- comparing ----------------------------------------------------------------------------------
@@ -305,6 +311,7 @@ class Replication:
         job.replica.summary_done = summary.done
         job.replica.summary_failed = summary.failed
         job.replica.summary_seconds_left = summary.seconds_left
+        job.replica.summary_longest_frame = max(job.replica.summary_longest_frame, summary.longest_frame)
         elsewhere = from_numbers(summary.done_spans, job.layout.total)
         job.work.release(elsewhere)
         return elsewhere

@@ -19,6 +19,7 @@ from collections.abc import Callable
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, JobId, NodeId
+from mesh.model.stalls import StallClock
 from mesh.model.tolerance import EXACT
 from mesh.model.units import Unit
 from mesh.sched.ledger.verdicts import ResultKey, audit_chance
@@ -29,6 +30,7 @@ from mesh.sched.state.constraints import participation
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.peers import rendezvous
+from mesh.sched.state.stalls import limits_of
 from mesh.sched.state.stored import SceneState
 from mesh.sched.sync.recorder import Recorder
 from mesh.sched.trust.convictions import ConvictionBook
@@ -43,7 +45,8 @@ from mesh.wire.effects import (
     RenderDone,
     RenderEvent,
     RenderFailed,
-    RenderPreparing,
+    RenderProgress,
+    RenderWorking,
     StopRender,
 )
 from mesh.wire.jobs import EditName, Participation
@@ -75,7 +78,7 @@ class Audits:
         self._rights = rights
         self._waiting: deque[Check] = deque()
         self._running: dict[Attempt, Check] = {}
-        self._due: dict[Attempt, float] = {}
+        self._clocks: dict[Attempt, StallClock] = {}
         """When each of those will have taken too long."""
         self._comparing: dict[Digest, list[tuple[Check, Digest]]] = {}
         """Rendered again; the result's own pixels are on their way here."""
@@ -224,8 +227,8 @@ class Audits:
             core.out.append(
                 Render(job.id, job.current_manifest, check.piece, attempt, job.submitter, parts=parts)
             )
-            self._due[attempt] = core.now + core.config.progress_seconds
-            core.wake((Alarm.AUDIT, job.id, attempt), self._due[attempt])
+            self._clocks[attempt] = StallClock(core.now)
+            self.on_stall(job, attempt)
             return
 
     def on_render(self, event: RenderEvent) -> bool:
@@ -233,8 +236,10 @@ class Audits:
         check = self._running.get(event.attempt)
         if check is None:
             return False
-        if isinstance(event, RenderPreparing):
-            self._due[event.attempt] = self._core.now + self._core.config.progress_seconds
+        if isinstance(event, RenderWorking):
+            self._clocks[event.attempt].note_activity(self._core.now, is_progress=event.is_progress)
+        if isinstance(event, RenderProgress):
+            self._clocks[event.attempt].note_fraction(self._core.now, event.fraction)
         if isinstance(event, RenderDone | RenderFailed):
             self._end(event.attempt)
         if isinstance(event, RenderDone):
@@ -242,12 +247,15 @@ class Audits:
         return True
 
     def on_stall(self, job: Job, attempt: Attempt) -> None:
-        """A bucket that takes so long, with its scene open, will not be looked at."""
-        due = self._due.get(attempt, 0.0)
-        if due > self._core.now:
-            self._core.wake((Alarm.AUDIT, job.id, attempt), due)
-        else:
+        """Give up an audit that the stall rule ends, or plan its next check."""
+        core, clock = self._core, self._clocks.get(attempt)
+        if clock is None:
+            return
+        limits = limits_of(core, job, is_audit=True)
+        if clock.stall(limits, core.now):
             self._stop(job, attempt)
+        else:
+            core.wake((Alarm.AUDIT, job.id, attempt), clock.next_check(limits, core.now))
 
     def _stop(self, job: Job, attempt: Attempt) -> None:
         check = self._running.get(attempt)
@@ -276,7 +284,7 @@ class Audits:
 
     def _end(self, attempt: Attempt) -> None:
         del self._running[attempt]
-        del self._due[attempt]
+        del self._clocks[attempt]
         self._core.audits_running -= 1
 
     # --- comparing ----------------------------------------------------------------------------------

@@ -22,6 +22,9 @@ from mesh.system import files, sandbox
 from mesh.system.staging import new_folder
 from mesh.wire.effects import Attempt
 
+_FRAME_SECONDS = 1800.0
+"""No scheduler ends a rehearsal that computes for ever, and the rehearsals of other jobs wait for it."""
+
 
 async def rehearse(node: Node, manifest: Manifest, reported: Mapping[str, int]) -> set[str]:
     """Return the paths that the scene looks for in vain here. `reported` has a frame for each path that is in question.
@@ -55,8 +58,10 @@ async def rehearse(node: Node, manifest: Manifest, reported: Mapping[str, int]) 
                 if path not in confirmed and frame not in tried:
                     tried.add(frame)
                     host.render(Attempt(len(tried)), cheap, Unit(frame, 0, 1), scene)
-                    outcome = await outcomes.receive()
-                    confirmed.update(outcome.missing if isinstance(outcome, EngineFailed) else ())
+                    with trio.move_on_after(_FRAME_SECONDS):
+                        outcome = await outcomes.receive()
+                        confirmed.update(outcome.missing if isinstance(outcome, EngineFailed) else ())
+                    host.stop(Attempt(len(tried)), patience=0.0)
             nursery.cancel_scope.cancel()
     finally:
         with trio.CancelScope(shield=True):

@@ -22,7 +22,7 @@ from mesh.engines import file_map, registry
 from mesh.engines.contract import Engine
 from mesh.engines.hosting.renderer import Renderer
 from mesh.engines.output import writer
-from mesh.engines.protocol import Open, RenderUnit, frame, read_message
+from mesh.engines.protocol import Computing, Open, RenderUnit, frame, read_message
 from mesh.engines.sandbox.launch import CACHE
 from mesh.engines.support.exit_status import describe_exit
 from mesh.engines.support.programs import ProgramFailed
@@ -54,7 +54,7 @@ class FiberRenderer(Renderer):
             self._to_child.send_nowait(self._attempts[message.attempt])
         elif isinstance(message, Open):
             self._to_child.send_nowait(message)
-        elif attempt := self._attempts.get(message.attempt):
+        elif not isinstance(message, Computing) and (attempt := self._attempts.get(message.attempt)):
             attempt.steer(message)
 
     async def run(self, hear) -> None:

@@ -12,8 +12,9 @@ from mesh.engines.blender.baking import archive
 from mesh.engines.blender.file_monitor import FileMonitor
 from mesh.engines.blender.frame_log import LogSplitter
 from mesh.engines.blender.program import BlenderDied, BlenderFailed
-from mesh.engines.blender.session import FrameFailed, HangWatch, start_blender
+from mesh.engines.blender.session import FrameFailed, start_blender
 from mesh.engines.blender.settings import BakeOptions, Options, cache_folder
+from mesh.engines.blender.sleep_watch import SleepWatch
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
 from mesh.model.frames import FrameSet
 from mesh.model.lineage import STATE_BYTES
@@ -110,7 +111,7 @@ class _Run:
         return self._digests[file]
 
     def _ask(self, function: str, unit: Unit, control: Control, **arguments: object) -> Any:
-        watch = HangWatch(self.blender)
+        watch = SleepWatch(self.blender, self._scene)
 
         def look() -> None:
             if control.limit() <= unit.start:
@@ -118,7 +119,7 @@ class _Run:
             watch.look()
 
         def hear(about: str, what: Any) -> None:
-            watch.heard()
+            watch.heard(about)
             self._monitor.hear(about, what)
 
         try:

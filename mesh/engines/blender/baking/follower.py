@@ -12,8 +12,9 @@ from pathlib import Path
 from mesh.engines.bakes import CACHE_FILE
 from mesh.engines.blender.baking import archive
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
-from mesh.engines.blender.session import BlenderSession, FrameFailed, HangWatch
+from mesh.engines.blender.session import BlenderSession, FrameFailed
 from mesh.engines.blender.settings import BakeOptions, Options, cache_folder
+from mesh.engines.blender.sleep_watch import SleepWatch
 from mesh.engines.contract import Control, FailedHere, Files, InputFrame, Scene
 from mesh.model.units import Unit
 from mesh.system import files
@@ -59,7 +60,7 @@ class FollowerSession(BlenderSession):
             blender.ask(
                 "attach_bake",
                 hear=self._monitor.hear,
-                look=HangWatch(blender).look,
+                look=SleepWatch(blender, self._scene).look,
                 file=view.place(view.map.scene),
                 root=view.root,
                 absolute=bool(options.home),

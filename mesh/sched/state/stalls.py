@@ -1,0 +1,32 @@
+"""The stall rule (`mesh/model/stalls.py`) with this node's settings and with what it knows of a job."""
+
+from __future__ import annotations
+
+from mesh.model.stalls import StallLimits, stall_limits
+from mesh.sched.state.core import Core
+from mesh.sched.state.job import Job
+from mesh.sched.state.work import Run
+from mesh.wire.fields import MAX_SECONDS
+
+
+def limits_of(core: Core, job: Job, *, is_audit: bool = False) -> StallLimits:
+    """The frame timeout does not end an audit, which therefore has the limits of a job without one."""
+    config = core.config
+    return stall_limits(
+        config.progress_seconds,
+        0 if is_audit else job.controls.frame_timeout,
+        max(job.facts.longest_frame, job.replica.summary_longest_frame),
+        config.notice_seconds,
+        config.computing_seconds,
+    )
+
+
+def stalled_for(core: Core, job: Job, run: Run) -> float:
+    """Return the seconds without progress, if the user should be notified of them. Otherwise return 0."""
+    if (
+        run.queued
+        or run.rendered
+        or not run.clock.has_not_progressed_for(limits_of(core, job).notice, core.now)
+    ):
+        return 0.0
+    return min(core.now - run.clock.progressed_at, MAX_SECONDS)

@@ -1,0 +1,143 @@
+"""The stall rule: when a renderer that shows no progress is reported, tried elsewhere, and ended."""
+
+from __future__ import annotations
+
+import math
+
+import pytest
+
+from mesh.model.controls import JobControls
+from mesh.model.policy import JobPolicy
+from mesh.model.stalls import StallLimits, stall_limits
+from mesh.sched.config import SchedConfig
+from mesh.sched.events import Woke
+from mesh.wire.effects import RenderDone, RenderProgress, RenderWorking, Send, StopRender
+from mesh.wire.ledger import JobSummary
+from mesh.wire.stealing import StealGrant
+from tests.support.sched_bench import A, Bench
+from tests.support.soak import few
+from tools.sim.farm import manifest
+from tools.sim.scenarios import play
+
+MINUTE, HOUR = 60.0, 3600.0
+FEW_TIMERS = SchedConfig(
+    settle_seconds=HOUR,
+    pulse_seconds=HOUR,
+    pulse_most_seconds=HOUR,
+    roll_call_seconds=HOUR,
+    lease_seconds=HOUR,
+)
+"""Otherwise the patrols of a few hours would take seconds."""
+
+
+@pytest.mark.parametrize(
+    ("stall", "timeout", "longest", "expected"),
+    [
+        (10 * MINUTE, 0, 0, StallLimits(10 * MINUTE, 6 * HOUR, 30 * MINUTE, 10 * MINUTE)),
+        (10 * HOUR, 0, 0, StallLimits(10 * HOUR, 10 * HOUR, 30 * MINUTE, 30 * MINUTE)),
+        (10 * MINUTE, 0, 2 * HOUR, StallLimits(10 * MINUTE, 20 * HOUR, 30 * MINUTE, 4 * HOUR)),
+        (10 * MINUTE, 9 * HOUR, 0, StallLimits(10 * MINUTE, math.inf, math.inf, 10 * MINUTE)),
+    ],
+)
+def test_the_limits(stall, timeout, longest, expected):
+    assert stall_limits(stall, timeout, longest) == expected
+
+
+def compute(bench, render, seconds):
+    """Return whether the unit is still running after its renderer has computed for so long."""
+    for _ in range(round(seconds / MINUTE)):
+        bench.tell(RenderWorking(render.job, render.unit, render.attempt))
+        if StopRender(render.job, render.unit, render.attempt) in bench.wait(MINUTE):
+            return False
+    return True
+
+
+def stalled_for(bench):
+    return [activity.stalled_for for activity in bench.machine.views.activities()]
+
+
+def test_a_renderer_that_computes_is_reported_after_30_minutes_and_ended_after_six_hours():
+    bench = Bench(config=FEW_TIMERS)
+    job = bench.submit(manifest(frames=1, buckets=4))
+    render = bench.render()
+
+    assert compute(bench, render, 29 * MINUTE) and stalled_for(bench) == [0]
+    assert compute(bench, render, MINUTE) and stalled_for(bench) == [30 * MINUTE]
+    bench.tell(RenderProgress(job, render.unit, render.attempt, 0.25))
+    assert stalled_for(bench) == [0]
+    assert compute(bench, render, 6 * HOUR - MINUTE)
+    assert not compute(bench, render, MINUTE)
+    assert bench.machine.views.job(job).failures[0].reason.startswith("no progress for 6h,")
+
+
+def test_a_frame_timeout_replaces_those_limits_but_does_not_protect_a_renderer_that_sleeps():
+    bench = Bench(config=FEW_TIMERS)
+    job = bench.submit(manifest(frames=1, buckets=4), JobPolicy(controls=JobControls(frame_timeout=86400)))
+
+    assert compute(bench, bench.render(), 7 * HOUR) and stalled_for(bench) == [0]
+    bench.wait(10 * MINUTE)
+    assert bench.machine.views.job(job).failures[0].reason == "no progress for 600 s"
+
+
+def test_repeating_a_fraction_is_no_progress():
+    bench = Bench(config=FEW_TIMERS)
+    job = bench.submit(manifest(frames=1, buckets=4))
+    render = bench.render()
+
+    for _ in range(11):
+        bench.tell(RenderProgress(job, render.unit, render.attempt, 0.5))
+        bench.wait(MINUTE)
+
+    assert bench.machine.views.job(job).failures
+
+
+def test_the_longest_frame_is_the_sum_of_its_pieces():
+    bench = Bench(config=FEW_TIMERS)
+    job = bench.submit(manifest(frames=2, buckets=4))
+    first = bench.render()
+    half = type(first.unit)(1, 0, 2)
+    bench.tell(RenderDone(job, half, first.attempt, b"a" * 32, 10, HOUR / 2))
+    second = bench.render()
+    bench.tell(RenderDone(job, second.unit, second.attempt, b"b" * 32, 10, HOUR / 4))
+    render = bench.render()
+
+    assert compute(bench, render, 7.5 * HOUR - MINUTE)
+    assert not compute(bench, render, MINUTE)
+
+
+def test_a_node_without_the_ledger_learns_the_longest_frame_from_a_keeper():
+    bench = Bench(config=FEW_TIMERS)
+    bench.peer(A)
+    job = bench.offered(manifest(frames=2, buckets=1), by=A)
+    bench.wait(1.0)
+    request = [
+        sent.message for sent in bench.effects if isinstance(sent, Send) and hasattr(sent.message, "wants")
+    ][-1]
+    bench.hear(A, StealGrant(job, request.request, request.boot, (0, 1), 0.0))
+    render = bench.render()
+
+    bench.hear(A, JobSummary(job, 1, 0, False, (), longest_frame=HOUR))
+
+    assert compute(bench, render, 6 * HOUR + MINUTE)
+
+
+def test_the_time_in_which_the_machine_stood_still_does_not_count():
+    bench = Bench(config=FEW_TIMERS)
+    bench.submit(manifest(frames=1, buckets=4))
+    render = bench.render()
+    assert compute(bench, render, 20 * MINUTE)
+
+    bench.now += 8 * HOUR
+    bench.wait(1.0)
+    bench.tell(Woke(0.0))
+
+    assert compute(bench, render, MINUTE) and stalled_for(bench) == [0]
+
+
+@pytest.mark.parametrize("seed", few(range(25, 100), 5))
+def test_generated_long_frames(seed):
+    play("farm-long-frame", seed, check_every=50)
+
+
+def test_a_frame_that_got_two_helpers_before_it_was_overdue_keeps_one():
+    play("farm-long-frame", 159, nodes=9, check_every=50)

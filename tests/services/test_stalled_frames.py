@@ -1,0 +1,103 @@
+"""A frame without progress is reported in the views and by one notification, while that is true. The nodes run in this process."""
+
+from __future__ import annotations
+
+import json
+import re
+import sys
+import time
+from functools import partial
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from mesh.model.alerts import SendResult
+from mesh.node.journal import service
+from mesh.node.machines import sched_config
+from mesh.sched.config import SchedConfig
+from tests.support.one_process import one_process
+from tests.support.real_nodes import wait_for
+from tools.harness import fork_server
+from tools.harness.processes import running_mesh
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
+
+NOTICE_SECONDS = 20.0
+
+
+@pytest.fixture
+def farm(tmp_path, monkeypatch):
+    """The node `desk` submits a frame, and `ada` renders it until `may_finish` is set."""
+    farm = SimpleNamespace(may_finish=False, sent=[])
+
+    def render(output):
+        while not farm.may_finish:
+            time.sleep(1)  # of the virtual clock
+        Path(output).write_text("frame")
+
+    async def send(targets, notification):
+        farm.sent.append(notification)
+        return [SendResult("test", "") for _ in targets]
+
+    def mesh(*words):
+        done = fork_server.run_mesh(farm.nodes["desk"].environment, *words, timeout=600)
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    monkeypatch.setattr(service, "send_to_all", send)
+    monkeypatch.setattr(sched_config, "SchedConfig", partial(SchedConfig, notice_seconds=NOTICE_SECONDS))
+    fork_server.enable()
+    run = json.dumps([sys.executable, "-IS", __file__, "{output}"])
+    for name in ("desk", "ada"):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "mesh.toml").write_text(
+            '[notify]\nurls = ["json://127.0.0.1:9"]\nevents = ["job-stalled"]\nstalled_minutes = 0.3\n'
+            f'[engines.command.slow]\nrun = {run}\noutput = ".bin"\n'
+        )
+    (tmp_path / "shot").write_text("scene")
+    with (
+        one_process(scripts={__file__: render}),
+        running_mesh(tmp_path, ("desk", "ada"), {"desk": ("--no-render",)}) as farm.nodes,
+        farm.nodes["desk"].connect() as farm.client,
+    ):
+        wait_for(farm.client, lambda status: not any(node.exploring for node in status.nodes))
+        mesh(
+            "submit",
+            tmp_path / "shot",
+            "--engine=command",
+            "--template=slow",
+            "--resolution=8x8",
+            "--frames=7",
+            "--detach",
+        )
+        farm.mesh = mesh
+        yield farm
+
+
+def alerts(farm):
+    """Return whether each alert about a stall is resolved, after the nodes have had time to check."""
+    time.sleep(3 * service.POLL_SECONDS)
+    listed = json.loads(farm.mesh("notify", "--json"))["alerts"]
+    return [alert["resolved"] for alert in listed if alert["title"] == "shot shows no progress"]
+
+
+@pytest.mark.parametrize("end", ["the frame finishes", "the advice is followed", "the machine dies"])
+def test_a_frame_without_progress_is_reported_until(farm, end):
+    (job,) = wait_for(farm.client, lambda status: any(job.warnings for job in status.jobs), 600).jobs
+    assert job.warnings[0].startswith("ada: frame 7 has shown no progress")
+    assert "no progress" in " ".join(farm.mesh("show", "shot").split())
+    assert alerts(farm) == [False]
+
+    if end == "the frame finishes":
+        farm.may_finish = True
+    elif end == "the advice is followed":
+        farm.mesh(*re.search(r"run: mesh (.+)", job.warnings[0])[1].split())
+    else:
+        farm.nodes["ada"].kill()
+
+    wait_for(farm.client, lambda status: not status.jobs[0].warnings, 600)
+    assert alerts(farm) == [True]
+    assert [(one.title, one.job) for one in farm.sent if "no progress" in one.title] == [
+        ("shot shows no progress", job.job)
+    ]

@@ -1,0 +1,155 @@
+"""Generated long frames: one frame of a job computes quietly, counts several passes, sleeps or loops for ever.
+
+The times of the stall rule are shortened, but keep their order. The expectations are worked out here, without the rule's code.
+"""
+
+from __future__ import annotations
+
+import math
+import random
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
+from enum import Enum
+
+from mesh.model.controls import JobControls
+from mesh.model.ids import JobId
+from mesh.model.policy import JobPolicy
+from mesh.sched.config import SchedConfig
+from mesh.sched.notifications import UnitFailed
+from mesh.wire.effects import Render
+from tools.sim.farm import LIMIT, Farm, farm, manifest, settle
+from tools.sim.log import Log
+from tools.sim.rendering import Stuck
+
+Figures = dict[str, float]
+ASLEEP, NOTICE, COMPUTING = 15.0, 30.0, 120.0
+_CONFIG = SchedConfig(progress_seconds=ASLEEP, notice_seconds=NOTICE, computing_seconds=COMPUTING)
+_FRAME_SECONDS = 1.0
+_SLACK = 25.0
+"""For claims to be renewed, and for idle nodes to ask again."""
+
+
+class Kind(Enum):
+    QUIET = "computes without progress on every node, and then finishes"
+    PASSES = "counts to 100 % several times without using the processor"
+    ASLEEP = "sleeps for ever on the first node that tries it"
+    LOOPS_ONCE = "computes for ever on the first node that tries it"
+    LOOPS = "computes for ever on every node"
+
+
+@dataclass
+class LongFrame:
+    """A farm with a job that has one long frame."""
+
+    made: Farm
+    kind: Kind
+    frame: int
+    seconds: float
+    """How long the frame takes, if it finishes."""
+    job: JobId = field(init=False)
+    tries: list[tuple[float, int]] = field(default_factory=list)
+    """When and on which host the frame began."""
+
+    def stuck(self, host: int, effect: Render) -> Stuck | None:
+        if (effect.job, effect.unit.frame) != (self.job, self.frame):
+            return None
+        self.tries.append((self.made.simulation.now, host))
+        is_first = host == self.tries[0][1] and len(self.tries) == 1
+        return {
+            Kind.QUIET: Stuck(self.seconds),
+            Kind.PASSES: Stuck(self.seconds, computes=False, pass_seconds=ASLEEP + 2),
+            Kind.ASLEEP: Stuck(math.inf, computes=False) if is_first else None,
+            Kind.LOOPS_ONCE: Stuck(math.inf) if is_first else None,
+            Kind.LOOPS: Stuck(math.inf),
+        }[self.kind]
+
+    def run_until(self, seconds: float) -> None:
+        """Run until the frame's first try is this old."""
+        simulation = self.made.simulation
+        while not self.tries:
+            assert simulation.now < LIMIT, "the frame was never begun"
+            simulation.run(simulation.now + 0.5)
+        simulation.run(max(simulation.now, self.tries[0][0] + seconds))
+
+    def failures(self) -> list[float]:
+        """Return the age of the first try at each report of a failure."""
+        return [at - self.tries[0][0] for at, _, _ in self.made.told(UnitFailed)]
+
+    def is_reported(self) -> bool:
+        """Return whether the submitter's view shows a stalled frame."""
+        return any(activity.stalled_for for activity in self.made.scheduler(0).views.activities())
+
+
+def long_frame(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
+    """Consecutive seeds go through the kinds. The farm, the job and its frame timeout are drawn by chance."""
+    rng = random.Random(f"{seed}/long frame")
+    kind, has_timeout = list(Kind)[seed % len(Kind)], rng.random() < 0.3
+    nodes = rng.randint(1, nodes)
+    config = replace(_CONFIG, keepers=rng.choice((1, 2, 6)))
+    made = farm(
+        seed, nodes, config=config, log=log, check_every=check_every, bucket_seconds=lambda *_: _FRAME_SECONDS
+    )
+    frames = rng.choice((1, 1, nodes, 4 * nodes))
+    is_unlimited = has_timeout or kind is Kind.PASSES
+    seconds = rng.uniform(1.1, 1.5) * COMPUTING if is_unlimited else rng.uniform(0.7, 0.9) * COMPUTING
+    story = LongFrame(made, kind, rng.choice((1, frames)), seconds)
+    made.world.stuck = story.stuck
+    made.start_all()
+    made.simulation.run(1.0)
+    of = manifest(frames=frames, buckets=1)
+    story.job = made.submit(0, of, JobPolicy(controls=JobControls(frame_timeout=3600 * has_timeout)))
+
+    if kind in (Kind.QUIET, Kind.LOOPS):
+        _check_while_it_computes(story, frames, has_timeout=has_timeout)
+    is_endless = kind is Kind.LOOPS or (kind is Kind.LOOPS_ONCE and nodes == 1)
+    if is_endless:
+        _check_the_end(story, has_timeout=has_timeout)
+        return {"tries": len(story.tries)}
+    made.run_until_done(story.job, LIMIT)
+    took = made.simulation.now - story.tries[0][0]
+    made.check_results(story.job, of)
+    if kind is Kind.ASLEEP:
+        assert all(abs(age - ASLEEP) < 2 for age in story.failures()), story.failures()
+    else:
+        assert not story.failures(), "a healthy frame was ended"
+    if kind in (Kind.ASLEEP, Kind.LOOPS_ONCE):
+        assert took < ASLEEP + _SLACK, f"the job waited {took:.0f} s for a stuck renderer"
+    settle(made, story.job)
+    assert not story.is_reported(), "a finished frame is still reported as stalled"
+    return {"tries": len(story.tries), "seconds": took}
+
+
+def _check_while_it_computes(story: LongFrame, frames: int, *, has_timeout: bool) -> None:
+    made, nodes = story.made, len(story.made.hosts)
+    story.run_until(NOTICE - 2)
+    assert not story.is_reported(), "the frame was reported too early"
+    story.run_until(NOTICE + _SLACK)
+    assert story.is_reported() != has_timeout, "only a job without a frame timeout is reported"
+    assert len(made.world.rendering) == min(2, nodes), f"hosts {made.world.rendering} render the late frame"
+    view = made.scheduler(0).views.job(story.job)
+    assert view is not None
+    assert nodes == 1 or view.frames_done == frames - 1, "other frames wait behind the late one"
+    if nodes > 1:
+        # The first try keeps its node. All others must work for the new job, including the helper.
+        other = made.submit(0, manifest("other", frames=4 * (nodes - 1), buckets=1, submitted_ms=2))
+        began = made.simulation.now
+        made.run_until_done(other, began + LIMIT)
+        took = made.simulation.now - began
+        assert took < 4 * _FRAME_SECONDS + 3, f"another job took {took:.1f} s"
+
+
+def _check_the_end(story: LongFrame, *, has_timeout: bool) -> None:
+    story.run_until(COMPUTING - 2)
+    assert not story.failures(), "a renderer that computes was ended early"
+    if story.kind is Kind.LOOPS:
+        assert len(story.made.world.rendering) == min(2, len(story.made.hosts)), (
+            "the second try was not repeated"
+        )
+    story.run_until(COMPUTING + 2)
+    assert bool(story.failures()) != has_timeout, "only the frame timeout ends a job's frame if it has one"
+
+
+STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] = {
+    "farm-long-frame": (6, long_frame),
+}
+"""By name: the maximum number of nodes by default, and the story."""
