@@ -37,6 +37,7 @@ def why_stale(records, rendered, now, systems=("Linux",)):
         ((), ("Windows",), ("shot.blend",), ""),
         (("volume",), ("Linux",), (), "volume"),
         (("drive",), ("Linux",), (), "drive"),
+        (("absolute_with_files",), ("Linux",), (), "absolute_with_files"),
         (("bare",), ("Linux",), (), "bare"),
         (("above_root",), ("Linux",), (), "above_root"),
         (("absolute",), ("Linux",), ("shot.blend",), ""),
@@ -61,6 +62,17 @@ def test_an_absolute_path_has_lost_data_if_this_machine_has_windows(records, mon
 
 def test_the_results_of_this_release_are_sound(records):
     assert why_stale(records, today("volume"), today("volume")) == ""
+
+
+@pytest.mark.parametrize(("kind", "is_sound"), [("absolute", True), ("volume", False)])
+def test_a_scan_is_recorded_for_a_sound_job_even_if_it_has_no_current_file(records, kind, is_sound):
+    records.save(OLD, RENDERED)
+    shot = Comparison(records, {}, today(kind))
+    shot.why_stale(OLD)
+
+    shot.refresh([])
+
+    assert (Records(records.paths).recipe(OLD).earlier_faults is not None) == is_sound
 
 
 def test_a_condition_of_a_later_release_applies(records):

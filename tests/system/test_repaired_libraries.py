@@ -5,6 +5,7 @@ The generated scenes and saves cover each kind of repair. These tests cover the 
 
 import json
 import shutil
+import subprocess
 from contextlib import ExitStack, closing
 from dataclasses import replace
 
@@ -21,6 +22,7 @@ from mesh.engines.file_map import FileMap
 from mesh.engines.support.scene_view import SceneView
 from mesh.model.extensible import features_of
 from mesh.model.features import Feature
+from tests.system.conftest import blender_or_skip
 from tests.system.test_blender_upgrade import NEW, Farm
 from tools.differential.blenders import Blender
 from tools.differential.choices import libraries
@@ -29,10 +31,30 @@ from tools.differential.farm import volume_at, volume_settings
 from tools.differential.retakes.saves import KEPT, LOOKS_KEPT, SaveBench
 from tools.differential.retakes.trials import ask_artist
 from tools.differential.shot import FILE, VOLUME
-from tools.harness.system_blender import wait_for_blender
+from tools.harness.system_blender import NEWEST, wait_for_blender
 from tools.releases.install import BEFORE_SCENE_CORRECTIONS, has_history, install_previous
 
 WISHES = Options().wishes(None)
+ADD_SCRIPT = """
+import bpy, os, sys
+bpy.ops.wm.open_mainfile(filepath=sys.argv[1])
+text = bpy.data.objects["Skin"]["script"] = bpy.data.texts.new("rig_ui.py")
+text.write("import pathlib; print((pathlib.Path(__file__).parents[1] / 'notes.txt').read_text())")
+text.use_module = True
+bpy.ops.wm.save_mainfile()
+os._exit(0)
+"""
+PACK_LINKED = """
+import bpy, os, sys
+bpy.ops.wm.save_as_mainfile(filepath=sys.argv[2])
+with bpy.data.libraries.load(sys.argv[1], link=True, pack=True, relative=False) as (_, wanted):
+    wanted.meshes = ["Cube"]
+bpy.data.objects["Cube"].data = wanted.meshes[0]
+for library in bpy.data.libraries:
+    library.filepath = sys.argv[1]
+bpy.ops.wm.save_as_mainfile(filepath=sys.argv[2], relative_remap=False)
+os._exit(0)
+"""
 
 
 @pytest.fixture(scope="module")
@@ -64,7 +86,7 @@ class Project:
             self._artist.call(f"{libraries.__name__}:edit", {}, kind=kind, folder=str(self.correct))
         else:
             ask_artist(self._artist, "edit", folder=str(self.correct), kind=kind, seed=1)
-        self.publish(FILE)
+        self.publish("sets/*.blend" if kind == "addition" else FILE)
 
     def equals_blender_alone(self, delivered):
         reference = self.correct.with_name("reference")
@@ -102,7 +124,9 @@ def test_no_step_on_the_submitter_misses_a_library_or_changes_a_file(blender, ne
     assert any("missing" in line for line in printed[with_volume:])
     assert all(file.read_bytes() == content for file, content in before.items())
     for copy in (baked, resaved):
-        assert "P:\\film\\shots\\010\\Bühne.blend" in [link.filepath for link in read_paths(copy).libraries]
+        assert "P:\\film\\shots\\010\\sets\\Bühne.blend" in [
+            link.filepath for link in read_paths(copy).libraries
+        ]
 
 
 def test_no_step_on_a_node_misses_a_library(blender, nested, tmp_path):
@@ -135,6 +159,21 @@ def test_no_step_on_a_node_misses_a_library(blender, nested, tmp_path):
     assert any("missing" in line for line in printed[with_volume:])
 
 
+def test_a_linked_script_finds_the_files_beside_its_library(blender, artist, tmp_path):
+    project, printed = Project(artist, tmp_path, "010", "library_of_library absolute_path"), []
+    subprocess.run((blender, "-I", "-c", ADD_SCRIPT, project.folder / "rigs/Figür.blend"), check=True)
+    (project.folder / "rigs/notes.txt").write_text("beside the rig")
+    home = str(project.folder)
+    view = SceneView(project.folder, FileMap(home, str(project.file), home), tmp_path)
+
+    with Program(str(blender), "relocate", tmp_path, threads=1, hear_log=printed.append) as program:
+        program.ask(
+            "open_relocated", file=view.place(view.map.scene), root=view.root, absolute=True, scripts=True
+        )
+
+    assert "beside the rig" in printed
+
+
 def saves_with(artist, folder, *names):
     with closing(SaveBench(artist, folder)) as bench:
         bench.try_shot(names, ["look_around", "pose", "tick"], seed=1)
@@ -165,6 +204,18 @@ def test_older_nodes_neither_bake_nor_render_such_a_scene(blender, nested):
     bake = Engine().bake_for(replace(repaired.options, bake=BakeOptions(("cloth",), 1, 2)), (1, 2), ())
     assert features_of(repaired.options) & features_of(bake.options) & Feature.SCENE_CORRECTIONS
     assert not features_of(correct.options) & Feature.SCENE_CORRECTIONS
+
+
+def test_linked_data_that_is_packed_needs_no_repair(nested, tmp_path):
+    newest = blender_or_skip(NEWEST)
+    subprocess.run(
+        (newest, "-I", "-c", PACK_LINKED, nested.correct / "rigs/Figür.blend", tmp_path / FILE), check=True
+    )
+
+    plan = Engine().plan(Wish(tmp_path / FILE, Options(), settings={"programs": [str(newest)]}))
+
+    assert read_paths(str(tmp_path / FILE)).libraries[0].filepath.startswith(str(nested.correct))
+    assert (plan.options.corrected_scene, plan.earlier_faults) == (False, {})
 
 
 def test_a_link_that_cannot_be_repaired_is_refused(blender, nested, tmp_path):
@@ -219,7 +270,7 @@ def test_a_film_of_the_previous_release_is_corrected_and_then_follows_its_edits(
 
         # then only that shot is rendered again
         reasons = dict.fromkeys(shots, "up to date")
-        lost = "an earlier release may have lost poses and overrides of Bühne.blend, which is linked as P:\\film\\shots\\drive\\Bühne.blend"
+        lost = "an earlier release may have lost poses and overrides of Bühne.blend, which is linked as P:\\film\\shots\\drive\\sets\\Bühne.blend"
         assert update() == reasons | {"drive": lost}
         assert is_right("drive")
 
@@ -236,3 +287,8 @@ def test_a_film_of_the_previous_release_is_corrected_and_then_follows_its_edits(
             assert is_right("drive")
         drive.edit("look_around")
         assert update()["drive"].startswith("up to date (only saved")
+
+        # and an override that Blender resyncs finds the files of its new parts
+        drive.edit("addition")
+        assert "sets/addition.pc2 was added" in update()["drive"]
+        assert is_right("drive")

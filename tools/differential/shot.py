@@ -59,6 +59,7 @@ class Shot:
         return bpy.data.scenes[self.rendered]
 
     def save(self, name: str = FILE) -> None:
+        (self.folder / name).parent.mkdir(exist_ok=True)
         bpy.ops.wm.save_as_mainfile(filepath=str(self.folder / name), compress=False)
 
     def open(self, name: str = FILE) -> None:
@@ -78,7 +79,6 @@ class Shot:
         scene = bpy.data.scenes[0]
         scene.name = "Shot"
         furnish(scene)
-        (self.folder / name).parent.mkdir(exist_ok=True)
         self.save(name)
 
 

@@ -9,19 +9,19 @@ from mesh.engines.earlier_faults import FaultCondition
 
 
 class LibraryRepair(TypedDict):
-    """A link that not every machine can follow as it is written. `inside/files.py` reports them."""
+    """A link that not every machine can follow as it is written. `inside/repairs.py` reports them."""
 
-    kind: Literal["volume", "drive", "absolute", "above_root", "bare", "spelling"]
+    kind: Literal["volume", "drive", "absolute", "absolute_with_files", "above_root", "bare", "spelling"]
     library: str
     """The name of the file."""
     written: str
 
 
 _LOST_DATA = {
-    "absolute": FaultCondition.OTHER_SYSTEM,  # on Linux, the file monitor has served the library in time
-    "spelling": FaultCondition.RESAVED,  # nodes have found the library, but the comparison of saves has not
+    "absolute": FaultCondition.OTHER_SYSTEM,  # on Linux, the file monitor served the library in time
+    "spelling": FaultCondition.RESAVED,  # nodes found the library, but the comparison of saves did not
 }
-"""When the releases up to 0.5.0 have opened the scene without the library. With any other kind, they always have."""
+"""When the releases up to 0.5.0 lost data of the library. With any other kind, they always did."""
 
 
 def earlier_faults(repairs: Sequence[LibraryRepair]) -> dict[str, str]:

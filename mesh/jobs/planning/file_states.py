@@ -214,6 +214,8 @@ class Comparison:
 
     def refresh(self, states: Sequence[FileState]) -> None:
         """A scan has found these files current. Record it, so that the next update needs none, and knows a new name."""
+        for job in (job for job, reason in self._reasons.items() if not reason):
+            self._records.confirm(job, self.today)
         frames = {one.frame for one in states}
         for job in {one.receipt.job for one in states if one.receipt and one.state is State.CURRENT}:
             # The node may have added inputs during the scan.
@@ -231,8 +233,9 @@ class Comparison:
                 resaved = self.resaved_files(job)
                 # `Resave` compares the frame range with that of the rendered version, and not with this scan's.
                 scan = self.today.scan | {"has_other_frames": not self._has_same_frames(job, old)}
-                confirmed = replace(old, name=self.today.name, inputs=inputs, scan=scan, resaved=resaved)
-                self._records.save(job, replace(confirmed, earlier_faults=self.today.earlier_faults))
+                self._records.save(
+                    job, replace(old, name=self.today.name, inputs=inputs, scan=scan, resaved=resaved)
+                )
 
     def _has_same_frames(self, job: str, recipe: JobRecipe) -> bool:
         if job in self._resaves:

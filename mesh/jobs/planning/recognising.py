@@ -29,6 +29,7 @@ from mesh.jobs.results.outputs import name_key
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.receipts import newest_in, real_file, with_digest
 from mesh.jobs.results.recipes import Input, JobRecipe, Records
+from mesh.model.features import Feature
 from mesh.model.status import JobStatus
 from mesh.system.staging import staging_folder
 
@@ -121,7 +122,9 @@ def rebuild_recipe(client: ApiClient, records: Records, job: JobStatus, today: J
         renderer = engine(manifest.engine)
         options = unpack(renderer.options, manifest.options, renderer.name)
         chosen = result_options(renderer, options, manifest.picture, manifest.progressive)
-        records.save(job.job, JobRecipe(job.name, chosen, tuple(inputs), today.folder, build=job.build))
+        faults = today.earlier_faults if manifest.features & Feature.SCENE_CORRECTIONS else None
+        recipe = JobRecipe(job.name, chosen, tuple(inputs), today.folder, build=job.build)
+        records.save(job.job, replace(recipe, earlier_faults=faults))
 
 
 def _compressed_digest(path: str, stored: bytes) -> str:

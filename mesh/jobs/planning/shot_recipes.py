@@ -194,6 +194,7 @@ def unchanged_scan(scene: InspectedScene, records: Records, resaves: Resaves) ->
 
 def _may_have_earlier_fault(scene: InspectedScene, recipe: JobRecipe) -> bool:
     """Only a scan can tell, if a release up to 0.5.0 has rendered a scene that links others."""
+    # A library can also be a backup, such as set.blend1.
     names = (os.path.basename(file.link or file.path).lower() for file in recipe.inputs[1:])
     return recipe.earlier_faults is None and any(
         ending in name for name in names for ending in scene.engine.endings

@@ -296,6 +296,13 @@ class Records:
                 self._read[job] = changed = replace(recipe, controls=controls)
                 self._file(job).write(changed)
 
+    def confirm(self, job: str, today: JobRecipe) -> None:
+        """Record that a scan has found no `earlier_fault` in a job. If this fails, the next update scans again."""
+        with _CHANGING, suppress(OSError):
+            if (recipe := self.recipe(job, reread=True)) and recipe.earlier_faults is None:
+                self._read[job] = confirmed = replace(recipe, earlier_faults=today.earlier_faults)
+                self._file(job).write(confirmed)
+
     def renewed(self, job: str) -> JobRecipe | None:
         """The recipe of a job that reads its inputs again now, as a package does. None if they are unchanged."""
         recipe = self.recipe(job)

@@ -6,6 +6,7 @@ The reference is rendered with correct paths. They are spelled differently only 
 from __future__ import annotations
 
 import os
+import struct
 import unicodedata
 from collections.abc import Callable
 from pathlib import Path
@@ -15,9 +16,9 @@ from tools.differential.choices.routes import link_asset, override_hierarchy
 from tools.differential.recipes import Slot, choice
 from tools.differential.shot import FILE, VOLUME, VOLUME_SPELLINGS, Shot, asset, bpy, move
 
-_SET, _RIG = "Bühne.blend", "rigs/Figür.blend"
+_SET, _RIG = "sets/Bühne.blend", "rigs/Figür.blend"
 _ROUTE = "library droppable"
-EDITS = ("pose", "tick")
+EDITS = ("pose", "tick", "addition")
 
 
 Spelling = Callable[[Path, Path], str]
@@ -45,9 +46,11 @@ def respell(names: list[str], folder: str) -> dict[str, object]:
 def edit(kind: str, folder: str) -> dict[str, object]:
     """Make one of the `EDITS` in a project whose paths are correct."""
     shot = Shot(Path(folder))
-    name = _SET if kind == "pose" and (shot.folder / _RIG).exists() else FILE
+    name = _SET if kind == "addition" or (kind == "pose" and (shot.folder / _RIG).exists()) else FILE
     shot.open(name)
-    if kind == "tick":
+    if kind == "addition":
+        _add_cached_cube((shot.folder / name).parent)
+    elif kind == "tick":
         _tick(shot, is_ticked=True)
     elif bpy.data.objects.get(("Rig", None)):
         _pose(0.5)
@@ -75,6 +78,16 @@ def _add_cube(name: str, location: tuple[float, float, float], collection: Any) 
     cube.name = name
     move(cube, collection)
     return cube
+
+
+def _add_cached_cube(folder: Path) -> None:
+    """Blender resyncs the overrides of the asset whenever it opens a shot that was saved without this object."""
+    cube = _add_cube("Addition", (0, -2, 0), asset())
+    points = [value for vertex in cube.data.vertices for value in (vertex.co.x, vertex.co.y, vertex.co.z + 2)]
+    header = struct.pack("<12siiffi", b"POINTCACHE2", 1, len(cube.data.vertices), 0, 1, 1)
+    (folder / "addition.pc2").write_bytes(header + struct.pack(f"<{len(points)}f", *points))
+    cache = cube.modifiers.new("Cache", "MESH_CACHE")
+    cache.cache_format, cache.filepath = "PC2", "//addition.pc2"
 
 
 def _add_spare() -> None:
@@ -220,7 +233,8 @@ def decomposed_name(path: Path, folder: Path) -> str:
 
 @_spelling()
 def without_slashes(path: Path, folder: Path) -> str:
-    return os.path.relpath(path, folder)
+    """Such a path starts at the shot's folder, also in a library."""
+    return os.path.relpath(path, folder.parent if folder.name == Path(_SET).parent.name else folder)
 
 
 @_spelling()

@@ -11,10 +11,9 @@ import bpy
 
 from .attach import cache_folder, configure, move_in, new_prefix, unbaked_among
 from .datablocks import all_point_caches
-from .files import open_at_home
 from .litter import is_litter
+from .mirror import open_at_home, restore_written_paths
 from .names import names
-from .opening import restore_written_paths
 
 
 def save(

@@ -15,29 +15,14 @@ import bpy
 
 from .datablocks import all_point_caches, node_trees
 from .disk import SNAPSHOT_MARK, NumberedFiles, Spellings, cached_in, numbered_like
+from .library_links import LibraryLink
 from .names import Name, computes_paths, names
-from .opening import LibraryLink, open_file
+from .repairs import repairs_of
 from .timing import about_point_cache
 from .usd import ENDINGS, with_parts
-from .volumes import map_prefixes, mapping_for
 
 _POINT_FILE = re.compile(r"(.+)_\d+_(\d+)\.bphys", re.DOTALL)
 """The stem and the index of a point cache's file."""
-
-
-def open_at_home(file: str, mapped: dict[str, str], *, with_ui: bool = False) -> list[LibraryLink]:
-    """Open a file on the submitter's machine. `mapped` is as in `map_prefixes`. Raises RuntimeError.
-
-    Its scripts never run, whatever the job allows, because this process may have no sandbox.
-    """
-    map_prefixes(mapped)
-    spellings = Spellings()
-
-    def locate(name: Name) -> str:
-        found = spellings.resolve(name.path)
-        return found if os.path.isfile(found) else ""
-
-    return open_file(file, locate, scripts=False, with_ui=with_ui)
 
 
 class Scan:
@@ -76,10 +61,9 @@ class Scan:
             self._add_name(name)
             self._mapped |= name.mapping
         self.named = set(self._files)
-        links = [link for link in self._links if link.found in self._files]  # not those to brushes or add-ons
-        for (
-            link
-        ) in links:  # the open file has only the repaired paths, but nodes start from those that are written
+        # The open file has the repaired paths, but nodes start from the written ones. Brushes and add-ons do not count.
+        links = [link for link in self._links if link.found in self._files]
+        for link in links:
             self.on_disk(link)
             self._mapped |= link.mapping
         for owner, cache in all_point_caches():
@@ -108,7 +92,7 @@ class Scan:
                 "computes_paths": computes_paths(),
                 "needs_file_map": bool(self._mapped) or any(map(_needs_file_map, named)),
                 "mapped": self._mapped,
-                "repairs": [repair for link in links if (repair := _repair_of(link))],
+                "repairs": repairs_of(links),
                 "written": dict(map(_written_folder, named)),
                 "numbered": self._numbered,
                 "point_caches": self._point_caches,
@@ -207,27 +191,6 @@ class Scan:
         self._numbered.append({**about, "named": named, "users": users, "is_volume": is_volume})
 
 
-def _repair_of(link: LibraryLink) -> dict[str, str] | None:
-    """Return a `LibraryRepair` of `repairs.py`, unless every machine finds the library by the written path."""
-    if mapping_for(link.written):
-        kind = "volume"
-    elif link.is_absolute:
-        kind = "absolute" if link.leads_to(link.path, link.linked_by) else "drive"
-    elif _climbs_above_root(link):
-        kind = "above_root"
-    elif not link.starts_at_blend:
-        kind = "bare"
-    elif link.is_repaired:
-        kind = "spelling"
-    else:
-        return None
-    return {"kind": kind, "library": os.path.basename(link.found), "written": link.written}
-
-
-def _climbs_above_root(name: Name) -> bool:
-    return os.path.normpath(name.unresolved[1:]).startswith("../")
-
-
 def _written_folder(name: Name) -> tuple[str, str]:
     """Return the folder of a name's files, and how the .blend spells it, up to the last separator."""
     text = getattr(name.holder, name.field)
@@ -239,7 +202,7 @@ def _written_folder(name: Name) -> tuple[str, str]:
 def _needs_file_map(name: Name) -> bool:
     """Return whether nodes of release 0.1.0 would fail to find a file that is uploaded."""
     is_bare = not name.text.startswith("/")
-    is_new = is_bare or _climbs_above_root(name) or (name.is_absolute and name.moved_since_0_2)
+    is_new = is_bare or name.climbs_above_root or (name.is_absolute and name.moved_since_0_2)
     return is_new and os.path.exists(name.path)
 
 

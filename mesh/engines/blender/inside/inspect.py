@@ -15,11 +15,12 @@ from .bakes import missing_bakes
 from .carried_state import carried_state, written_sequences
 from .choice_checks import ChoiceCheck
 from .datablocks import animated_blocks, grease_pencils, node_trees, strips
-from .files import Scan, open_at_home
+from .files import Scan
 from .frame_shape import file_size, garbles_strips, main_files
 from .identity import active_cameras, by_name, scene_name
 from .live_scene import inspect_live
 from .machine import device_of, of_cycles
+from .mirror import open_at_home
 from .names import names
 from .outputs import (
     compositing_nodes,

@@ -29,6 +29,25 @@ def link_folder(target: str, place: str) -> None:
         os.symlink(target, place)
 
 
+def expand_link(folder: str) -> None:
+    """Replace a link to a folder by a folder of links to the same content, so that its entries can be changed."""
+    target = os.path.realpath(folder)
+    os.unlink(folder)
+    os.mkdir(folder)
+    with os.scandir(target) as entries:
+        for entry in entries:
+            link = link_folder if entry.is_dir() else link_file
+            link(entry.path, os.path.join(folder, entry.name))
+
+
+def expand_folder(folder: str, root: str) -> None:
+    """Expand each link on the way from `root` to a folder."""
+    if folder != root:
+        expand_folder(os.path.dirname(folder), root)
+        if is_link(folder):
+            expand_link(folder)
+
+
 def is_link(path: str) -> bool:
     """Unlike `os.path.islink`, this knows junctions, and does not count as looking for a file."""
     try:

@@ -10,9 +10,10 @@ from typing import Any
 import bpy
 
 from .disk import SNAPSHOT_MARK
-from .files import Scan, open_at_home
+from .files import Scan
 from .frame_shape import has_file_per_view, rendered_views
 from .identity import scene_name
+from .mirror import open_at_home
 from .names import Name
 from .outputs import frame_path
 from .settle import scene_called, settle

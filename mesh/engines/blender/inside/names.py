@@ -35,14 +35,14 @@ class Name:
     """Nodes of release 0.1.0 do not adapt this path if it is absolute."""
 
     @property
-    def open_file(self) -> str:
+    def opened_file(self) -> str:
         return str(bpy.data.filepath)
 
     @property
     def own_file(self) -> str:
         """The .blend that has the property."""
         library = getattr(self.owner, "library", None)
-        return Name(library, "filepath").path if library else self.open_file
+        return Name(library, "filepath").path if library else self.opened_file
 
     @property
     def text(self) -> str:
@@ -57,7 +57,7 @@ class Name:
         if mapping or not (WINDOWS and self.is_absolute):
             return mapping
         start = os.path.splitdrive(self.text)[0] or "/".join(self.text.split("/")[:2])
-        return {start.lower(): os.path.join(os.path.dirname(self.open_file), f"{start}/")}
+        return {start.lower(): os.path.join(os.path.dirname(self.opened_file), f"{start}/")}
 
     @property
     def starts_at_blend(self) -> bool:
@@ -69,6 +69,10 @@ class Name:
         return bool(re.match(r"([A-Za-z]:)?/", self.text)) and not self.starts_at_blend
 
     @property
+    def climbs_above_root(self) -> bool:
+        return os.path.normpath(self.unresolved[1:]).startswith("../")
+
+    @property
     def path(self) -> str:
         return os.path.normpath(self.unresolved)
 
@@ -76,7 +80,7 @@ class Name:
     def unresolved(self) -> str:
         """The absolute path with its `..` parts. One that is relative without `//` starts in the folder of the open file."""
         if not self.starts_at_blend:
-            return os.path.join(os.path.dirname(self.open_file), self.text)
+            return os.path.join(os.path.dirname(self.opened_file), self.text)
         return os.path.join(os.path.dirname(self.own_file), self.text.removeprefix("//"))
 
 

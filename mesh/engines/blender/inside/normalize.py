@@ -15,10 +15,9 @@ import bpy
 
 from .datablocks import all_point_caches, animated_blocks, drivers
 from .disk import fold
-from .files import open_at_home
 from .machine import graphics_name
+from .mirror import open_at_home, restore_written_paths
 from .names import Name, computes_paths, names
-from .opening import restore_written_paths
 from .outputs import file_outputs
 from .relocate import open_untouched
 from .settle import scene_called

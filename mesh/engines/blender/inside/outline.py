@@ -9,8 +9,8 @@ from typing import Any
 import bpy
 
 from .datablocks import reachable, rendered_layers
-from .files import open_at_home
 from .identity import by_name, camera_name, cameras_of, scene_name
+from .mirror import open_at_home
 from .outputs import file_outputs, frame_path, output_path
 from .sequencer import is_sequence
 from .settle import needs_camera, size_at

@@ -6,7 +6,9 @@ import json
 import os
 import shutil
 import tempfile
+from collections import defaultdict
 from contextlib import nullcontext
+from functools import partial
 from itertools import filterfalse, takewhile
 
 import bpy
@@ -14,9 +16,11 @@ import bpy
 from . import addons
 from .datablocks import node_trees
 from .handlers import before_evaluating, without_handlers
-from .links import existing_spelling, link_file
+from .library_links import check_loaded, copying, follow_links
+from .links import existing_spelling, expand_folder, link_file
 from .names import Name, names
 from .opening import open_file
+from .stored_paths import PathField, copy_with_paths
 from .volumes import MAPPED_SUFFIX, WINDOWS, map_prefixes
 from .watching import begin_watching
 
@@ -67,16 +71,36 @@ def reopen(file: str, root: str, *, absolute: bool, scripts: bool, attached: tup
 
 
 def _open(file: str, root: str, *, absolute: bool, scripts: bool) -> None:
+    repair_links(file, root, absolute=absolute)
+    open_file(file, scripts=scripts)
+    check_loaded(partial(_locate, root=root, absolute=absolute))
+
+
+def repair_links(file: str, root: str, *, absolute: bool) -> None:
+    """In the view, replace each .blend that has a link to repair by a copy. Raises RuntimeError.
+
+    The new paths are relative, so the copies have the same digests in every view.
+    """
     # The submitter's drive may have the same letter as this machine's. Paths that are already moved must stay.
     own = [folder.replace("\\", "/").rstrip("/") for folder in (root, bpy.app.tempdir) if WINDOWS]
     with open(f"{root}{MAPPED_SUFFIX}", "rb") as table:
         map_prefixes(json.load(table) | {folder.lower(): folder for folder in own})
+    repairs: dict[str, dict[PathField, str]] = defaultdict(dict)
+    for link in follow_links(file, partial(_locate, root=root, absolute=absolute)):
+        if link.is_repaired:
+            relative = os.path.relpath(link.found, os.path.dirname(link.linked_by))
+            repairs[link.linked_by][link.holder] = f"//{relative}"
+    for blend, paths in repairs.items():
+        with copying(blend):
+            copy_with_paths(blend, copy := _temporary(blend), paths)
+            expand_folder(os.path.dirname(blend), root)
+            os.unlink(blend)
+            link_file(copy, blend)
 
-    def locate(name: Name) -> str:
-        place = _place(name, root, absolute)
-        return existing_spelling(place) if place.startswith(root + os.sep) else ""
 
-    open_file(file, locate, scripts=scripts)
+def _locate(name: Name, root: str, absolute: bool) -> str:
+    place = _place(name, root, absolute)
+    return existing_spelling(place) if place.startswith(root + os.sep) else ""
 
 
 def move(root: str, *, absolute: bool) -> bool:

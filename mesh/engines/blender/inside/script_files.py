@@ -8,7 +8,7 @@ import shutil
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 
-from .links import is_link, link_file, link_folder
+from .links import expand_link, is_link
 from .volumes import WINDOWS
 
 _CACHES = re.compile(r"__pycache__|BL_proxy|blender_tx|blendcache_.*")
@@ -38,13 +38,7 @@ class WritableView:
             return
         self.open_folder(os.path.dirname(folder), create=create)
         if is_link(folder) and os.path.isdir(folder):
-            target = os.path.realpath(folder)
-            os.unlink(folder)
-            os.mkdir(folder)
-            with os.scandir(target) as entries:
-                for entry in entries:
-                    link = link_folder if entry.is_dir() else link_file
-                    link(entry.path, os.path.join(folder, entry.name))
+            expand_link(folder)
             self._known.update(_walk(folder), **{folder: _FOLDER})
         elif create:
             with suppress(OSError):  # it exists, or the write that follows reports the error
