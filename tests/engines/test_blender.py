@@ -344,6 +344,7 @@ FACTS = {
         "point_caches": [],
         "fluids": [],
         "needs_file_map": False,
+        "repairs": [],
     },
     **dict.fromkeys(
         ("problems", "undefined", "unresolved", "scripts", "simulated", "missing_bakes", "whole"), ()
