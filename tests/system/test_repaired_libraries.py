@@ -215,7 +215,7 @@ def test_linked_data_that_is_packed_needs_no_repair(nested, tmp_path):
     plan = Engine().plan(Wish(tmp_path / FILE, Options(), settings={"programs": [str(newest)]}))
 
     assert read_paths(str(tmp_path / FILE)).libraries[0].filepath.startswith(str(nested.correct))
-    assert (plan.options.corrected_scene, plan.earlier_faults) == (False, {})
+    assert (plan.options.repaired_libraries, plan.earlier_faults) == (False, {})
 
 
 def test_a_link_that_cannot_be_repaired_is_refused(blender, nested, tmp_path):

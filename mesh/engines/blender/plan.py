@@ -110,7 +110,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     repairs = facts["scan"]["repairs"]
     options = replace(
         options,
-        corrected_scene=bool(repairs),
+        repaired_libraries=bool(repairs),
         composite_layer=choices["follows_layer"],
         composite_camera=choices["follows_camera"],
         corrected_choices=choices["is_corrected"],

@@ -250,6 +250,8 @@ class Options:
     """Planning clears it if it changes nothing."""
     corrected_choices: bool = added(False, Feature.BATCH_CORRECTIONS)
     """Nodes up to release 0.4.0 would take a namesake of the scene or camera, or composite wrongly, so they must not take part."""
+    repaired_libraries: bool = added(False, Feature.SCENE_CORRECTIONS)
+    """Nodes up to release 0.5.0 could open the scene without a library, so they must neither bake nor render it."""
     corrected_scene: bool = added(False, Feature.SCENE_CORRECTIONS)
     """Nodes up to release 0.5.0 would render the scene wrongly, so they must not take part."""
     camera_lag: Annotated[int, Range(0, 1 << 21)] | None = added(None, Feature.SCENE_CORRECTIONS)

@@ -134,9 +134,9 @@ def _bake_options(members: Sequence[Described], size: Size | None) -> BakeOption
 
 def _job(options: Options, bake: BakeOptions, frames: Sequence[int], needs: Sequence[str]) -> BakeJob:
     """Leave out the options that the simulations cannot see, so that a job with another camera finds the same bake."""
-    kept = ["blender", "scene", "allow_scripts", "saved_by", "home", "needs_file_map", "exact_simulations"]
+    kept = ["blender", "scene", "allow_scripts", "saved_by", "home", "needs_file_map"]
+    kept += "exact_simulations", "repaired_libraries"
     kept += "colors", "addons"  # textures and add-ons can drive a simulation
-    kept.append("corrected_scene")
     if bake.size:
         kept += options.wishes(None).keys() - {"size"}
         kept.append("corrected_choices")
