@@ -107,7 +107,7 @@ def test_a_damaged_or_forged_archive_is_not_submitted(mesh, node, members):
         (lambda: write_zip(members | {"scene/../../x": b"x"}, forge=True), "points outside"),
         (lambda: write_zip({"shot.blend": b""}), "unpack it and submit the scene file"),
         (lambda: write_zip(members, format=2), "Upgrade mesh"),
-        (lambda: write_zip(members, features=1 << 50), "needs a newer release"),
+        (lambda: write_zip(members, features=1 << 60), "needs a newer release"),
         (lambda: write_zip(members, entry="other"), "lacks its scene file"),
         (lambda: write_zip(members, frame_timeout=-1), "description is not valid"),
         (lambda: write_zip(members, name="a/b"), "cannot be used"),
