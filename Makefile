@@ -10,7 +10,7 @@ COSTS   := $(shell command -v python3.11 || echo python3) -m tools.costs
 RUN     := $(COSTS) run
 STEP    := $(COSTS) step
 
-.PHONY: help setup demo gallery reference screenshots windowed-blender check test test-system lint lint-ruff lint-linux lint-win32 lint-darwin lint-web format soak soak-newest soak-arm soak-tests soak-simulated soak-real soak-week soak-networks soak-scenes soak-presses soak-film extension bench clean
+.PHONY: help setup demo gallery reference screenshots windowed-blender check test test-system lint lint-ruff lint-linux lint-win32 lint-darwin lint-web format soak soak-newest soak-arm soak-tests soak-simulated soak-real soak-week soak-networks soak-scenes soak-playheads soak-presses soak-film extension bench clean
 help:            ## this list
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 12
 
@@ -71,7 +71,7 @@ format: $(READY) $(WEB) ## apply the fixes and the formatting of ruff and Biome
 	$(VENV)/bin/ruff format .
 	node_modules/.bin/biome check --write
 
-soak: soak-tests soak-newest soak-simulated soak-real soak-week soak-networks soak-scenes soak-presses soak-film soak-arm  ## many seeds, every planted bug, ARM, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
+soak: soak-tests soak-newest soak-simulated soak-real soak-week soak-networks soak-scenes soak-playheads soak-presses soak-film soak-arm  ## many seeds, every planted bug, ARM, real nodes under full load: make -j2 soak SEEDS=10000 MINUTES=30
 soak-tests: $(READY) $(WEB) windowed-blender
 	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests
 	MESH_TEST_SOAK=1 $(PYTHON) -m tools.tests system
@@ -117,6 +117,8 @@ soak-scenes: $(READY)  ## generated scenes against Blender alone; it resumes: ma
 	$(PYTHON) -m tools.differential retakes $(SERIES)200-$(SERIES)209 --renderer workbench
 	$(PYTHON) -m tools.differential retakes $(SERIES)300-$(SERIES)302 --renderer eevee
 	for version in 4.2 4.3 4.4 4.5 5.0 5.1 5.2 5.3; do $(PYTHON) -m tools.differential saves $(SERIES)000-$(SERIES)019 --blender $$version || exit; done
+soak-playheads: $(READY)  ## the kinds of animation that ignore the playhead, against every Blender
+	for version in 4.2 4.3 4.4 4.5 5.0 5.1 5.2 5.3; do $(PYTHON) -m tools.differential playheads --blender $$version || exit; done
 soak-presses: $(READY) windowed-blender  ## generated presses of the add-on's buttons, in three Blenders; needs root
 	sh tools/system_packages.sh
 	$(PYTHON) -m tools.harness.windowed_blender 5

@@ -14,6 +14,7 @@ from mesh.engines.blender.comparing.readers import aspects_read_by
 from mesh.engines.blender.comparing.rules import Aspect
 from mesh.engines.blender.comparing.summarizing import open_summary
 from mesh.engines.blender.comparing.summary import BlockSummary, Summary, Trait, decode, encode
+from mesh.engines.blender.inside.playhead.afresh import read_table, safe_in, write_table
 from mesh.engines.comparing import CannotCompare
 from mesh.system import sandbox
 
@@ -30,12 +31,15 @@ NOTHING = Aspect(0)
         (r'pose.bones["a\"].select"].scale', NOTHING),
         ('key_blocks["Smile"].value', NOTHING),
         ('node_tree.nodes["Mix"].inputs[0].default_value', NOTHING),
+        ('pose.bones["Finger"].scale.y', NOTHING),
         ("wear", NOTHING),
         ("frame_end", Aspect.RANGE),
         ('node_tree.nodes["Mix"].location[0]', None),
         ('pose.bones["Hand"].bone.select', None),
         ('active_material["gloss"]', None),
         ("cursor.location", None),
+        ("cursor.location.x", None),
+        ('node_tree.nodes["Mix"].location.x', None),
         ("a_struct_of_a_later_blender.size", None),
     ],
 )
@@ -55,6 +59,38 @@ def test_a_path_is_safe_only_if_it_stays_within_known_structs(path, read):
 )
 def test_only_tested_versions_without_scripts_are_compared(options, build, is_accepted):
     assert BlendComparer({}).accepts(options, build) is is_accepted
+
+
+@pytest.mark.parametrize("version", ["4.2", "4.3", "4.4", "4.5", "5.0", "5.1", "5.2", "5.3"])
+def test_ordinary_animation_is_listed_as_safe_and_a_hidden_force_field_is_not(version):
+    safe = safe_in(version, read_table())
+    assert {
+        ("Object/PoseBone", "rotation_quaternion", "keyed"),
+        ("Armature/Bone", "bbone_easein", "driven"),
+        ("KinematicConstraint(bone)", "[itself]", "cuts"),
+        ("Key/ShapeKey", "value", "driven"),
+        ("Camera", "lens", "keyed"),
+        ("Camera/CameraDOFSettings", "aperture_fstop", "keyed"),
+        ("SpotLight", "energy", "keyed"),
+        ("ShaderNodeTree/NodeSocket(RGBA, input)", "default_value", "keyed"),
+        ("Object/SimpleDeformModifier", "angle", "keyed"),
+        ("Object(MESH)", "hide_render", "keyed"),
+    } <= safe
+    assert ("Object(EMPTY, force field)", "hide_render", "keyed") not in safe
+
+
+@pytest.mark.parametrize(
+    ("version", "safe"), [("4.1", ""), ("4.2", "ab"), ("4.4.3", "b"), ("4.10", "bc"), ("5.0", "")]
+)
+def test_a_version_without_a_list_gets_what_both_its_neighbours_have_shown(version, safe):
+    assert safe_in(version, {"4.2": set("ab"), "4.10": set("bc")}) == set(safe)
+
+
+def test_the_list_of_safe_kinds_keeps_versions_and_ways_apart(tmp_path):
+    keyed, driven = ("Object(EMPTY, force field)", "scale", "keyed"), ("Object(MESH)", "scale", "driven")
+    table = {"4.5": {keyed, driven}, "5.0": {keyed, ("Object(MESH)", "color", "keyed")}}
+    write_table(table, tmp_path / "afresh.txt")
+    assert read_table(tmp_path / "afresh.txt") == table
 
 
 def block(*uses, digest="1"):

@@ -1,12 +1,13 @@
 """Runs in Blender: pairs of saves that differ only in something that a digest may leave out."""
 
 from contextlib import suppress
+from operator import attrgetter
 from pathlib import Path
 from random import Random
 
 from tools.differential.retakes.edits import look_around
-from tools.differential.retakes.extras import actor, camera_cut, hidden_cut, rig
-from tools.differential.shot import FILE, Shot, bpy, geometry_nodes, key, window
+from tools.differential.retakes.extras import actor, camera_cut, hidden_cut, rig, switched_wind
+from tools.differential.shot import FILE, Shot, bpy, compositor, geometry_nodes, key, window
 
 LIBRARY, INNER = "props.blend", "materials.blend"
 FRAME = 3
@@ -138,6 +139,130 @@ def cut_beside_hidden_object():
     scene().frame_set(1)
 
 
+def scrub(frame):
+    return lambda: scene().frame_set(frame)
+
+
+def extra(function):
+    return lambda: function(Shot(Path()))
+
+
+def remove_keys(name):
+    def prepare():
+        bpy.data.objects[name].animation_data_clear()
+
+    return prepare
+
+
+def push_down(name):
+    def prepare():
+        animation = bpy.data.objects[name].animation_data
+        animation.nla_tracks.new().strips.new("Strip", 1, animation.action)
+        animation.action = None
+
+    return prepare
+
+
+def wind_from_library(*, is_overridden):
+    def prepare():
+        switched_wind(Shot(Path()))
+        file = bpy.path.abspath(f"//../{LIBRARY}")
+        bpy.data.libraries.write(file, {bpy.data.objects["Wind"]})
+        bpy.data.objects.remove(bpy.data.objects["Wind"])
+        with bpy.data.libraries.load(file, link=True, relative=True) as (_, wanted):
+            wanted.objects = ["Wind"]
+        scene().collection.objects.link(wanted.objects[0])
+        if is_overridden:
+            wanted.objects[0].override_create(remap_local_usages=True)
+
+    return prepare
+
+
+def rolling_wheel():
+    """Its own location drives its rotation. That is a dependency cycle, which starts from the saved values."""
+    wheel = bpy.data.objects.new("Wheel", thing().data)
+    scene().collection.objects.link(wheel)
+    key(wheel, "location", {1: (-1, -3, 1), 4: (1, -3, 1)})
+    found = wheel.driver_add("rotation_euler", 1).driver
+    target = found.variables.new().targets[0]
+    target.id, target.data_path, found.expression = wheel, "location[0]", "var"
+    scene().frame_set(1)
+
+
+def cycle_outside_the_viewport():
+    """Only a render evaluates the driver of this collection's object."""
+    rolling_wheel()
+    hidden = bpy.data.collections.new("Hidden")
+    scene().collection.children.link(hidden)
+    hidden.objects.link(bpy.data.objects["Wheel"])
+    scene().collection.objects.unlink(bpy.data.objects["Wheel"])
+    hidden.hide_viewport = True
+
+
+def keyed_without_a_subject():
+    key(scene(), "gravity", {1: (0, 0, -1), 4: (0, 0, -9)})
+
+
+def cloth_on(name):
+    return lambda: bpy.data.objects[name].modifiers.new("Cloth", "CLOTH")
+
+
+def collider_beside_cloth():
+    thing().modifiers.new("Collision", "COLLISION")
+    scene().collection.objects.link(bpy.data.objects.new("Sheet", thing().data))
+    cloth_on("Sheet")()
+
+
+def division_by_zero():
+    thing().driver_add("delta_location", 2).driver.expression = "1 / (frame - 1)"
+
+
+def defocused_cut():
+    camera_cut(Shot(Path()))
+    scene().view_layers[0].use_pass_z = True
+    bpy.data.cameras["Front"].dof.focus_distance, bpy.data.cameras["Side"].dof.focus_distance = 5, 0.5
+    nodes, layers, result = compositor(scene())
+    node = nodes.nodes.new("CompositorNodeDefocus")
+    node.use_zbuffer, node.f_stop, node.blur_max = True, 0.1, 5
+    nodes.links.new(layers.outputs["Image"], node.inputs[0])
+    nodes.links.new(layers.outputs["Depth"], node.inputs[1])
+    nodes.links.new(node.outputs[0], result)
+    scene().frame_set(1)
+
+
+def exposure_follows_camera():
+    camera_cut(Shot(Path()))
+    nodes, layers, result = compositor(scene())
+    node = nodes.nodes.new("CompositorNodeExposure")
+    nodes.links.new(layers.outputs["Image"], node.inputs[0])
+    nodes.links.new(node.outputs[0], result)
+    found = node.inputs[1].driver_add("default_value").driver
+    target = found.variables.new().targets[0]
+    target.id_type = "SCENE"
+    target.id, target.data_path, found.expression = scene(), "camera.location[0]", "var / 3"
+    scene().frame_set(1)
+
+
+def ordinary_animation():
+    camera, sun = scene().camera, bpy.data.lights["Sun"]
+    shader = tree().nodes["Principled BSDF"]
+    for holder, name, values in (
+        (camera, "location", ((0, -8, 2), (1, -8, 2))),
+        (camera.data, "lens", (50, 40)),
+        (sun, "energy", (3, 5)),
+        (sun, "color", ((1, 1, 1), (1, 0, 0))),
+        (shader.inputs["Roughness"], "default_value", (0, 1)),
+        (thing().modifiers.new("Twist", "SIMPLE_DEFORM"), "angle", (0, 1)),
+        (thing(), "hide_render", (True, False)),
+    ):
+        key(holder, name, dict(zip((1, FRAME), values, strict=True)))
+    scene().cycles.driver_add("seed").driver.expression = "frame"
+
+
+def driver_without_a_property():
+    thing().driver_add("pass_index").data_path = 'modifiers["Gone"].protect'
+
+
 def set_in_panel(**values):
     """As the add-on stores its settings."""
 
@@ -254,10 +379,6 @@ READERS = {
         both(script, driver('texts["Notes"]', "current_line_index", 0.4)),
         put('texts["Notes"].current_line_index', 2),
     ),
-    "a driver of the scene sees the playhead": (exposure_follows_object, lambda: scene().frame_set(4)),
-    "a keyed shutter stays as at the playhead": (keyed_shutter, lambda: scene().frame_set(4)),
-    "a marker's camera is hidden by a key": (lambda: hidden_cut(Shot(Path())), lambda: scene().frame_set(2)),
-    "a marker's camera is hidden by a driver": (driven_cut, lambda: scene().frame_set(2)),
     "a driver reads the panel's settings": (
         both(store_priority(0), driver(SCENE, '["render_mesh"]["priority"]')),
         store_priority(1),
@@ -286,7 +407,48 @@ READERS = {
     "only the active layer is rendered": (two_layers, other_layer),
 }
 """What reads a field, and a change of that field. The two saves render differently."""
+WIND = extra(switched_wind)
+PLAYHEAD_READERS = {
+    "a force field is hidden by a key": (WIND, scrub(4), "the keyed hide_render of Wind"),
+    "that key is in an NLA strip": (both(WIND, push_down("Wind")), scrub(4), "hide_render of Wind"),
+    "that key is in a library": (wind_from_library(is_overridden=False), scrub(4), "hide_render of Wind"),
+    "that key is in an override": (wind_from_library(is_overridden=True), scrub(4), "hide_render of Wind"),
+    "a dependency cycle": (rolling_wheel, scrub(4), "the dependency cycle of Wheel"),
+    "a driver fails at the playhead": (
+        both(division_by_zero, scrub(1)),
+        scrub(4),
+        "the failing driver of Actor",
+    ),
+    "a driver of the scene": (exposure_follows_object, scrub(4), "the driven exposure of Shot"),
+    "a keyed shutter": (keyed_shutter, scrub(4), "the keyed motion_blur_shutter of Shot"),
+    "a marker's camera is hidden by a key": (extra(hidden_cut), scrub(2), "the keyed hide_render of Side"),
+    "a marker's camera is hidden by a driver": (driven_cut, scrub(2), "the driven hide_render of Side"),
+}
+"""As `READERS`, with the cause that the reason names."""
+UNKNOWN = {
+    "a property that no subject shows": (keyed_without_a_subject, scrub(4), "the keyed gravity of Shot"),
+    "a keyed object collides with a simulation": (collider_beside_cloth, scrub(4), "Cloth Modifier of Sheet"),
+    "a simulation follows a keyed object": (cloth_on("Actor"), scrub(4), "the Cloth Modifier of Actor"),
+    "a cycle outside the viewport": (cycle_outside_the_viewport, scrub(4), "the dependency cycle of Wheel"),
+}
+"""The saves may render alike, but nothing has shown that they must."""
+CUTS = {
+    "a Defocus node": (defocused_cut, scrub(4)),
+    "a driver in the compositor": (exposure_follows_camera, scrub(4)),
+}
+"""Blender 4 takes their camera from the playhead. Some later versions do not."""
+UNBAKED = {
+    "a simulation that no animation reaches": (both(remove_keys("Actor"), cloth_on("Actor")), scrub(4))
+}
+"""Blender alone renders one frame of these from what was played, but the farm bakes them first."""
 HARMLESS = {
+    "an animated camera, light, material and modifier": (ordinary_animation, scrub(4)),
+    "a rig in an NLA strip": (push_down("Rig"), scrub(4)),
+    "a driver for a modifier that is gone": (driver_without_a_property, scrub(4)),
+    "a force field that nothing animates": (
+        both(WIND, remove_keys("Wind")),
+        scrub(4),
+    ),
     "looking around": (nothing, lambda: look_around(None, Random(1))),
     "a cut while another object is hidden": (cut_beside_hidden_object, lambda: scene().frame_set(2)),
     "the panel's first setting": (nothing, set_in_panel(frames="2")),
@@ -339,7 +501,7 @@ def _picture(project):
 
 def save_pair(case, folder):
     """Save the projects `old` and `new`."""
-    prepare, change = (READERS | HARMLESS)[case]
+    prepare, change, *_ = (READERS | PLAYHEAD_READERS | UNKNOWN | CUTS | UNBAKED | HARMLESS)[case]
     old, new = Path(folder, "old"), Path(folder, "new")
     shot = _start(old)
     prepare()
@@ -349,6 +511,91 @@ def save_pair(case, folder):
     new.mkdir()
     bpy.ops.wm.save_as_mainfile(filepath=str(new / FILE), relative_remap=False, compress=False)
     return {"is_same": _picture(old) == _picture(new)}
+
+
+def operator(name, **options):
+    return lambda: attrgetter(name)(bpy.ops)(**options)
+
+
+def _move_vertex(data):
+    data.vertices[0].co.z += 1
+
+
+def _move_point(data):
+    spline = data.splines[0]
+    (spline.bezier_points or spline.points)[0].co.z += 1
+
+
+def _move_bone(data):
+    bpy.ops.object.mode_set(mode="EDIT")
+    data.edit_bones[0].tail.x += 1
+    bpy.ops.object.mode_set(mode="OBJECT")
+
+
+def _move_attribute(data):
+    data.attributes["position"].data[0].vector.z += 1
+
+
+def _add_hair():
+    curves = bpy.data.hair_curves.new("Curves")
+    curves.add_curves([2])
+    curves.attributes["position"].data.foreach_set("vector", (0, 0, 0, 0, 0, 2))
+    scene().collection.objects.link(bpy.data.objects.new("Curves", curves))
+    activate("Curves")
+
+
+def _add_drawing():
+    getattr(bpy.ops.object, "grease_pencil_add" if bpy.app.version >= (4, 3) else "gpencil_add")(
+        type="STROKE"
+    )
+
+
+def _move_stroke(data):
+    frame = next(layer.frames[0] for layer in data.layers if layer.name == "Lines")
+    if hasattr(frame, "drawing"):
+        _move_attribute(frame.drawing)
+    else:
+        frame.strokes[0].points[0].co.z += 1
+
+
+EDITED = {
+    "mesh": (operator("mesh.primitive_cube_add"), _move_vertex),
+    "curve": (operator("curve.primitive_bezier_circle_add"), _move_point),
+    "surface": (operator("surface.primitive_nurbs_surface_sphere_add"), _move_point),
+    "text": (operator("object.text_add"), lambda data: setattr(data, "body", "Other")),
+    "metaball": (operator("object.metaball_add"), lambda data: setattr(data.elements[0], "radius", 1)),
+    "lattice": (
+        operator("object.add", type="LATTICE"),
+        lambda data: setattr(data.points[0], "co_deform", (1, 1, 1)),
+    ),
+    "armature": (operator("object.armature_add"), _move_bone),
+    "hair curves": (_add_hair, _move_attribute),
+    "Grease Pencil": (_add_drawing, _move_stroke),
+}
+"""How to add an object of each type that has an Edit Mode, and how to change its data."""
+
+
+def save_edited(kind, editing, folder):
+    """Five objects enter Edit Mode together in the projects that are `editing`. Only the data `Edited` change."""
+    add, change = EDITED[kind]
+    shot, names = _start(Path(folder, "old")), []
+    for name in ("A", "B", "C", "D", "Edited"):
+        add()
+        added = bpy.context.view_layer.objects.active
+        added.name, added.data.name = f"Object {name}", name
+        names.append(added.name)
+    for project in ("old", "new"):
+        if project == "new":
+            change(bpy.data.objects[names[-1]].data)
+        for name in names:
+            bpy.data.objects[name].select_set(True)
+        is_legacy = bpy.data.objects[names[-1]].type == "GPENCIL"
+        if project in editing:
+            bpy.ops.object.mode_set(mode="EDIT_GPENCIL" if is_legacy else "EDIT")
+        Path(folder, project).mkdir(exist_ok=True)
+        shot.save(f"../{project}/{FILE}")
+        bpy.ops.object.mode_set(mode="OBJECT")
+    return {}
 
 
 def save_linked(folder, overridden):

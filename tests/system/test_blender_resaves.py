@@ -16,7 +16,16 @@ from mesh.engines.blender.comparing.readers import aspects_read_by
 from mesh.engines.blender.comparing.rules import WINDOW_CODES, Aspect
 from mesh.engines.blender.comparing.summarizing import UNREADABLE
 from tests.support.soak import scaled, soak_repeats
-from tests.system.blender_resaves import HARMLESS, INNER, LIBRARY, READERS
+from tests.system.blender_resaves import (
+    CUTS,
+    EDITED,
+    HARMLESS,
+    INNER,
+    LIBRARY,
+    PLAYHEAD_READERS,
+    READERS,
+    UNKNOWN,
+)
 from tests.system.conftest import blender_or_skip
 from tools.differential.blenders import ROOT, Blender
 from tools.differential.retakes.saves import KEPT, LOOKS_KEPT, SaveBench
@@ -52,6 +61,40 @@ def test_a_field_counts_if_the_scene_reads_it(bench, case, tmp_path):
 
     assert not pair["is_same"], "the case does not reach the picture"
     assert reasons(bench, tmp_path)
+
+
+@pytest.mark.parametrize("case", PLAYHEAD_READERS | UNKNOWN)
+def test_a_moved_playhead_counts_if_anything_may_depend_on_it(bench, case, tmp_path):
+    pair = ask(bench, "save_pair", case=case, folder=str(tmp_path))
+
+    reason = reasons(bench, tmp_path)[0]
+
+    assert case in UNKNOWN or not pair["is_same"], "the case does not reach the picture"
+    assert reason.startswith(f"the playhead in {FILE} has moved, and ")
+    assert (PLAYHEAD_READERS | UNKNOWN)[case][2] in reason
+
+
+@pytest.mark.parametrize("case", CUTS)
+def test_a_move_across_a_cut_counts_if_the_compositor_keeps_the_playheads_camera(bench, case, tmp_path):
+    pair = ask(bench, "save_pair", case=case, folder=str(tmp_path))
+
+    assert not (pair["is_same"] and bench.blender.version.startswith("4")), "it does not reach the picture"
+    assert pair["is_same"] or reasons(bench, tmp_path)
+
+
+def test_a_simulation_that_no_animation_reaches_ignores_the_playhead(bench, tmp_path):
+    ask(bench, "save_pair", case="a simulation that no animation reaches", folder=str(tmp_path))
+
+    assert not reasons(bench, tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("kind", "editing"), [*((kind, "new") for kind in EDITED), ("mesh", "old"), ("armature", "old new")]
+)
+def test_after_a_save_in_edit_mode_the_reason_names_the_edited_data(bench, kind, editing, tmp_path):
+    ask(bench, "save_edited", kind=kind, editing=editing.split(), folder=str(tmp_path))
+
+    assert reasons(bench, tmp_path)[0].endswith(f" Edited in {FILE} changed")
 
 
 @pytest.mark.parametrize("case", HARMLESS)

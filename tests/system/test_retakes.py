@@ -34,6 +34,7 @@ SAMPLE = [  # The Blender, the shot, its edits, and how many frames are reused.
     (USUAL, "workbench follows_last_key", "keyframe keyframe", 0),
     (USUAL, "linked_groom", "in_library", 4),
     (USUAL, "hidden_cut", "look_around", 4),
+    (USUAL, "switched_wind", "look_around selection", 8),
     (USUAL, "workbench textures", "keyframe any_file", 4),
     (NEWEST, "workbench rig motion_blur multilayer_exr", "any_key look_around", 4),
     (NEWEST, f"{STILL} fade data_passes denoised multilayer_exr", "selection", 5),

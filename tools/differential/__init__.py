@@ -15,9 +15,11 @@
     batches/   the same method for batches, with a scene that is built for each job
     live/      the same method for live views, with generated edits
     retakes/   the same method for reused frames, with generated edits
+    playheads/ renders each kind of animation from two playheads, and lists those that are safe
     report     the log of results, pair coverage and shares
 
-Nothing that runs in Blender imports `mesh`. docs/design/differential.md explains the method.
+Nothing that runs in Blender imports `mesh`, and only `playheads` asks the product for names.
+docs/design/differential.md explains the method.
 """
 
 from tools.differential import choices

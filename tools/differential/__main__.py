@@ -18,6 +18,7 @@ from tools.differential.blenders import ROOT, Blender, BlenderFailed, find_blend
 from tools.differential.farm import THIS_PYTHON
 from tools.differential.live.command import try_edits, try_seeds
 from tools.differential.live.trials import running_live_bench
+from tools.differential.playheads.trials import subjects_of, try_subjects
 from tools.differential.recipes import CHOICES, BadRecipe, is_possible, parse
 from tools.differential.retakes import saves
 from tools.differential.retakes import trials as retakes
@@ -88,6 +89,11 @@ def _parser() -> argparse.ArgumentParser:
     ).add_mutually_exclusive_group(required=True)
     saved.add_argument("seeds", nargs="?", type=_seeds, help=f"each makes {len(saves.KINDS)} edits")
     saved.add_argument("--files", nargs="+", type=Path, help="only look around in copies of these files")
+    playheads = commands.add_parser(
+        "playheads", parents=[common], help="check which kinds of animation ignore the playhead"
+    )
+    playheads.add_argument("--subjects", nargs="+", default=[], metavar="NAME", help="try only these")
+    playheads.add_argument("--write", action="store_true", help="write the outcome into this Blender's list")
     commands.add_parser("choices", help="list the choices")
     return parser
 
@@ -101,7 +107,7 @@ def _folder(options: argparse.Namespace) -> Path:
 
 
 def _card(options: argparse.Namespace) -> dict[str, str]:
-    if options.card and options.command in ("batches", "live", "retakes", "saves"):
+    if options.card and options.command in ("batches", "live", "retakes", "saves", "playheads"):
         raise BadRecipe(f"`{options.command}` does not run on the software card. Remove --card.")
     if not options.card:
         return {}
@@ -195,6 +201,15 @@ def _saves(options: argparse.Namespace, blender: Blender) -> bool:
         )
 
 
+def _playheads(options: argparse.Namespace, blender: Blender) -> bool:
+    if options.release:
+        raise BadRecipe("Playheads are tried with this checkout.")
+    known = subjects_of(blender)
+    if unknown := [name for name in options.subjects if name not in known]:
+        raise BadRecipe(f"There is no subject named {unknown[0]}. Choose from: {' '.join(known)}")
+    return try_subjects(blender, options.subjects, _folder(options), writes=options.write)
+
+
 def _list_choices() -> None:
     for slot, choices in CHOICES.items():
         print(slot.name.lower())
@@ -221,6 +236,7 @@ def main(arguments: Sequence[str]) -> int:
                 "live": _live,
                 "retakes": _retakes,
                 "saves": _saves,
+                "playheads": _playheads,
             }
             return 0 if commands[options.command](options, blender) else 1
     except (BadRecipe, BlenderFailed, NoPythonForBlender, software_card.NoSoftwareCard) as error:

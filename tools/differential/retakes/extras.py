@@ -384,6 +384,17 @@ def hidden_cut(shot: Shot) -> None:
 
 
 @_extra
+def switched_wind(shot: Shot) -> None:
+    """A render takes the visibility of a force field from the playhead."""
+    lawn = _solid(shot, "Lawn").modifiers.new("Lawn", "PARTICLE_SYSTEM").particle_system.settings
+    lawn.type, lawn.count, lawn.hair_length, lawn.radius_scale = "HAIR", 9, 2, 0.3
+    with bpy.context.temp_override(window=window(), scene=shot.scene):
+        bpy.ops.object.effector_add(type="WIND", location=(-3, -3, 0), rotation=(0, 1.57, 0))
+    key(bpy.data.objects["Wind", None], "hide_render", {1: True, 2: False})
+    shot.scene.frame_set(1)
+
+
+@_extra
 def workbench(shot: Shot) -> None:
     shot.scene.render.engine = "BLENDER_WORKBENCH"
     shot.scene.display.render_aa = "OFF"

@@ -13,6 +13,7 @@ from random import Random
 
 from mesh.config.volumes import Volume
 from mesh.engines.blender.comparing.comparer import BlendComparer
+from mesh.engines.blender.comparing.resaving import Resaved
 from mesh.engines.blender.comparing.summarizing import open_summary
 from mesh.engines.blender.comparing.summary import encode
 from mesh.engines.blender.program import Program
@@ -63,13 +64,13 @@ class OneProcessComparer(BlendComparer):
         files: Sequence[SavedFile],
         scene: str,
         frame: int,
-    ) -> Iterator[Callable[[SavedFile], Path]]:
-        def resave(version: SavedFile) -> Path:
+    ) -> Iterator[Callable[[SavedFile], Resaved]]:
+        def resave(version: SavedFile) -> Resaved:
             if self._blender is None or self._blender.is_closed:
                 self._blender = self._start()
             version.copy_to(given := self._work / "given.blend")
             opened, copy = in_place_of(Path(files[0].path), given), self._work / "copy.blend"
-            self._blender.ask(
+            dependence = self._blender.ask(
                 "save_at",
                 file=str(opened),
                 mapped=self.mapped,
@@ -78,7 +79,7 @@ class OneProcessComparer(BlendComparer):
                 frame=frame,
                 copy=str(copy),
             )
-            return copy
+            return Resaved(copy, dependence["cause"])
 
         with temporary_scope():
             yield resave

@@ -12,5 +12,6 @@ reach        follows a scene through the summaries of its files
 comparer     compares the stored version of a shot with today's, for `--update`
 resaving     has Blender save both with the playhead on one frame
 
-`inside/normalize.py` removes the effects of the playhead, and `reuse/saved_keys.py` makes the keys of frames.
+`inside/normalize.py` removes the effects of the playhead, and `inside/playhead` decides whether a render depends on it.
+`reuse/saved_keys.py` makes the keys of frames.
 """

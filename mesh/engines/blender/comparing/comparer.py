@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
+from dataclasses import replace
 from functools import cache, lru_cache
 from hashlib import sha256
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from mesh.config.volumes import Volume, foreign_prefixes
 from mesh.engines.blender.comparing import rules
@@ -18,6 +20,9 @@ from mesh.engines.comparing import CannotCompare, SavedFile, SceneChanges
 from mesh.engines.sandbox.launch import launch
 from mesh.errors import MeshError
 from mesh.system.child import Child
+
+if TYPE_CHECKING:
+    from mesh.engines.blender.comparing.resaving import Resaved
 
 _MAX_SECONDS = 600.0
 """For reading one file."""
@@ -57,24 +62,24 @@ class BlendComparer:
     def compare(
         self, old: Sequence[SavedFile], new: Sequence[SavedFile], options: Mapping[str, object], build: str
     ) -> SceneChanges:
-        before = self._reach(old, options, build)
-        now = self._reach(new, options, build)
+        before, now = _reading_alike(self._reach(old, options, build), self._reach(new, options, build))
         self._check_all_linked(old, new)
         has_same_frames = before.of_scene(Aspect.RANGE) == now.of_scene(Aspect.RANGE)
-        changed = _changed(before, now)
-        if in_libraries := [block for block in changed if block.file != new[0].name]:
-            if before.of_scene(Aspect.PLAYHEAD) != now.of_scene(Aspect.PLAYHEAD):
-                # The shot's own data may only follow the playhead, so they are not named.
-                changed = _in_both(in_libraries, before, now) or changed
-        elif changed and _may_resave(before, now) and self._can_open([old[0], new[0]], build):
+        reasons = _reasons_as_saved(before, now)
+        if reasons and _may_resave(before, now) and self._can_open([old[0], new[0]], build):
             with suppress(MeshError, CannotCompare):
-                before, now = self._at_one_frame(before, old, new, options, build)
-                changed = _changed(before, now)
-        return SceneChanges(tuple(_reasons(changed, before, now))[:_MAX_REASONS], has_same_frames)
+                remaining, cause = self._at_one_frame(before, old, new, options, build)
+                if not cause:
+                    reasons = remaining
+                elif _has_moved(before, now):
+                    reasons = [f"{_moved(now)}, and {cause} may depend on it", *remaining]
+                else:  # a render may use values that were not keyed, and saving again has reset those
+                    reasons = remaining or reasons
+        return SceneChanges(tuple(reasons[:_MAX_REASONS]), has_same_frames)
 
     def resaver(
         self, build: str, files: Sequence[SavedFile], scene: str, frame: int
-    ) -> AbstractContextManager[Callable[[SavedFile], Path]]:
+    ) -> AbstractContextManager[Callable[[SavedFile], Resaved]]:
         from mesh.engines.blender.comparing.resaving import resaver  # most comparisons need no Blender
 
         return resaver(self._settings, self.mapped, build, files, scene, frame)
@@ -86,21 +91,26 @@ class BlendComparer:
         new: Sequence[SavedFile],
         options: Mapping[str, object],
         build: str,
-    ) -> tuple[Reach, Reach]:
-        """Animated values are saved as they are at the playhead. So Blender saves both versions again, at the older one's."""
+    ) -> tuple[list[str], str]:
+        """Animated values are saved as they are at the playhead. So Blender saves both versions again, at the older one's.
+
+        Returns the reasons that remain, and what in today's version may depend on the playhead.
+        """
         scene = before.scene.name
         with self.resaver(build, new, scene[2:], self._summary(old[0]).playheads[scene]) as resave:
 
-            def after_saving(files: Sequence[SavedFile]) -> Reach:
-                summary = self.summarize(resave(files[0]))
-                return self._reach([files[0]._replace(summary=summary), *files[1:]], options, build)
+            def after_saving(files: Sequence[SavedFile]) -> tuple[Reach, str]:
+                resaved = resave(files[0])
+                opened = files[0]._replace(summary=self.summarize(resaved.file))
+                return self._reach([opened, *files[1:]], options, build), resaved.cause
 
-            now = after_saving(new)
-            if _changed(before, now):
+            now, cause = after_saving(new)
+            if _changed(*_reading_alike(before, now)):
                 # The older version may have had values that were not keyed. Its bytes may have been evicted.
                 with suppress(OSError):
-                    before = after_saving(old)
-        return before, now
+                    before, _ = after_saving(old)
+        before, now = _reading_alike(before, now)
+        return list(_reasons(_changed(before, now), before, now)), cause
 
     def _summary(self, file: SavedFile) -> Summary:
         try:
@@ -128,6 +138,35 @@ class BlendComparer:
         return all(rules.is_tested(version) and version <= numbers(build)[:2] for version in versions)
 
 
+def _reading_alike(before: Reach, now: Reach) -> tuple[Reach, Reach]:
+    """If an aspect counted in only one version, as after entering Edit Mode, every data-block that has it would differ."""
+    reads = before.reads | now.reads
+    return replace(before, reads=reads), replace(now, reads=reads)
+
+
+def _reasons_as_saved(before: Reach, now: Reach) -> list[str]:
+    """A moved playhead counts in an animated scene, until Blender has found it harmless."""
+    changed = _changed(before, now)
+    if not _has_moved(before, now):
+        return list(_reasons(changed, before, now))
+    if not changed and Trait.IS_ANIMATED in now.traits:
+        return [_moved(now)]
+    # If a library has changed, the shot's own data may only follow the playhead, so they are not named.
+    return list(_reasons(_in_both(_changed_in_libraries(before, now), before, now) or changed, before, now))
+
+
+def _has_moved(before: Reach, now: Reach) -> bool:
+    return before.of_scene(Aspect.PLAYHEAD) != now.of_scene(Aspect.PLAYHEAD)
+
+
+def _moved(now: Reach) -> str:
+    return f"the playhead in {now.scene.file} has moved"
+
+
+def _changed_in_libraries(before: Reach, now: Reach) -> list[BlockInFile]:
+    return [block for block in _changed(before, now) if block.file != now.scene.file]
+
+
 def _changed(before: Reach, now: Reach) -> list[BlockInFile]:
     old, new = before.digests(), now.digests()
     return [block for block in new | old if old.get(block) != new.get(block)]
@@ -136,9 +175,10 @@ def _changed(before: Reach, now: Reach) -> list[BlockInFile]:
 def _may_resave(before: Reach, now: Reach) -> bool:
     """Saving again would hide another active view layer, and names that Blender's own colour configuration lacks."""
     return (
-        (before.scene, before.active_layers) == (now.scene, now.active_layers)
+        (before.scene, before.counted_layers) == (now.scene, now.counted_layers)
         and before.digests_of(Aspect.COLOR_NAMES) == now.digests_of(Aspect.COLOR_NAMES)
         and Aspect.PLAYHEAD not in before.reads
+        and not _changed_in_libraries(before, now)
         and Trait.WRITES_CACHES not in before.traits | now.traits
     )
 
@@ -156,13 +196,21 @@ def _reasons(changed: Sequence[BlockInFile], before: Reach, now: Reach) -> Itera
     blocks.sort(key=lambda block: not block.name.startswith("AC"))
     yield from (f"{block} was added" for block in blocks if block not in before.blocks)
     yield from (f"{block} is no longer used" for block in blocks if block not in now.blocks)
-    yield from (f"{block} changed" for block in _in_both(blocks, before, now))
+    kept = _in_both(blocks, before, now)
+    # Those that differ only in an aspect, such as an object's mode, must not push the edited data out of the list.
+    kept.sort(key=lambda block: before.blocks[block].digest == now.blocks[block].digest)
+    yield from (f"{block} changed" for block in kept)
 
 
 @cache
 def _code_digest() -> str:
     """Reading the files as text makes a checkout with Windows line endings equal to the others."""
     folder = Path(__file__).parent
-    files = (*sorted(folder.glob("[!.]*.py")), folder.parent / "inside" / "normalize.py")
+    inside = folder.parent / "inside"
+    files = (
+        *sorted(folder.glob("[!.]*.py")),
+        inside / "normalize.py",
+        *sorted(inside.glob("playhead/[!._]*.*")),
+    )
     sources = [file.read_text("utf-8") for file in files]
     return sha256(ascii(sources).encode()).hexdigest()

@@ -29,10 +29,12 @@ _KINDS = {
     "LP": "light probe",
     "LT": "lattice",
     "MA": "material",
+    "MB": "metaball",
     "ME": "mesh",
     "NT": "node group",
     "OB": "object",
     "PA": "particle settings",
+    "PT": "point cloud",
     "SC": "scene",
     "TE": "texture",
     "TX": "text",
@@ -68,7 +70,7 @@ class Reach:
     about_files: Mapping[BlockInFile, object]
     """What counts of a file besides its data-blocks."""
     active_layers: tuple[str, ...]
-    """Of the opened file, if the scene reads them."""
+    """Of the opened file."""
     reads: Aspect
     traits: Trait
 
@@ -76,12 +78,17 @@ class Reach:
         """Two versions of a shot with equal digests give the same frames."""
         found = {file: _digest(facts) for file, facts in self.about_files.items()}
         for reached, block in self.blocks.items():
-            counted = self.reads | Aspect.COLOR_NAMES
+            counted = self.reads | Aspect.COLOR_NAMES | Aspect.MODE
             if reached != self.scene:
                 counted |= _OF_OTHER_SCENES
             optional = [digest for aspect, digest in block.optional.items() if aspect in counted]
-            found[reached] = _digest((block.digest, optional))
+            layers = self.counted_layers if reached == self.scene else ()
+            found[reached] = _digest((block.digest, optional, layers))
         return found
+
+    @property
+    def counted_layers(self) -> tuple[str, ...]:
+        return self.active_layers if Aspect.ACTIVE_LAYER in self.reads else ()
 
     def of_scene(self, aspect: Aspect) -> str:
         return self.blocks[self.scene].optional.get(aspect, "")
@@ -106,19 +113,18 @@ def reach_of(
     reads, traits = Aspect.ACTIVE_NODE if uses_workbench else Aspect(0), Trait(0)
     for block in blocks.values():
         reads, traits = reads | block.reads, traits | block.traits
-    if _hides_marker_camera(blocks):
-        reads |= Aspect.PLAYHEAD
     if root.library:  # its frames are then planned from that file
         reads |= _OF_OTHER_SCENES
-    layers = opened.summary.active_layers if Aspect.ACTIVE_LAYER in reads else ()
     names = {opened.name, *(reached.file for reached in blocks)}
     about: dict[BlockInFile, object] = {}
     for file in (file for file in files if file.name in names):
-        opening = (tuple(root), layers) if file is opened else ()
+        opening = tuple(root) if file is opened else ()
         about[BlockInFile(file.name, "")] = file.summary.version, file.summary.working_space, opening
         if file.summary.version[:2] < blender[:2]:
             blocks = _all_scenes(file) | blocks
-    return Reach(BlockInFile(found[0].name, root.name), blocks, about, layers, reads, traits)
+    return Reach(
+        BlockInFile(found[0].name, root.name), blocks, about, opened.summary.active_layers, reads, traits
+    )
 
 
 class _Links:
@@ -147,19 +153,6 @@ class _Links:
                         raise CannotCompare(f"{block.obstacle}, in the {reached}")
                     waiting += ((file, used) for used in block.uses)
         return blocks
-
-
-def _hides_marker_camera(blocks: Mapping[BlockInFile, BlockSummary]) -> bool:
-    """A render skips the markers of hidden cameras, and takes their visibility from the playhead for all frames."""
-    cameras = {name for block in blocks.values() for name in block.marker_cameras}
-    animating = {
-        reached.name for reached, block in blocks.items() if Trait.ANIMATES_VISIBILITY in block.traits
-    }
-    return any(
-        reached.name in animating or any(used.name in animating for used in block.uses)
-        for reached, block in blocks.items()
-        if reached.name in cameras
-    )
 
 
 def _all_scenes(file: SummarizedFile) -> dict[BlockInFile, BlockSummary]:

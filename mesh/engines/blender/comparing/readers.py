@@ -1,7 +1,7 @@
 """Finds what in a data-block reads more than the digest covers. docs/design/comparing.md lists the ways.
 
 Blender reaches almost everything through pointers, which the walk follows. These are the exceptions: paths, names, and
-features that read the frame range, the selection or other times.
+features that read the frame range, the selection or other times. Blender itself is asked about the playhead.
 """
 
 from __future__ import annotations
@@ -16,6 +16,8 @@ from mesh.engines.blender.comparing.rules import Aspect
 from mesh.engines.blender.comparing.summary import Trait
 
 _SUBSCRIPT = re.compile(r'\["(?:[^"\\]|\\.)*"\]|\[-?\d+\]')
+_COMPONENT = re.compile(r"\.[xyzw]$")
+"""Rigify writes `scale.y` for `scale[1]`."""
 _KNOWN_STRUCTS = frozenset(
     """
     background_set bone bones camera color_ramp constraints cycles data dof eevee elements field image_user inputs
@@ -36,10 +38,6 @@ _INTERFACE_VALUE = re.compile(
 )
 _INTERFACE_OF_NODE = re.compile(r"location|width|height|dimensions|hide|show_")
 _RANGE_VALUE = re.compile(r"frame_(start|end|range)")
-_RENDER_SETTING = re.compile(
-    r"(?!cycles\.seed$)(render|cycles|cycles_curves|eevee|view_layers|display|grease_pencil_settings)\b"
-)
-"""A render copies some of these when it starts, such as the shutter. They then stay as they are at the playhead."""
 
 _SIMULATIONS = ("PointCache", "FluidDomainSettings", "NodesModifierBake", "NodeGeometrySimulationOutput")
 _GREASE_PENCIL = ("GreasePencil", "bGPDstroke")
@@ -59,7 +57,7 @@ def aspects_read_by(path: str) -> Aspect | None:
     """Return what a path reads besides the digest, or None if that is unknown. A custom property is in the digest."""
     if rules.PANEL_SETTINGS in path:
         return None
-    *structs, value = _SUBSCRIPT.sub("", path).split(".")
+    *structs, value = _COMPONENT.sub("", _SUBSCRIPT.sub("", path)).split(".")
     if path.endswith('"]') and value:  # it may be a custom property of any struct
         structs, value = [*structs, value], ""
     if not all(name in _KNOWN_STRUCTS or _SOCKET.fullmatch(name) for name in structs):
@@ -77,8 +75,6 @@ class Readers:
         self.reads = Aspect(0)
         self.traits = Trait(0)
         self.obstacle = ""
-        self.marker_cameras: list[str] = []
-        self._is_scene = False
         self._checks: dict[str, Callable[[FileBlock], None]] = {
             "DriverVar": self._driver_variable,
             "FCurve": self._curve,
@@ -126,26 +122,20 @@ class Readers:
             self.reads |= aspects
 
     def _driver_variable(self, record: FileBlock) -> None:
-        # A render evaluates a scene's drivers on the original data, which stay as they are at the playhead.
-        if self._is_scene:
-            self.reads |= Aspect.PLAYHEAD
         for index in range(self._file.number(record, "num_targets")):
             self._path("a driver", self._string(record, f"targets[{index}].rna_path"))
 
     def _curve(self, record: FileBlock) -> None:
         """A path such as `active_material.color` lets the interface choose what the curve sets."""
+        self.traits |= Trait.IS_ANIMATED
         path = self._string(record, "rna_path")
         structs, _, value = _SUBSCRIPT.sub("", path).rpartition(".")
         if "active" in structs or (path.endswith('"]') and "active" in value):
             self.refuse(f"a curve sets {path}")
         if value == "attribute_type":
             self.refuse("the type of an Attribute node is animated")
-        if _RENDER_SETTING.match(path):
-            self.reads |= Aspect.PLAYHEAD
         if value.startswith(("use_stamp", "use_render_procedural")):
             self.reads |= Aspect.RANGE
-        if path == "hide_render":
-            self.traits |= Trait.ANIMATES_VISIBILITY
         if value == "color_type":
             self.reads |= Aspect.ACTIVE_NODE
         if "nla_tracks" in structs:
@@ -183,7 +173,7 @@ class Readers:
             self.reads |= Aspect.TOOLS
 
     def _scene(self, record: FileBlock) -> None:
-        file, self._is_scene = self._file, True
+        file = self._file
         stamp = file.number(record, "r.stamp")
         # The frame number is padded to the length of the last frame's.
         if stamp & _STAMPS_RANGE or stamp & _BURNS_IN_FRAME == _BURNS_IN_FRAME:
@@ -198,8 +188,8 @@ class Readers:
             self.traits |= Trait.SEES_OTHER_TIMES
 
     def _marker(self, record: FileBlock) -> None:
-        if camera := self._file.links.get(self._file.number(record, "camera")):
-            self.marker_cameras.append(camera.name)
+        if self._file.number(record, "camera"):
+            self.traits |= Trait.IS_ANIMATED
 
     def _strip(self, record: FileBlock) -> None:
         if self._file.number(record, "type") != _SOUND_STRIP:

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from itertools import count
 from pathlib import Path
+from typing import NamedTuple
 
 from mesh.engines.blender.builds import BuildLocation, find
 from mesh.engines.blender.scanning import Scanner
@@ -24,6 +25,12 @@ _MAX_SECONDS = 600.0
 _COPY = "copy.blend"
 
 
+class Resaved(NamedTuple):
+    file: Path
+    cause: str
+    """What in the scene may depend on the playhead, or an empty string."""
+
+
 @contextmanager
 def resaver(
     settings: Mapping[str, object],
@@ -32,7 +39,7 @@ def resaver(
     files: Sequence[SavedFile],
     scene: str,
     frame: int,
-) -> Iterator[Callable[[SavedFile], Path]]:
+) -> Iterator[Callable[[SavedFile], Resaved]]:
     """Yield a function that saves a version of the first of `files`, and returns the result.
 
     `mapped` is the result of `foreign_prefixes`. Both raise MeshError, CannotCompare and OSError.
@@ -43,7 +50,7 @@ def resaver(
         numbering = count()
         with scanner.start("normalize") as blender:
 
-            def resave(version: SavedFile) -> Path:
+            def resave(version: SavedFile) -> Resaved:
                 given, result = (folder / f"{next(numbering)}.blend" for _ in range(2))
                 version.copy_to(given)
                 deadline = time.monotonic() + _MAX_SECONDS
@@ -53,7 +60,7 @@ def resaver(
                         raise CannotCompare("Blender takes too long to save it")
 
                 opened, copy = in_place_of(Path(files[0].path), given), blender.work / _COPY
-                blender.ask(
+                dependence = blender.ask(
                     "save_at",
                     look=check_time,
                     file=str(opened),
@@ -65,7 +72,7 @@ def resaver(
                 )
                 with blender.written(_COPY) as saved, result.open("xb") as target:
                     shutil.copyfileobj(saved, target)
-                return result
+                return Resaved(result, str(dependence["cause"]))
 
             yield resave
 

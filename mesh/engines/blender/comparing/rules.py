@@ -12,6 +12,7 @@ _OLDEST_TESTED, _NEWEST_TESTED = (4, 2), (5, 3)
 PANEL_SETTINGS = "render_mesh"
 """The group of properties in which the add-on keeps a scene's settings."""
 ALL_BITS = -1
+_POSE_MODE = 1 << 6
 Fields = dict[str, dict[str, int]]
 """Bits, by the names of a struct and of its field."""
 
@@ -28,6 +29,8 @@ class Aspect(Flag):
     TOOLS = auto()
     COLOR_NAMES = auto()
     """These always count. They are kept apart because Blender replaces the names that its colour configuration lacks."""
+    MODE = auto()
+    """It always counts. It is kept apart so that a reason can name the data that were edited before their object."""
 
 
 def is_tested(version: tuple[int, ...]) -> bool:
@@ -86,7 +89,7 @@ INTERFACE = _whole(
     Text="curl sell curc selc",
 )
 """Only a path can read these, and `readers.py` refuses such paths."""
-INTERFACE["Object"]["mode"] = 1 << 6  # Pose Mode
+INTERFACE["Object"]["mode"] = _POSE_MODE
 INTERFACE["bNode"]["flag"] = 1 << 1 | 1 << 3  # its options are shown; it is collapsed
 
 OPTIONAL: dict[Aspect, Fields] = {
@@ -108,6 +111,7 @@ OPTIONAL: dict[Aspect, Fields] = {
     Aspect.ACTIVE_OBJECT: _whole(ViewLayer="basact"),
     # The active node of a tree, its active texture, and its active canvas.
     Aspect.ACTIVE_NODE: {"bNode": {"flag": 1 << 4 | 1 << 14 | 1 << 19}},
+    Aspect.MODE: {"Object": {"mode": ~_POSE_MODE}},
     Aspect.TOOLS: _whole(Scene="toolsettings"),
     Aspect.COLOR_NAMES: _whole(
         ColorManagedViewSettings="look view_transform",

@@ -21,7 +21,8 @@ class Trait(Flag):
     IS_RANDOM = auto()
     WRITES_CACHES = auto()
     """Changing the frame may write into the user's folders."""
-    ANIMATES_VISIBILITY = auto()
+    IS_ANIMATED = auto()
+    """It has a curve, or a marker with a camera."""
 
 
 class BlockSummary(NamedTuple):
@@ -33,8 +34,6 @@ class BlockSummary(NamedTuple):
     traits: Trait
     obstacle: str
     """Why a scene that reaches it cannot be compared, such as `a driver reads cursor.location`."""
-    marker_cameras: tuple[str, ...] = ()
-    """The names of the objects that its markers switch to."""
 
 
 class Summary(NamedTuple):
@@ -61,7 +60,7 @@ def encode(summary: Summary) -> bytes:
 def _encode_block(block: BlockSummary) -> list[object]:
     optional = [(aspect.value, digest) for aspect, digest in block.optional.items()]
     flags = block.reads.value, block.traits.value
-    return [block.digest, optional, block.uses, *flags, block.obstacle, block.marker_cameras]
+    return [block.digest, optional, block.uses, *flags, block.obstacle]
 
 
 def decode(data: bytes) -> Summary:
@@ -84,11 +83,9 @@ def decode(data: bytes) -> Summary:
 
 
 def _decode_block(row: list[Any]) -> BlockSummary:
-    digest, optional, uses, reads, traits, obstacle, cameras = row
+    digest, optional, uses, reads, traits, obstacle = row
     by_aspect = {Aspect(aspect): part for aspect, part in optional}
-    return BlockSummary(
-        digest, by_aspect, _links(uses), Aspect(reads), Trait(traits), obstacle, marker_cameras=tuple(cameras)
-    )
+    return BlockSummary(digest, by_aspect, _links(uses), Aspect(reads), Trait(traits), obstacle)
 
 
 def _links(pairs: list[list[str]]) -> tuple[BlockLink, ...]:

@@ -72,13 +72,7 @@ class _Walk:
         digest = sha256(counted + self._hash.digest()).hexdigest()[:_DIGITS]
         readers = self._readers
         return BlockSummary(
-            digest,
-            optional,
-            tuple(self._uses),
-            readers.reads,
-            readers.traits,
-            readers.obstacle,
-            marker_cameras=tuple(readers.marker_cameras),
+            digest, optional, tuple(self._uses), readers.reads, readers.traits, readers.obstacle
         )
 
     def _begin(self, stage: str) -> None:

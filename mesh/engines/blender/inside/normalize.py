@@ -19,13 +19,14 @@ from .machine import graphics_name
 from .mirror import open_at_home, restore_written_paths
 from .names import Name, computes_paths, names
 from .outputs import file_outputs
+from .playhead.dependence import Dependence, find_dependence, playhead_state
 from .relocate import open_untouched
 from .settle import scene_called
 
 
 def save_at(
     file: str, mapped: dict[str, str], libraries: list[str], scene: str, frame: int, copy: str
-) -> None:
+) -> Dependence:
     """`libraries` are the paths of those that the job has. Raises RuntimeError."""
     links = open_at_home(file, mapped)
     uploaded = {fold(os.path.basename(path)) for path in libraries}
@@ -34,6 +35,7 @@ def save_at(
             raise RuntimeError(f"the copy would lack what depends on {library.filepath}")
     restore_written_paths(links)
     _save(bpy.data.scenes[scene, None], frame, copy)
+    return find_dependence(bpy.data.scenes[scene, None])
 
 
 def save_without_keys(
@@ -41,13 +43,14 @@ def save_without_keys(
 ) -> dict[str, object]:
     """Save a job's file with one fixed key in each curve of its plain actions. Raises RuntimeError.
 
-    Returns the names of those `actions`, and the paths of the `libraries`, or else an `obstacle`.
+    Returns the names of those `actions`, the paths of the `libraries`, the `Dependence` on the playhead and the
+    `playhead_state`, or else an `obstacle`.
     """
     open_untouched(file, root, absolute=absolute)
     if computes_paths():  # a copied frame would not look for a file that has appeared since
         return {"obstacle": "an Import node computes its path"}
     chosen = scene_called(scene)
-    actions = plain_actions()
+    state, actions = playhead_state(chosen), plain_actions()
     for curve in (curve for action in actions for curve in keyed_curves(action)):
         curve.keyframe_points.clear()
         # A size or a step of 0 could take Blender very long. What the viewport hides is not evaluated.
@@ -59,7 +62,12 @@ def save_without_keys(
     if not any(file_outputs(chosen)):
         chosen.render.filepath = ""  # it names no file of a job
     _save(chosen, frame, copy)
-    return {"actions": [action.name for action in actions], "libraries": libraries}
+    return {
+        "actions": [action.name for action in actions],
+        "libraries": libraries,
+        "playhead_state": state,
+        **find_dependence(chosen),
+    }
 
 
 def _is_read_from_library(block: Any) -> bool:

@@ -78,9 +78,13 @@ def code_digest(engine: Path) -> str:
 
     Reading the files as text makes a checkout with Windows line endings equal to the others.
     """
-    files = (
-        file for folder in ("comparing", "inside", "reuse") for file in (engine / folder).rglob("[!.]*.py")
+    patterns = (
+        "comparing/**/[!.]*.py",
+        "inside/**/[!.]*.py",
+        "inside/playhead/afresh.txt",
+        "reuse/**/[!.]*.py",
     )
+    files = (file for pattern in patterns for file in engine.glob(pattern))
     sources = sorted((file.relative_to(engine).as_posix(), file.read_text("utf-8")) for file in files)
     return sha256(ascii(sources).encode()).hexdigest()
 

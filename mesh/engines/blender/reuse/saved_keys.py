@@ -124,14 +124,16 @@ def read_saved_scene(
     if Trait.IS_RANDOM in reach.traits:
         raise CannotCompare("the scene has a random texture")
     if rules.Aspect.PLAYHEAD in reach.reads:
-        raise CannotCompare("the scene is linked, or its picture depends on where the playhead was saved")
+        raise CannotCompare("the scene is linked")
     reached = {name for file, name in reach.blocks if file == _SHOT}
+    digests = {f"the {what}" if what.name else what.file: digest for what, digest in reach.digests().items()}
+    if saved["cause"]:
+        digests[f"the scene at the playhead, on which {saved['cause']} may depend,"] = saved["playhead_state"]
     return SavedScene(
-        digests={
-            f"the {what}" if what.name else what.file: digest for what, digest in reach.digests().items()
-        },
+        digests=digests,
         actions=[name for name in saved["actions"] if f"AC{name}" in reached],
-        sees_all_times=Trait.SEES_OTHER_TIMES in reach.traits,
+        # Within a cycle, a frame starts from the values of the frame that was rendered before it.
+        sees_all_times=Trait.SEES_OTHER_TIMES in reach.traits or saved["has_cycle"],
         graphics_driver=driver,
     )
 

@@ -9,10 +9,12 @@ from typing import Any
 import bpy
 
 from ..normalize import keyed_curves
+from ..overrides import curves
 from ..pieces import scenes_of
 
 _NEIGHBOUR_PASSES = ("use_pass_vector", "denoising_store_passes", "denoising_store_motion_passes")
 """With these, Blender also evaluates the previous and the next frame."""
+_REACH_SETTINGS = ("use_motion_blur", "motion_blur_shutter", *_NEIGHBOUR_PASSES)
 
 
 def animation_digests(scene: Any, actions: list[str], frame: int, *, sees_all: bool) -> dict[str, str]:
@@ -25,10 +27,12 @@ def animation_digests(scene: Any, actions: list[str], frame: int, *, sees_all: b
     return found
 
 
-def _reach(scene: Any) -> float:
-    """Return how far before and after its own time a frame is evaluated. If that is animated, there is no saved key."""
+def _reach(scene: Any) -> float | None:
+    """Return how far before and after its own time a frame is evaluated, or None if that is animated."""
     reach = 0.0
     for shown in scenes_of(scene):
+        if any(curve.data_path.endswith(_REACH_SETTINGS) for curve in curves(shown)):
+            return None
         if shown.render.use_motion_blur:  # the shutter may begin or end at the frame
             reach = max(reach, shown.render.motion_blur_shutter)
         holders = (holder for layer in shown.view_layers for holder in (layer, layer.cycles))

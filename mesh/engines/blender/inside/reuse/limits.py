@@ -8,6 +8,7 @@ from typing import Any
 
 import bpy
 
+from ..overrides import is_animated
 from ..piece_versions import CUTS_BEFORE
 from ..pieces import scenes_of
 from ..sequencer import is_sequence
@@ -32,18 +33,23 @@ def _obstacles(scene: Any) -> Iterator[str]:
     is_cycles = scene.render.engine == "CYCLES"
     has = {
         "strips in the sequencer": is_sequence(scene),
-        "the time limit in its sampling settings": is_cycles and scene.cycles.time_limit,
+        "the time limit in its sampling settings": is_cycles and _is_ever_set(scene.cycles, "time_limit"),
         # These depend on the timing of threads.
-        "path guiding": is_cycles and getattr(scene.cycles, "use_guiding", False),
+        "path guiding": is_cycles and _is_ever_set(scene.cycles, "use_guiding"),
         "the Render Time pass": is_cycles
-        and any(getattr(layer.cycles, "pass_render_time", False) for layer in scene.view_layers),
-        "Freestyle": scene.render.use_freestyle,
+        and any(_is_ever_set(layer.cycles, "pass_render_time") for layer in scene.view_layers),
+        "Freestyle": _is_ever_set(scene.render, "use_freestyle"),
     }
     yield from (what for what, is_so in has.items() if is_so)
-    for one in scene.render.bl_rna.properties if scene.render.use_stamp else ():
+    for one in scene.render.bl_rna.properties if _is_ever_set(scene.render, "use_stamp") else ():
         prefix, _, field = one.identifier.partition("use_stamp_")
-        if not prefix and field not in _REPEATABLE_STAMPS and getattr(scene.render, one.identifier):
+        if not prefix and field not in _REPEATABLE_STAMPS and _is_ever_set(scene.render, one.identifier):
             yield f"the {field.replace('_', ' ')} that is burnt into the image"
+
+
+def _is_ever_set(holder: Any, name: str) -> bool:
+    """The value is the one at the playhead, which says nothing about an animated setting."""
+    return bool(getattr(holder, name, False)) or is_animated(holder, name)
 
 
 def clock_readers(scene: Any) -> Iterator[str]:
