@@ -551,7 +551,7 @@ def _add_drawing():
 
 
 def _move_stroke(data):
-    frame = next(layer.frames[0] for layer in data.layers if layer.name == "Lines")
+    frame = data.layers["Lines"].frames[0]
     if hasattr(frame, "drawing"):
         _move_attribute(frame.drawing)
     else:
@@ -575,11 +575,11 @@ EDITED = {
 """How to add an object of each type that has an Edit Mode, and how to change its data."""
 
 
-def save_edited(kind, editing, folder):
-    """Five objects enter Edit Mode together in the projects that are `editing`. Only the data `Edited` change."""
+def save_edited(kind, editing, others, folder):
+    """The objects enter Edit Mode together in the projects that are `editing`. Only the data `Edited` change."""
     add, change = EDITED[kind]
     shot, names = _start(Path(folder, "old")), []
-    for name in ("A", "B", "C", "D", "Edited"):
+    for name in (*"ABCD"[:others], "Edited"):
         add()
         added = bpy.context.view_layer.objects.active
         added.name, added.data.name = f"Object {name}", name

@@ -92,7 +92,10 @@ def test_a_simulation_that_no_animation_reaches_ignores_the_playhead(bench, tmp_
     ("kind", "editing"), [*((kind, "new") for kind in EDITED), ("mesh", "old"), ("armature", "old new")]
 )
 def test_after_a_save_in_edit_mode_the_reason_names_the_edited_data(bench, kind, editing, tmp_path):
-    ask(bench, "save_edited", kind=kind, editing=editing.split(), folder=str(tmp_path))
+    others = (
+        4 if editing == "new" else 0
+    )  # they only change their mode, and must not fill the list of reasons
+    ask(bench, "save_edited", kind=kind, editing=editing.split(), others=others, folder=str(tmp_path))
 
     assert reasons(bench, tmp_path)[0].endswith(f" Edited in {FILE} changed")
 

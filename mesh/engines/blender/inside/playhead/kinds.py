@@ -142,8 +142,10 @@ def _is_plain_object(block: Any) -> bool:
 
 
 def is_force_field(thing: Any) -> bool:
-    particles = (system.settings for system in thing.particle_systems)
-    fields = (thing.field, *(field for one in particles for field in (one.force_field_1, one.force_field_2)))
+    particles = [system.settings for system in thing.particle_systems]
+    fields = [thing.field]
+    for settings in particles:
+        fields += settings.force_field_1, settings.force_field_2
     return any(field is not None and field.type != "NONE" for field in fields)
 
 
