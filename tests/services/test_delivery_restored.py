@@ -10,12 +10,15 @@ from pathlib import Path
 import pytest
 
 from mesh.api.bodies.exports import ShotPackageRequest
+from mesh.jobs.results import digests, receipts
 from mesh.model.delivery import Destination
 from mesh.model.ids import short
-from mesh.sched.events import DeleteJob, RerenderFrames
+from mesh.sched.events import ActOnJob, DeleteJob, RerenderFrames
 from mesh.services.delivery import baselines
 from mesh.services.delivery.place import locate
+from mesh.services.delivery.progress import DeliveryProgress
 from mesh.services.delivery.record import DeliveryRecord, PackageOrder
+from mesh.wire.jobs import EditName
 from tests.services.test_delivery_extras import PassDesk, shown
 from tests.support.desk import Desk
 from tests.support.file_server import SECOND, YEAR, FileServer
@@ -340,6 +343,118 @@ def test_a_rerender_of_a_finished_job_is_held_with_its_other_lost_frames(desk, s
 
     collect(desk, job, overwrite=True)
     assert desk.files() == {"1.png": b"a", "2.png": b"B", "3.png": b"c"}
+
+
+def half_written_job(desk: Desk, **flags):
+    job = desk.submit(2, desk.destination(**flags))
+    desk.render(b"a")
+    desk.wait()
+    return job
+
+
+@on_every_volume
+@pytest.mark.parametrize("flag", ["overwrite", "skip_existing"])
+def test_an_unfinished_job_holds_a_written_frame_that_was_replaced(desk, server, flag):
+    job = half_written_job(desk)
+    server.write(desk.out / "1.png", b"newer")
+    desk.restart()
+
+    desk.render(b"b")
+    desk.wait()
+    assert (desk.files(), desk.state(job)) == ({"1.png": b"newer", "2.png": b"b"}, ("held", 1))
+
+    collect(desk, job, **{flag: True})
+    desk.restart()
+    desk.wait()
+    expected = b"a" if flag == "overwrite" else b"newer"
+    assert (desk.files()["1.png"], desk.state(job)) == (expected, ("delivered", 2))
+
+
+def test_written_frames_are_checked_if_the_backup_has_only_the_last_step_left(desk, server, monkeypatch):
+    job = half_written_job(desk)
+    desk.render(b"b")
+    with monkeypatch.context() as patch:
+        patch.setattr(DeliveryProgress, "is_unverified", lambda _self: False)
+        desk.wait()
+    server.write(desk.out / "1.png", b"newer")
+
+    desk.restart()
+    desk.wait()
+
+    assert (desk.files()["1.png"], desk.state(job)) == (b"newer", ("held", 1))
+
+
+def test_replacing_a_file_in_the_way_leaves_no_mix_of_two_versions(desk, server):
+    job = half_written_job(desk)
+    for name in ("1.png", "2.png"):
+        server.write(desk.out / name, b"newer")
+    desk.restart()
+    desk.render(b"b")
+    desk.wait()
+
+    collect(desk, job, overwrite=True)
+
+    assert (desk.files(), desk.state(job)) == ({"1.png": b"a", "2.png": b"b"}, ("delivered", 2))
+
+
+def test_an_unfinished_update_does_not_count_a_written_frame_that_was_replaced(desk, server):
+    job = half_written_job(desk, update=True)
+    server.write(desk.out / "1.png", b"newer")
+    desk.restart()
+
+    desk.render(b"b")
+    desk.wait()
+
+    assert (desk.files()["1.png"], desk.state(job)) == (b"newer", ("partial", 1))
+    assert desk.problem(job).startswith("--update has kept the files of frame 1")
+
+
+@on_every_volume
+def test_a_frame_that_was_retouched_while_the_node_was_on_stays_delivered(desk, server):
+    job = half_written_job(desk, overwrite=True)
+    server.write(desk.out / "1.png", b"retouched")
+    desk.stop()
+    desk.restart()
+
+    desk.render(b"b")
+    desk.wait()
+
+    assert (desk.files()["1.png"], desk.state(job)) == (b"retouched", ("delivered", 2))
+
+
+def test_neither_a_cancellation_nor_a_rerender_holds_other_frames(desk, server):
+    finished = desk.submit(2, desk.destination(output=str(desk.out / "done.#.png")), "finished")
+    desk.render(b"a", b"b")
+    cancelled = half_written_job(desk)
+    for name in ("1.png", "done.1.png"):
+        server.write(desk.out / name, b"retouched")
+    desk.restart()
+
+    desk.bench.tell(ActOnJob(cancelled, EditName.CANCELLED, number=1))
+    desk.bench.tell(RerenderFrames(finished, "2"))
+    desk.bench.wait(5.0)
+    desk.render(b"B")
+    desk.wait()
+
+    assert (desk.state(finished), desk.state(cancelled)) == (("delivered", 2), ("partial", 1))
+
+
+@on_every_volume
+def test_a_restart_reads_no_written_frame_although_its_receipt_has_no_mark(desk, server, monkeypatch):
+    """Such receipts are those of frames that rendering nodes have written to a shared volume."""
+    monkeypatch.setattr(receipts, "mark_at", lambda _path: "")
+    job = half_written_job(desk, overwrite=True)
+    (desk.out / "1.png").stat()  # the server gives a file its times when it first sees it
+    desk.home.with_name("uptime.json").unlink()
+    server.wait()
+    desk.restart()
+    read: list[str] = []
+    monkeypatch.setattr(digests, "read_digest", lambda path: read.append(path) or "")
+
+    desk.render(b"b")
+    desk.wait()
+
+    assert (read, desk.state(job)) == ([], ("delivered", 2))
 
 
 @on_every_volume

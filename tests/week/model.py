@@ -539,10 +539,10 @@ class Model:
         """Returns False if the frame is held, because a file has appeared that no flag covers."""
         output = job.output
         path = output.path(frame)
+        lost = {one for one in self.owned(job, output.written) if output.path(one) in self.unknown_files}
+        output.written -= lost
+        output.due |= lost
         if path in self.unknown_files:
-            lost = {one for one in self.owned(job, output.written) if output.path(one) in self.unknown_files}
-            output.written -= lost
-            output.due |= lost
             return False
         if path not in self.files or output.existing == OVERWRITE or frame in output.replaceable:
             # Other machines hear of a delivery only from the job's submitter.

@@ -281,7 +281,7 @@ def _shots_that_render(studio: Studio) -> Sequence[str]:
 @step(
     3,
     shot=_shots_that_render,
-    newer=((1, 2, 3), (1, 2, 3), (1,), (2, 3)),
+    newer=((1, 2, 3), (2,), (1,), (2, 3)),
     has_begun=SOMETIMES,
     is_running=(False, True),
     kill=(False, True),

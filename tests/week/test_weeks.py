@@ -22,6 +22,9 @@ WEEKS = {
         rerender(job=0)
         resubmit(job=0)
         replace_held_frames(job=1)""",
+    "restored_job_has_lost_only_a_written_frame": """
+        restore_data_folder(newer=(2,), has_begun=True)
+        replace_held_frames(job=0)""",
     "copied_shot": """
         submit(route="watched folder")
         copy_shot()""",

@@ -115,7 +115,7 @@ class Deliverer:
         self._follow_up = host.confirm and FollowUp(host.views, host.feed, host.confirm, self._in_thread)
         self._ownership = FileOwnership(depot.owners, host, frames, self._in_thread)
         self._changes = 0
-        self._has_announced = False
+        self._has_announced = self._has_checked_written = False
         self.packaging = trio.CancelScope()
         """Cancel it to stop the writing of a package."""
         self._owner_changes = self._owners_read = 0
@@ -385,6 +385,8 @@ class Deliverer:
     async def _write(self) -> tuple[str, bool]:
         """Writes frames for one turn. Returns what is wrong with any of them, and whether to continue at once."""
         job, place = self.record.job, self.record.place
+        if not (self._has_checked_written or self.due <= self.record.own()):  # the job is unfinished
+            await self._check_written()
         collector = self._collector = self._collector or self._new_collector()
         written: list[FrameWritten] = []
         problem, changes, spared = "", self._changes, set[int]()
@@ -429,7 +431,8 @@ class Deliverer:
                 )
                 self._set(self.record.with_spared(spared))
         if held:
-            await self._hold(guard, held)
+            self._hold(guard, held)
+            await self._check_written()
         problem = problem or self._why_held(guard)
         outstanding = collector.outstanding
         if not problem and (in_use := outstanding.file_in_use()):
@@ -450,14 +453,22 @@ class Deliverer:
             self._guard = guard
         return guard
 
-    async def _hold(self, guard: RestartGuard, frames: Iterable[int]) -> None:
-        """Something has written to the destination while the node was off, so the written frames are checked too."""
-        record = self.record
-        written = set(frames_in(record.written)).difference(frames_in(record.ceded))
-        lost = await self._in_thread(guard.check_written, written)
+    def _hold(self, guard: RestartGuard, frames: Iterable[int]) -> None:
         if self._guard is guard:
-            self._set(self.record.with_outdated(lost).with_held((*frames, *lost)))
+            self._set(self.record.with_held(frames))
+
+    async def _check_written(self) -> None:
+        """Once in each run. Otherwise the job could end with a check mark on frames that a newer job has replaced."""
+        if self._has_checked_written:
+            return
+        guard, record = await self._current_guard(), self.record
+        own = set(frames_in(record.written)).difference(frames_in(record.ceded))
+        written = list(filter(guard.applies_to, own))
+        lost = await self._on_own_drive(record.place, partial(guard.lost_frames, written)) if written else ()
+        if self._guard is guard:
+            self._has_checked_written = True
             if lost:
+                self._set(self.record.with_lost(lost))
                 self._collector = None
 
     def _why_held(self, guard: RestartGuard) -> str:
@@ -527,6 +538,9 @@ class Deliverer:
     async def _verify(self) -> None:
         """Makes the frames due again whose files were deleted while the job was running."""
         await self.check_owners()
+        if len(frames_in(self.record.written)) == len(self.frames):
+            await self._check_written()
+            self._guard = None
         record = self.record
         own = set(frames_in(record.written)).difference(frames_in(record.ceded))
         missing, lacking = await self._on_own_drive(
@@ -553,17 +567,12 @@ class Deliverer:
 
     async def _check_package(self) -> str:
         """Returns why the package in the folder must not be replaced, or an empty string."""
-        record, frame = self.record, self.frames[0]
-        assert record.package is not None
-        guard = await self._current_guard()
-        if not guard.applies_to(frame):
-            return ""
-        await self._in_thread(record.place.check_reachable)
+        guard, frame = await self._current_guard(), self.frames[0]
         try:
-            if await self._in_thread(record.package.would_overwrite, record.place):
-                await self._in_thread(guard.check, frame, [(str(record.place.whole), "")])
+            if guard.applies_to(frame):
+                await self._in_thread(guard.check_package, frame)
         except WrittenWhileOff:
-            await self._hold(guard, self.frames)
+            self._hold(guard, self.frames)
             return self._why_held(guard)
         return ""
 

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 
-from mesh.jobs.results.digests import stamp_at
+from mesh.jobs.results.digests import mark_at, stamp_at
 from mesh.jobs.results.receipts import FileReceipt, real_file
 from mesh.jobs.results.recipes import Records
 from mesh.services.delivery.baselines import Baseline, name_in, status_of
@@ -45,7 +45,6 @@ class RestartGuard:
         self._held = set(frames_in(record.held))
         self._stamps: dict[int, str] = {}
         self._rechecked_at = time.monotonic()
-        self._has_checked_written = False
         self.blocking: dict[int, str] = {}
         """For each frame that is held, the first file in its way."""
 
@@ -65,26 +64,34 @@ class RestartGuard:
                 raise WrittenWhileOff
         self.blocking.pop(frame, None)
 
-    def check_written(self, frames: Collection[int]) -> list[int]:
-        """Return the written frames that have lost a file while the node was off. Only the first call checks them.
+    def check_package(self, frame: int) -> None:
+        """Like `check`, for the folder that is the one file of all frames. Also raises the errors of `Place.check_reachable`."""
+        order, place = self._record.package, self._record.place
+        place.check_reachable()
+        if order is not None and order.would_overwrite(place):
+            self.check(frame, [(str(place.whole), "")])
 
-        Without this, the job would end with a check mark on a mix of its own frames and those of a newer job.
+    def lost_frames(self, written: Collection[int]) -> set[int]:
+        """Return the frames in which something has replaced a file of this job while the node was off, and hold them.
+
+        Also raises the errors of `Place.check_reachable`.
         """
-        if self._has_checked_written:
-            return []
-        records, pattern = self._records(), self._record.place.pattern
-
-        def is_lost(frame: int, file: Path) -> bool:
-            history = records.receipts.own_history(real_file(file))
-            was_kept = bool(history) and history[0].job == self._record.job.hex() and not history[0].digest
-            return not (was_kept or self._may_replace(records, frame, file, ()))
-
-        lost = [
-            frame
-            for frame in filter(self.applies_to, frames)
-            if any(is_lost(frame, file) for file in pattern.files(frame))
-        ]
-        self._has_checked_written = True
+        self._record.place.check_reachable()
+        records = self._records()
+        suspects = list(self._without_their_marks(records, written))
+        if not suspects:
+            return set()
+        clock, current, earlier = self._read_clock(), self._uptime.current(), self._uptime.earlier()
+        lost = set()
+        for frame, path, status, receipt in suspects:
+            # Files that rendering nodes have written have no marks, and a new mount can change all marks.
+            # Without the times, each restart would read all those frames.
+            times = FileTimes(*change_times_ns(status), self._baseline(frame), clock)
+            if times.show_no_change_while_off(receipt.unix_ms * 1_000_000, current, earlier):
+                continue
+            if records.digest(path) not in ("", receipt.digest):
+                lost.add(frame)
+        self._held |= lost
         return lost
 
     def release_changed(self) -> None:
@@ -97,6 +104,19 @@ class RestartGuard:
 
     def _baseline(self, frame: int) -> Baseline:
         return next(baseline for frames, baseline in self._baselines if frame in frames)
+
+    def _without_their_marks(
+        self, records: Records, frames: Iterable[int]
+    ) -> Iterator[tuple[int, str, os.stat_result, FileReceipt]]:
+        """Yield the files that this job has written last, and that may have changed. A file that it has kept is not among them."""
+        pattern, job = self._record.place.pattern, self._record.job.hex()
+        for frame in frames:
+            for path in map(real_file, pattern.files(frame)):
+                receipt = next(iter(records.receipts.own_history(path)), None)
+                if receipt is None or receipt.job != job or not receipt.digest:
+                    continue
+                if receipt.mark != mark_at(path) and (status := status_of(Path(path))):
+                    yield frame, path, status, receipt
 
     def _may_replace(self, records: Records, frame: int, file: Path, own_digests: Collection[str]) -> bool:
         status = status_of(file)

@@ -169,6 +169,12 @@ class DeliveryRecord:
     def with_held(self, frames: Iterable[int]) -> DeliveryRecord:
         return replace(self, held=_plus(self.held, frames))
 
+    def with_lost(self, frames: Collection[int]) -> DeliveryRecord:
+        """Something has replaced these written frames while the node was off. An update never waits for a decision."""
+        if self.destination.update:
+            return replace(self, written=_minus(self.written, frames)).with_spared(frames)
+        return self.with_outdated(frames).with_held(frames)
+
     def with_outdated(self, frames: Collection[int]) -> DeliveryRecord:
         """These frames have to be written again, because they get other results or their files are gone."""
         return replace(self, written=_minus(self.written, frames), outdated=_plus(self.outdated, frames))
