@@ -231,6 +231,8 @@ def test_what_the_program_proposes_is_called_as_in_the_panel(tmp_path: Path) -> 
 def test_commands_that_the_program_proposes_can_be_copied() -> None:
     said = "`mesh engines` lists them. Install it with `mesh engines install blender 4.2`."
     assert with_commands(said) == (said, ["mesh engines", "mesh engines install blender 4.2"])
+    command = "mesh collect 7f3a-91c2 --deliver --frames 1,3-9x2 --overwrite"
+    assert with_commands(f"Replace them with `{command}`")[1] == [command]
     assert with_commands("join them with: ffmpeg -i 'a b'", "/my film") == (
         "join them with this command:",
         ["cd '/my film' && ffmpeg -i 'a b'"],

@@ -89,7 +89,7 @@ def with_commands(text, folder=""):
     for the `folder` of the frames. Sentences hold names that strangers chose: nothing is taken that a shell makes more of."""
     words, _, command = text.partition(" with: ")
     if not re.fullmatch(r"""ffmpeg ([\w @%+=:,./-]|'[^']*'|"'")+""", command):
-        return text, re.findall(r"`(mesh [\w .-]+)`", text)
+        return text, re.findall(r"`(mesh [\w ,.-]+)`", text)
     return f"{words} with this command:", [system.in_folder(folder, command) if folder else command]
 
 
