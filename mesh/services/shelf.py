@@ -35,6 +35,11 @@ def json_file(path: Path, kind: type[T]) -> RecordFile[T]:
     )
 
 
+def checked_json_file(path: Path, kind: type[T]) -> RecordFile[T]:
+    """Its first line is a checksum, because a number that the disk has changed is still valid JSON."""
+    return replace(json_file(path, kind), checksum=lambda data: f"{digest_of(data).hex()}\n".encode())
+
+
 def write_record(file: RecordFile[T], record: T) -> None:
     """Blocks until the record is on the disk. Raises HomeUnwritable."""
     try:
@@ -44,8 +49,7 @@ def write_record(file: RecordFile[T], record: T) -> None:
 
 
 class Shelf(Generic[Record]):
-    """A folder with one record for each job. A file's first line is a checksum, because a number that the disk has changed is
-    still valid JSON."""
+    """A folder with one record for each job."""
 
     def __init__(self, kind: type[Record], folder: Path, warn: Callable[[str], None], loss: str) -> None:
         """`warn` gets a message for each damaged file. `loss` begins that message, and tells the user what is lost."""
@@ -77,6 +81,4 @@ class Shelf(Generic[Record]):
         return self._folder / f"{job.hex()}.json"
 
     def _file(self, path: Path) -> RecordFile[Record]:
-        return replace(
-            json_file(path, self._kind), checksum=lambda data: f"{digest_of(data).hex()}\n".encode()
-        )
+        return checked_json_file(path, self._kind)

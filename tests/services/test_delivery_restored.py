@@ -552,3 +552,38 @@ def test_a_deleted_job_leaves_no_baseline(desk, server):
     desk.wait()
 
     assert not list(desk.home.with_name("baselines").iterdir())
+
+
+def test_a_lost_delivery_leaves_no_baseline(desk, server):
+    lost, kept = (desk.submit(1, desk.destination(overwrite=True), name) for name in ("lost", "kept"))
+    (desk.home / f"{lost.hex()}.json").write_text("damaged")
+
+    desk.restart()
+
+    assert [file.stem for file in desk.home.with_name("baselines").iterdir()] == [kept.hex()]
+
+
+def test_a_damaged_baseline_counts_as_missing(desk, server):
+    job = desk.submit(2, desk.destination(overwrite=True))
+    (file,) = desk.home.with_name("baselines").iterdir()
+    file.write_text(file.read_text().replace('"1-2"', '"1/2"'))
+    desk.restart()
+
+    desk.render(b"a", b"b")
+    desk.wait()
+
+    assert desk.state(job) == ("delivered", 2)
+
+
+def test_a_damaged_record_of_the_runs_hides_no_file(desk, server):
+    job = desk.submit(1, desk.destination(overwrite=True))
+    desk.stop()
+    file, end_ns = desk.home.with_name("uptime.json"), server.local_ns
+    file.write_text(file.read_text().replace(f'"end_ns": {end_ns}', f'"end_ns": {end_ns + 100 * SECOND}'))
+    server.write(desk.out / "1.png", b"newer")
+    desk.restart()
+
+    desk.render(b"a")
+    desk.wait()
+
+    assert (desk.files(), desk.state(job)) == ({"1.png": b"newer"}, ("held", 0))

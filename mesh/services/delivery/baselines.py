@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -23,7 +23,7 @@ from mesh.model.frames import covers, format_frames
 from mesh.model.ids import JobId
 from mesh.services.delivery.record import DeliveryRecord, frames_in
 from mesh.services.delivery.uptime import Uptime
-from mesh.services.shelf import json_file, write_record
+from mesh.services.shelf import checked_json_file, write_record
 from mesh.system import files
 from mesh.system.real_paths import real_path
 from mesh.system.volume_clock import VolumeClock, read_clock
@@ -95,6 +95,13 @@ class Baselines:
         """Raises OSError."""
         files.remove(self._file(job).path)
 
+    def forget_all_but(self, jobs: Iterable[JobId]) -> None:
+        """A delivery's record may have been damaged, or never saved. Call this before the node accepts requests."""
+        used = {self._file(job).path for job in jobs}
+        with suppress(OSError):
+            for path in set(self._folder.iterdir()) - used:
+                files.remove(path)
+
     def _inspected(self, baseline: Baseline, record: DeliveryRecord, frames: Sequence[int]) -> Baseline:
         record.place.check_reachable()
         pattern = record.pattern
@@ -126,7 +133,7 @@ class Baselines:
         return (self._file(job).read_if_intact() or _StoredBaselines()).newest_first
 
     def _file(self, job: JobId) -> RecordFile[_StoredBaselines]:
-        return json_file(self._folder / f"{job.hex()}.json", _StoredBaselines)
+        return checked_json_file(self._folder / f"{job.hex()}.json", _StoredBaselines)
 
 
 def name_in(pattern: OutputPattern, file: Path) -> str:

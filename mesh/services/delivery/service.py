@@ -97,6 +97,7 @@ class Deliveries:
             self._deliverers[record.job] = Deliverer(
                 self._depot, record.after_restart(), frames, saved=record.job in stored
             )
+        self._depot.baselines.forget_all_but(self._deliverers)
         for mount in {record.place.mount for record in stored.values()}:  # 0.4.0 has them only there
             self._drives.remember_unless_forgotten(mount)
         self._successions = Successions(self._depot, self._deliverers, self._install, self.verdicts.inherit)

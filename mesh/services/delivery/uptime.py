@@ -10,7 +10,7 @@ from dataclasses import replace
 from mesh.config.paths import Paths
 from mesh.jobs.results.run_token import new_run_token
 from mesh.lazy.dataclasses import dataclass
-from mesh.services.shelf import json_file
+from mesh.services.shelf import checked_json_file
 
 _MAX_RUNS = 100
 _SAVE_SECONDS = 60.0
@@ -30,7 +30,7 @@ class _StoredRuns:
 class Uptime:
     def __init__(self, paths: Paths) -> None:
         # It is not synced. If a power cut loses it, more time counts as off, which can only hold frames.
-        self._file = replace(json_file(paths.home / "uptime.json", _StoredRuns), is_cache=True)
+        self._file = replace(checked_json_file(paths.home / "uptime.json", _StoredRuns), is_cache=True)
         self._earlier = (self._file.read_if_intact() or _StoredRuns()).runs
         self._started, self._saved_at = time.monotonic(), -math.inf
         self.token = new_run_token(paths)
