@@ -217,6 +217,7 @@ class BlenderSession(Session):
         return {
             "folder": str(self._scene.work / _FRAME),
             "own_names": options.scripted_output,
+            "camera_lag": options.camera_lag,
             "persistent_data": False if options.no_persistent_data else forced,
         }
 

@@ -289,7 +289,6 @@ class Options:
             "view": self.view,
             "look": self.look,
             "exposure": self.exposure,
-            "camera_lag": self.camera_lag,
         }
 
 

@@ -41,7 +41,6 @@ def settle(
     view: str = "",
     look: str = "",
     exposure: float | None = None,
-    camera_lag: int | None = None,  # noqa: ARG001 - `render.py` applies it to each frame
     followed: Followed | None = None,
 ) -> Any:
     """Return the scene to be rendered, with these choices made in it. `followed` receives the changes to its compositor.
