@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 import bpy
 
 from .compositor_graph import CompositorGraph
+from .overrides import is_animated
 
 
 class LayerInput(NamedTuple):
@@ -90,3 +91,10 @@ def _driver_targets(node: Any) -> Iterator[Any]:
     for curve in animation.drivers if animation else ():
         if curve.data_path.startswith(node.path_from_id()) and not curve.mute:
             yield from (target.id for variable in curve.driver.variables for target in variable.targets)
+
+
+def node_reads_camera(node: Any) -> bool:
+    """Without *Use Z-Buffer*, a Defocus node takes its radius from its input alone."""
+    if node.type == "DEFOCUS":
+        return node.use_zbuffer or is_animated(node, "use_zbuffer")
+    return "Camera" in node.bl_idname

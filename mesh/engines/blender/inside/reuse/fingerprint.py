@@ -15,6 +15,7 @@ from typing import Any
 
 import bpy
 
+from ..compositor_inputs import node_reads_camera
 from ..datablocks import node_trees
 from ..disk import image_number
 from . import contents, geometry
@@ -47,7 +48,7 @@ _READ_BY_CYCLES = ("SUBSURF", "FLUID", "MESH_SEQUENCE_CACHE", "PARTICLE_SYSTEM")
 
 
 class Lookups:
-    """The names that the file's Attribute nodes ask for."""
+    """What the file's nodes ask for, such as the names in Attribute nodes."""
 
     def __init__(self) -> None:
         nodes = [node for _, tree in node_trees() for node in tree.nodes]
@@ -55,6 +56,8 @@ class Lookups:
         self.of_geometry = {name for _, name in asked} | {getattr(one, "layer_name", "") for one in nodes}
         self.of_blocks = sorted({name for kind, name in asked if kind != "GEOMETRY"})
         self.reads_instances = any(kind == "INSTANCER" for kind, _ in asked)
+        self.reads_focus = any(map(node_reads_camera, nodes))
+        """Such a node reads the focus even if the camera's Depth of Field is off."""
 
     def values_in(self, holder: Any) -> Iterator[object]:
         """Such a name is a custom property, or the path of any other property."""
@@ -173,7 +176,8 @@ class Fingerprint:
 
     def _walk(self, thing: Any, seen: dict[tuple[int, str], int]) -> Iterator[object]:
         """Yield all values of a structure and of those inside it. `seen` numbers them, so that links keep their meaning."""
-        if thing is None or (isinstance(thing, bpy.types.CameraDOFSettings) and not thing.use_dof):
+        is_focus = isinstance(thing, bpy.types.CameraDOFSettings)
+        if thing is None or (is_focus and not (thing.use_dof or self._lookups.reads_focus)):
             yield None
         elif seen and isinstance(thing, bpy.types.ID) and not thing.is_embedded_data:
             yield self._follow(thing)
