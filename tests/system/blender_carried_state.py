@@ -64,6 +64,68 @@ def failing_driver(shot):
     apply(carried_state.failing_driver, shot)
 
 
+def failing_driver_in_bake(shot):
+    """The bake plays the frame in which the driver fails. The cloth is out of sight."""
+    failing_driver(shot)
+    cloth = add()
+    cloth.location.z = 50
+    cloth.modifiers.new("Cloth", "CLOTH").point_cache.frame_end = 4
+
+
+def cloth_with_cuts(shot):
+    exposure(shot)
+    add().modifiers.new("Cloth", "CLOTH").point_cache.frame_end = 4
+
+
+def broken_driver(shot):
+    """It fails in every frame. Only the render finds that out, because the viewport does not evaluate it."""
+    cube = add()
+    cube.hide_viewport = True
+    drive(cube, "location", 0, shot.scene.camera, '["deleted"]')
+
+
+def squash(shot):
+    """A bone keeps its volume: its width follows its own length."""
+    apply(carried_state.bone_reads_itself, shot)
+    rig = bpy.data.objects["Rig"]
+    rig.pose.bones["Bone"].keyframe_insert("scale", index=1, frame=1)
+    rig.pose.bones["Bone"].scale.y = 3
+    rig.pose.bones["Bone"].keyframe_insert("scale", index=1, frame=4)
+    driver = rig.animation_data.drivers[0].driver
+    driver.expression, driver.variables[0].targets[0].transform_type = "1 / sqrt(value)", "SCALE_Y"
+
+
+def focus_pull(shot):
+    """The camera's own Depth of Field is off."""
+    defocus(shot)
+    shot.scene.timeline_markers.clear()
+    key(shot.scene.camera.data.dof, "focus_distance", {1: 8, 2: 8, 3: 1})
+
+
+def defocus_without_depth(shot):
+    defocus(shot)
+    tree = getattr(shot.scene, "compositing_node_group", None) or shot.scene.node_tree
+    tree.nodes["Defocus"].use_zbuffer = False
+
+
+def infallible_drivers(shot):
+    """Nothing divides by a variable, and the only camera has the property."""
+    shot.scene.view_settings.driver_add(
+        "exposure"
+    ).driver.expression = "pow(fmod(frame, 24) / (2 * pi), 2) / -9"
+    drive(add(), "location", 0, shot.scene, "camera.data.lens")
+
+
+def cycle_in_hidden_instance(shot):
+    """The viewport does not evaluate the instance."""
+    cycle(shot)
+    instance = bpy.data.objects.new("Instance", None)
+    instance.instance_type, instance.instance_collection = "COLLECTION", bpy.data.collections["Asset"]
+    instance.hide_viewport = True
+    shot.scene.collection.children.unlink(instance.instance_collection)
+    shot.scene.collection.objects.link(instance)
+
+
 def itasc(_shot):
     bpy.ops.object.armature_add()
     rig, target = adopt("Rig"), add()
@@ -145,7 +207,10 @@ def save(build):
     return shot
 
 
-for rendered in (defocus, defocus_with_steps, defocus_of_other_scene, exposure, failing_driver):
+for rendered in (
+    *(defocus, defocus_with_steps, defocus_of_other_scene, exposure),
+    *(failing_driver, failing_driver_in_bake, squash),
+):
     saved = save(rendered)
     saved.scene.frame_set(3)
     saved.save(f"{rendered.__name__}_scrubbed.blend")
@@ -156,7 +221,13 @@ for rendered in (defocus, defocus_with_steps, defocus_of_other_scene, exposure, 
     bpy.ops.render.render(animation=True)
 for inspected in (
     *(itasc, itasc_with_kept_data, cycle, cycle_in_other_scene, accumulating_bone, drivers_out_of_order),
-    *(failing_scene_driver, random_strokes, feedback, handler, ordinary),
+    *(failing_scene_driver, random_strokes, feedback, handler, ordinary, infallible_drivers, cloth_with_cuts),
+    *(
+        broken_driver,
+        focus_pull,
+        defocus_without_depth,
+        cycle_in_hidden_instance,
+    ),
 ):
     save(inspected)
 sys.stdout.flush()

@@ -6,6 +6,8 @@ from pathlib import Path
 
 import pytest
 
+import mesh.engines.blender
+from mesh.engines.blender.baking.planning import bake_for
 from mesh.engines.blender.inspection import inspecting
 from mesh.engines.blender.settings import Options
 from mesh.model.units import Unit
@@ -17,6 +19,18 @@ from tools.harness.system_blender import BETWEEN, NEWEST, USUAL
 
 SCRIPT = Path(__file__).with_name("blender_carried_state.py")
 MAY_DIFFER = "may differ from Blender's own animation because of "
+FREES_DATA = """
+import os, sys, bpy
+sys.path.append(sys.argv[1])
+from inside.frame_start import FrameStart
+bpy.ops.wm.open_mainfile(filepath=sys.argv[2])
+bpy.context.scene.render.use_persistent_data = True
+start = FrameStart(bpy.context.scene, None)
+with start.rendering(1):
+    bpy.ops.render.render()
+print("frees data:", start.has_failed_driver, flush=True)
+os._exit(0)
+"""
 
 
 @pytest.fixture(scope="module", params=few((USUAL, NEWEST, *BETWEEN)))
@@ -39,7 +53,8 @@ def picture(session, frame):
 
 
 @pytest.mark.parametrize(
-    "name", ["defocus", "defocus_with_steps", "defocus_of_other_scene", "exposure", "failing_driver"]
+    "name",
+    ["defocus", "defocus_with_steps", "defocus_of_other_scene", "exposure", "failing_driver"],
 )
 def test_frames_are_those_of_blenders_animation_in_any_order_and_from_any_playhead(
     blender, folder, tmp_path, name
@@ -51,6 +66,45 @@ def test_frames_are_those_of_blenders_animation_in_any_order_and_from_any_playhe
     with closing(opened(blender, scene, plan, tmp_path)) as session:
         for frame in (*plan.frames[1::2], *reversed(plan.frames[::2])):
             assert same(picture(session, frame), folder / name / f"{frame:04}.png"), frame
+
+
+def test_a_driver_that_fails_during_a_bake_still_works_in_the_other_frames(blender, folder, tmp_path):
+    scene, watcher = folder / "failing_driver_in_bake.blend", Watcher()
+    plan = planned(blender, scene, Options(play_simulations=True))
+
+    assert plan.options.simulates
+    with closing(opened(blender, scene, plan, tmp_path)) as session:
+        (file,) = session.render(Unit(3, 0, 1), watcher).files
+        assert same(Path(file.content), folder / "failing_driver_in_bake/0003.png")
+
+    assert any("2 / (frame - 2)" in warning for warning in watcher.warnings)
+
+
+def test_a_bone_whose_width_follows_its_length_gives_blenders_frames(blender, folder, tmp_path):
+    scene = folder / "squash.blend"
+    plan = planned(blender, scene)
+
+    assert plan.notes == ()
+    with closing(opened(blender, scene, plan, tmp_path)) as session:
+        for frame in (4, 2, 3):
+            assert same(picture(session, frame), folder / f"squash/{frame:04}.png"), frame
+
+
+def test_a_driver_that_always_fails_does_not_cost_the_kept_data(blender, folder):
+    scene = folder / "broken_driver.blend"
+    script = [blender, "-I", "-c", FREES_DATA, Path(mesh.engines.blender.__file__).parent, scene]
+
+    done = subprocess.run(script, check=True, capture_output=True, text=True)
+
+    assert "frees data: False" in done.stdout
+
+
+def test_the_key_for_reuse_has_the_focus_that_a_defocus_node_reads(blender, folder, tmp_path):
+    scene = folder / "focus_pull.blend"
+    with closing(opened(blender, scene, planned(blender, scene), tmp_path)) as session:
+        first, held, pulled = (session._ask("probe", frame=frame)["parts"] for frame in (1, 2, 3))
+
+    assert first == held != pulled
 
 
 def test_a_still_on_a_cut_has_its_own_camera_as_after_f12(blender, folder, tmp_path):
@@ -80,6 +134,7 @@ def test_frames_that_see_the_previous_camera_get_no_key_for_reuse(blender, folde
         ("itasc_with_kept_data", f"{MAY_DIFFER}the iTaSC simulation of 'Rig'", True),
         ("cycle", f"{MAY_DIFFER}a dependency cycle", True),
         ("cycle_in_other_scene", f"{MAY_DIFFER}a dependency cycle", True),
+        ("cycle_in_hidden_instance", f"{MAY_DIFFER}a dependency cycle", True),
         ("accumulating_bone", f"{MAY_DIFFER}a driver in 'Rig' that reads its own bone", True),
         ("drivers_out_of_order", "which reads a value of the previous frame", False),
         ("failing_scene_driver", "which Blender disables for the following frames", False),
@@ -98,8 +153,28 @@ def test_what_cannot_be_repeated_is_named_before_rendering(blender, folder, name
     assert plan.options.no_persistent_data == frees_data
 
 
-@pytest.mark.parametrize(("name", "options"), [("ordinary", Options()), ("defocus", Options(camera="Side"))])
+@pytest.mark.parametrize(
+    ("name", "options"),
+    [
+        ("ordinary", Options()),
+        ("defocus", Options(camera="Side")),
+        ("defocus_without_depth", Options()),
+        ("infallible_drivers", Options()),
+    ],
+)
 def test_older_nodes_take_part_if_nothing_reads_a_switched_camera(blender, folder, name, options):
     plan = planned(blender, folder / f"{name}.blend", options)
 
     assert (plan.options.corrected_scene, plan.options.camera_lag, plan.notes) == (False, None, ())
+
+
+def test_a_still_and_the_animation_share_a_bake_in_spite_of_camera_cuts(blender, folder):
+    options = Options(allow_scripts=True)
+    plans = [
+        planned(blender, folder / "cloth_with_cuts.blend", options, frames=frames) for frames in ((4,), None)
+    ]
+
+    assert [plan.options.camera_lag for plan in plans] == [0, 1]
+    still, animation = (bake_for(plan.options, plan.options.bake, (4,), ()).options for plan in plans)
+    assert still == animation
+    assert still.camera_lag is None

@@ -47,7 +47,7 @@ def plan_carried_state(
         # An update renders only some frames of a shot, so wider gaps between them are not the animation's step.
         gaps = (later - earlier for earlier, later in pairwise(sorted(frames)))
         options = replace(options, corrected_scene=True, camera_lag=min(step, *gaps) if is_animation else 0)
-    if state["has_fallible_drivers"]:  # also for a still, which must find the same bake as the animation
+    if state["has_fallible_drivers"]:  # also for one frame, because a resubmitted job gets no new inspection
         options = replace(options, corrected_scene=True)
     return options, list(_notes(state, options, has_cycle=has_cycle)) if is_animation else []
 

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import ast
 import os
 import re
 from collections.abc import Iterator
@@ -14,8 +13,9 @@ from typing import Any, NamedTuple
 
 import bpy
 
-from .compositor_inputs import node_label
+from .compositor_inputs import node_label, node_reads_camera
 from .datablocks import animated_blocks, rendered_layers
+from .driver_failures import has_partial_operation, reads_camera
 from .frame_start import camera_at, switched_late
 from .identity import active_cameras
 from .names import names
@@ -25,12 +25,9 @@ from .sim_graph import with_render_graph
 from .sim_viewport import layer_objects
 from .usage import RenderUsage
 
-_CAMERA_NODES = re.compile(r"Defocus|Camera")
-_CAMERA_PATH = re.compile(r"(.*\.)?camera\b")
 _BONE_PATH = re.compile(r'pose\.bones\["(?:[^"\\]|\\.)*"\]')
 _EVALUATED_POSE = re.compile(r"\.(matrix(?!_basis)|head|tail)")
 _CHANNELS = {"LOC": ".location", "ROT": ".rotation", "SCA": ".scale"}
-_PARTIAL_FUNCTIONS = ("sqrt", "log", "pow", "fmod", "asin", "acos")
 _FRAME_HANDLER = re.compile(r"\b(frame_change_(pre|post)|render_(pre|post|write))\b")
 _FRAME_NUMBER = re.compile(r"[\d#]*(\.\w+)?$")
 
@@ -68,7 +65,10 @@ def carried_state(scene: Any, usage: RenderUsage, written: set[str]) -> dict[str
         "starts_with_other_camera": any(
             shot.camera != camera_at(shot, scene.frame_start) for shot in switched
         ),
-        "has_fallible_drivers": any(_may_fail(curve) for _, curve in _drivers()),
+        "has_fallible_drivers": any(
+            has_partial_operation(curve.driver) or (with_cuts and reads_camera(curve.driver))
+            for _, curve in _drivers()
+        ),
         "in_kept_data": sorted({pose.name for pose in poses}),
         "keeps_data": any(shot.render.use_persistent_data for shot in shown),
         "unrepeatable": sorted(unrepeatable),
@@ -95,13 +95,17 @@ def _build_missing_graphs(shown: list[Any]) -> None:
     """
     opened = bpy.context.view_layer.depsgraph
     driven = {owner for owner, curve in _drivers() if curve.driver.variables}
+    instanced: dict[Any, bool] = {}
+
+    def has_relations(thing: Any) -> bool:
+        if (collection := thing.instance_collection) and collection not in instanced:
+            instanced[collection] = False  # in case it contains an instance of itself
+            instanced[collection] = any(map(has_relations, collection.all_objects))
+        return bool(thing in driven or thing.constraints or thing.pose or instanced.get(collection))
+
     for scene in shown:
-        linked = (
-            thing
-            for thing in scene.objects
-            if thing in driven or thing.constraints or thing.pose or thing.instance_collection
-        )
-        unseen = {thing for thing in linked if not (thing.hide_render or _is_in(opened, thing))}
+        related = (thing for thing in scene.objects if has_relations(thing))
+        unseen = {thing for thing in related if not (thing.hide_render or _is_in(opened, thing))}
         if scene in driven and not _is_in(opened, scene):
             unseen.add(scene)
         for layer in rendered_layers(scene) if unseen else ():
@@ -128,42 +132,16 @@ def _camera_readers(scene: Any) -> Iterator[tuple[str, bool]]:
     """Yield what reads the active camera before some version of Blender has switched it, and whether this version does."""
     nodes = list(compositing_nodes(scene))
     for node in nodes:
-        if _CAMERA_NODES.search(node.bl_idname) and any(socket.is_linked for socket in node.outputs):
+        if node_reads_camera(node) and any(socket.is_linked for socket in node.outputs):
             yield f"the compositor node {node_label(node)}", bpy.app.version < (5, 1)
     early = {scene, *(node.id_data for node in nodes)}
     for _, curve in _drivers():
-        if curve.id_data in early and _reads_camera(curve):
+        if curve.id_data in early and reads_camera(curve.driver):
             yield _driver_label(curve), curve.id_data == scene or bpy.app.version < (5, 2)
-
-
-def _reads_camera(curve: Any) -> bool:
-    driver = curve.driver
-    if driver.type == "SCRIPTED" and not driver.is_simple_expression and "camera" in driver.expression:
-        return True
-    return any(_CAMERA_PATH.match(target.data_path) for _, target in _targets(curve))
 
 
 def _driver_label(curve: Any) -> str:
     return f"the driver of {curve.data_path} in {curve.id_data.name!r}"
-
-
-def _may_fail(curve: Any) -> bool:
-    """Whether a driver may fail in only some frames, because it divides by zero or one of the cameras lacks a property."""
-    return _has_partial_operation(curve.driver) or _reads_camera(curve)
-
-
-def _has_partial_operation(driver: Any) -> bool:
-    try:
-        parts = ast.walk(ast.parse(driver.expression.strip() if driver.type == "SCRIPTED" else ""))
-    except (SyntaxError, ValueError):  # it fails in every frame
-        return False
-    for part in parts:
-        divides = isinstance(part, ast.BinOp) and isinstance(part.op, ast.Div | ast.FloorDiv | ast.Mod)
-        if divides and not isinstance(getattr(part, "right", None), ast.Constant):
-            return True
-        if isinstance(part, ast.Name) and part.id in _PARTIAL_FUNCTIONS:
-            return True
-    return False
 
 
 def _poses_with_memory() -> Iterator[tuple[Any, _PoseMemory]]:
@@ -173,16 +151,18 @@ def _poses_with_memory() -> Iterator[tuple[Any, _PoseMemory]]:
         if has_ik and rig.pose.ik_solver == "ITASC" and rig.pose.ik_param.mode == "SIMULATION":
             yield rig, _PoseMemory(f"the iTaSC simulation of {rig.name!r}")
         curves = [curve for curve in getattr(rig.animation_data, "drivers", ()) if not curve.mute]
-        driven = [curve.data_path for curve in curves]
+        driven = [(curve.data_path, curve.array_index) for curve in curves]
         for curve in curves:
-            for channel, is_evaluated in _reads_of_own_bone(rig, curve):
-                accumulates = any(path.startswith(channel) for path in driven)
+            for channel, axis, is_evaluated in _reads_of_own_bone(rig, curve):
+                accumulates = any(
+                    path.startswith(channel) and axis in (None, index) for path, index in driven
+                )
                 if is_evaluated or accumulates:
                     yield rig, _PoseMemory(f"a driver in {rig.name!r} that reads its own bone", accumulates)
 
 
-def _reads_of_own_bone(rig: Any, curve: Any) -> Iterator[tuple[str, bool]]:
-    """Yield the start of the paths that a bone's driver reads of that bone, and whether it reads them from the evaluated pose.
+def _reads_of_own_bone(rig: Any, curve: Any) -> Iterator[tuple[str, int | None, bool]]:
+    """Yield the start of each path that a bone's driver reads of that bone, its axis, and whether it comes from the evaluated pose.
 
     Blender runs the driver before it evaluates the bone, so that pose is the previous one.
     """
@@ -194,12 +174,20 @@ def _reads_of_own_bone(rig: Any, curve: Any) -> Iterator[tuple[str, bool]]:
             continue
         if variable.type == "SINGLE_PROP":
             if target.data_path.startswith(bone) and _EVALUATED_POSE.match(target.data_path, len(bone)):
-                yield bone, True
+                yield bone, None, True
         elif f'pose.bones["{bpy.utils.escape_identifier(target.bone_target)}"]' == bone:
             if variable.type == "TRANSFORMS":
-                yield bone + _CHANNELS[target.transform_type[:3]], target.transform_space != "TRANSFORM_SPACE"
+                is_evaluated = target.transform_space != "TRANSFORM_SPACE"
+                yield bone + _CHANNELS[target.transform_type[:3]], _axis_of(target), is_evaluated
             else:
-                yield bone + _CHANNELS[variable.type[:3]], True
+                yield bone + _CHANNELS[variable.type[:3]], None, True
+
+
+def _axis_of(target: Any) -> int | None:
+    """Return the only axis that a Transform Channel variable depends on. Rotations and world space mix the axes."""
+    kind, _, axis = target.transform_type.partition("_")
+    is_mixed = kind == "ROT" or axis == "AVG" or target.transform_space == "WORLD_SPACE"
+    return None if is_mixed else "XYZ".index(axis)
 
 
 def _scene_drivers_with_memory(scene: Any) -> Iterator[str]:
@@ -214,7 +202,7 @@ def _scene_drivers_with_memory(scene: Any) -> Iterator[str]:
         read = {re.sub(r"\[\d+\]$", "", target.data_path) for target in own}
         if any(later.data_path in read for later in curves[index:]):
             yield f"{_driver_label(curve)}, which reads a value of the previous frame"
-        elif _has_partial_operation(curve.driver):
+        elif has_partial_operation(curve.driver):
             yield f"{_driver_label(curve)}, which Blender disables for the following frames if it fails"
 
 

@@ -15,6 +15,7 @@ import bpy
 
 from .compositor_inputs import reads_render
 from .datablocks import animated_blocks
+from .driver_failures import has_partial_operation, is_python, reads_camera
 from .open_render import assign, handling
 from .outputs import compositing_nodes
 
@@ -23,7 +24,7 @@ class FrameStart:
     def __init__(self, scene: Any, camera_lag: int | None) -> None:
         """Create it while the scene is as it was opened. `camera_lag` is as in the job's options."""
         self._scene, self._camera_lag, self._first_frame = scene, camera_lag, scene.frame_start
-        self._valid_drivers = {curve.data_path for curve in _drivers_of(scene) if curve.driver.is_valid}
+        self._valid_drivers = {key for key, driver in _drivers_by_key() if driver.is_valid}
         self.has_failed_driver = False
         """Whether a driver failed in the last render. Blender then disables it for as long as it keeps that render's data."""
 
@@ -34,9 +35,10 @@ class FrameStart:
         # Blender leaves the compositor's other scenes at the rendered frame.
         moved = switched_late(self._scene, in_strip=False)
         playheads = [(shot, {"frame_current": shot.frame_current}) for shot in moved]
-        for curve in _drivers_of(self._scene):
-            if curve.data_path in self._valid_drivers and not curve.driver.is_valid:
-                curve.driver.is_valid = True
+        for key, driver in _drivers_by_key():  # an earlier frame or a bake may have disabled it
+            if key in self._valid_drivers and not driver.is_valid:
+                driver.is_valid = True
+                driver.id_data.update_tag()  # or the viewport's copy disables it again
 
         def switch_cameras(scene: Any, *_: object) -> None:
             self._switch_cameras(frame, scene)
@@ -78,7 +80,16 @@ class FrameStart:
         for _, block in animated_blocks():
             if (evaluated := block.evaluated_get(graph)) != block:
                 pairs = zip(_drivers_of(block), _drivers_of(evaluated), strict=False)
-                if any(saved.driver.is_valid and not used.driver.is_valid for saved, used in pairs):
+                failed = (
+                    saved.driver
+                    for saved, used in pairs
+                    if saved.driver.is_valid and not used.driver.is_valid
+                )
+                # Any other driver is broken, and would fail again after a rebuild.
+                if any(
+                    has_partial_operation(driver) or reads_camera(driver) or is_python(driver)
+                    for driver in failed
+                ):
                     self.has_failed_driver = True
 
 
@@ -103,6 +114,13 @@ def _composited(scene: Any) -> list[Any]:
     """Return the other scenes that Blender renders for the compositor."""
     read = dict.fromkeys(node.scene for node in compositing_nodes(scene) if reads_render(node))
     return [other for other in read if other and other != scene]
+
+
+def _drivers_by_key() -> Iterator[tuple[object, Any]]:
+    """A script may remove a driver, so a key takes the place of a reference."""
+    for _, block in animated_blocks():
+        for curve in _drivers_of(block):
+            yield (block.as_pointer(), curve.data_path, curve.array_index), curve.driver
 
 
 def _drivers_of(block: Any) -> Any:
