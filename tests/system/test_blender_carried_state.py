@@ -111,9 +111,19 @@ def test_a_still_on_a_cut_has_its_own_camera_as_after_f12(blender, folder, tmp_p
     scene = folder / "defocus.blend"
     plan = planned(blender, scene, frames=(2,))
 
-    assert (plan.options.corrected_scene, plan.notes) == (True, ())
+    assert plan.options.corrected_scene
     with closing(opened(blender, scene, plan, tmp_path)) as session:
         assert same(picture(session, 2), folder / "defocus/still.png")  # frame 3, from the same camera
+
+
+@pytest.mark.parametrize(
+    ("frames", "is_noted", "lag"), [((2,), True, 0), ((3,), False, 0), ((2, 4), False, 1)]
+)
+def test_a_single_frame_that_differs_from_the_animation_gets_a_note(blender, folder, frames, is_noted, lag):
+    plan = planned(blender, folder / "exposure.blend", frames=frames)
+
+    assert any("is rendered as a still" in note for note in plan.notes) == is_noted
+    assert plan.options.camera_lag == lag
 
 
 def test_frames_that_see_the_previous_camera_get_no_key_for_reuse(blender, folder, tmp_path):

@@ -22,6 +22,8 @@ class CarriedState(TypedDict):
     """Whether the compositor or a driver of the scene reads a camera that markers switch."""
     late_readers: list[str]
     """Those of them that see the camera of the previous frame in the Blender that inspected the file."""
+    frames_after_cuts: list[int]
+    """The frames of the scene's animation in which they see another camera than the frame's own."""
     starts_with_other_camera: bool
     """Whether the saved camera differs from that of the first frame."""
     has_fallible_drivers: bool
@@ -35,7 +37,12 @@ class CarriedState(TypedDict):
 
 
 def plan_carried_state(
-    state: CarriedState, printed: Iterable[str], options: Options, frames: Sequence[int], step: int
+    state: CarriedState,
+    printed: Iterable[str],
+    options: Options,
+    frames: Sequence[int],
+    step: int,
+    playhead: int,
 ) -> tuple[Options, list[str]]:
     """Return the options that give Blender's frames, and notes on what may still differ. `step` is the scene's frame step."""
     has_cycle = any(_CYCLE in line for line in printed)
@@ -49,7 +56,19 @@ def plan_carried_state(
         options = replace(options, corrected_scene=True, camera_lag=min(step, *gaps) if is_animation else 0)
     if state["has_fallible_drivers"]:  # also for one frame, because a resubmitted job gets no new inspection
         options = replace(options, corrected_scene=True)
-    return options, list(_notes(state, options, has_cycle=has_cycle)) if is_animation else []
+    if is_animation:
+        return options, list(_notes(state, options, has_cycle=has_cycle))
+    # A frame other than the one at the playhead is more likely a retake of the animation than a still.
+    if frames[0] in state["frames_after_cuts"] and frames[0] != playhead:
+        return options, [_still_on_cut(state, frames[0])]
+    return options, []
+
+
+def _still_on_cut(state: CarriedState, frame: int) -> str:
+    return (
+        f"frame {frame} is rendered as a still, so {listed(state['late_readers'])} uses this frame's camera. In Blender's animation "
+        "it uses the camera before the cut. To match the animation, submit the frame together with another one"
+    )
 
 
 def _notes(state: CarriedState, options: Options, *, has_cycle: bool) -> Iterator[str]:

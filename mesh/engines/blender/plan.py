@@ -124,7 +124,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     carried_notes: list[str] = []
     if "carried" in facts:  # a live view and a bake render no animation
         options, carried_notes = plan_carried_state(
-            facts["carried"], inspection.printed, options, frames, step
+            facts["carried"], inspection.printed, options, frames, step, facts["frame"]
         )
     options, reuse_notes = plan_reuse(wish, options, facts, frames)
     if options.reuses:  # every machine then needs that frame's files

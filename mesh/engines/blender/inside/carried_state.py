@@ -9,6 +9,7 @@ import os
 import re
 from collections.abc import Iterator
 from contextlib import suppress
+from itertools import pairwise
 from typing import Any, NamedTuple
 
 import bpy
@@ -62,6 +63,9 @@ def carried_state(scene: Any, usage: RenderUsage, written: set[str]) -> dict[str
         "has_cuts": bool(with_cuts),
         "reads_camera": bool(readers),
         "late_readers": sorted(reader for reader, is_late in readers.items() if is_late),
+        "frames_after_cuts": sorted({frame for shot in switched for frame in _frames_after_cuts(scene, shot)})
+        if any(readers.values())
+        else [],
         "starts_with_other_camera": any(
             shot.camera != camera_at(shot, scene.frame_start) for shot in switched
         ),
@@ -78,6 +82,12 @@ def carried_state(scene: Any, usage: RenderUsage, written: set[str]) -> dict[str
 
 def _has_cuts(scene: Any, *, in_strip: bool) -> bool:
     return any(len(active_cameras(switched)) > 1 for switched in switched_late(scene, in_strip=in_strip))
+
+
+def _frames_after_cuts(scene: Any, switched: Any) -> Iterator[int]:
+    frames = range(scene.frame_start, scene.frame_end + 1, scene.frame_step)
+    cameras = ((frame, camera_at(switched, frame)) for frame in frames)
+    return (frame for (_, before), (frame, camera) in pairwise(cameras) if camera != before)
 
 
 def _has_frame_handlers() -> bool:
