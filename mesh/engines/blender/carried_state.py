@@ -49,8 +49,7 @@ def plan_carried_state(
     is_animation = len(frames) > 1 and not options.sampling
     if (has_cycle or state["in_kept_data"]) and not options.sampling:
         options = replace(options, no_persistent_data=True)
-    runs_handlers = bool(options.addons) or (options.allow_scripts and state["has_frame_handlers"])
-    if state["reads_camera"] or (state["has_cuts"] and runs_handlers):  # `render_pre` comes before the switch
+    if _needs_camera_lag(state, options):
         # An update renders only some frames of a shot, so wider gaps between them are not the animation's step.
         gaps = (later - earlier for earlier, later in pairwise(sorted(frames)))
         options = replace(options, corrected_scene=True, camera_lag=min(step, *gaps) if is_animation else 0)
@@ -62,6 +61,12 @@ def plan_carried_state(
     if frames[0] in state["frames_after_cuts"] and frames[0] != playhead:
         return options, [_still_on_cut(state, frames[0])]
     return options, []
+
+
+def _needs_camera_lag(state: CarriedState, options: Options) -> bool:
+    """A `render_pre` handler also runs before Blender switches the camera."""
+    runs_handlers = bool(options.addons) or (options.allow_scripts and state["has_frame_handlers"])
+    return state["reads_camera"] or (state["has_cuts"] and runs_handlers)
 
 
 def _still_on_cut(state: CarriedState, frame: int) -> str:
