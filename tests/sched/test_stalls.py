@@ -141,3 +141,8 @@ def test_generated_long_frames(seed):
 
 def test_a_frame_that_got_two_helpers_before_it_was_overdue_keeps_one():
     play("farm-long-frame", 159, nodes=9, check_every=50)
+
+
+@pytest.mark.parametrize("seed", few(range(30), 3))
+def test_a_second_try_that_fails_does_not_end_the_first(seed):
+    play("farm-failing-helper", seed, check_every=50)

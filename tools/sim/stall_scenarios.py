@@ -14,6 +14,7 @@ from enum import Enum
 from mesh.model.controls import JobControls
 from mesh.model.ids import JobId
 from mesh.model.policy import JobPolicy
+from mesh.model.units import Unit
 from mesh.sched.config import SchedConfig
 from mesh.sched.notifications import UnitFailed
 from mesh.wire.effects import Render
@@ -119,6 +120,35 @@ def long_frame(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
     return {"tries": len(story.tries), "seconds": took}
 
 
+def failing_helper(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
+    """Only the first node can render the long frame, as if the others had too little memory for it."""
+    rng = random.Random(f"{seed}/failing helper")
+    config = replace(_CONFIG, keepers=rng.choice((1, 2, 6)), attempts=rng.choice((1, 3)))
+    made = farm(
+        seed, nodes, config=config, log=log, check_every=check_every, bucket_seconds=lambda *_: _FRAME_SECONDS
+    )
+    story = LongFrame(made, Kind.QUIET, 1, 0.8 * COMPUTING)
+    helpers: list[int] = []
+
+    def fails(host: int, _unit: Unit) -> str | None:
+        if not story.tries or host == story.tries[0][1]:
+            return None
+        helpers.append(host)
+        return "the renderer was killed"
+
+    made.world.stuck, made.world.fails = story.stuck, fails
+    made.start_all()
+    made.simulation.run(1.0)
+    of = manifest(frames=1, buckets=1)
+    story.job = made.submit(0, of)
+    made.run_until_done(story.job, LIMIT)
+    assert not story.failures(), "a second try used up an attempt of a healthy frame"
+    made.check_results(story.job, of)
+    assert len(helpers) == 1, f"hosts {helpers} tried the frame too"
+    settle(made, story.job)
+    return {"tries": len(story.tries)}
+
+
 def _check_while_it_computes(story: LongFrame, frames: int, *, has_timeout: bool) -> None:
     made, nodes = story.made, len(story.made.hosts)
     story.run_until(NOTICE - 2)
@@ -151,5 +181,6 @@ def _check_the_end(story: LongFrame, *, has_timeout: bool) -> None:
 
 STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] = {
     "farm-long-frame": (6, long_frame),
+    "farm-failing-helper": (6, failing_helper),
 }
 """By name: the maximum number of nodes by default, and the story."""

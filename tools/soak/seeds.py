@@ -40,6 +40,7 @@ STORIES = (
     "farm-stalled",
     "farm-long-opening",
     "farm-long-frame",
+    "farm-failing-helper",
     "farm-long-buckets",
     "farm-storm",
     "farm-turned-away",

@@ -50,6 +50,17 @@ class Failing:
                 self._core.rng.choice(others), WorkReturned(job.id, rest.numbers(MAX_SPAN_NUMBERS))
             )
 
+    def second_try_failed(self, job: Job, span: Interval, event: RenderFailed) -> None:
+        """Leave the unit to the node that is still rendering it.
+
+        That node may be the only one that can. If this failure counted, or the unit were passed on, a few idle nodes would
+        use up its attempts and so end a healthy frame.
+        """
+        job.work.release([span])
+        job.trade.end_second_try(*span)
+        if event.scene_needs > self._core.capacity.memory_bytes or event.no_room:  # these use up no attempt
+            self._tell(job, job.layout.unit(*span), event, retryable=True)
+
     def _judge_card(self, job: Job, span: Interval, event: RenderFailed) -> RenderFailed:
         """Decide what a full card means. Without `card_full` the failure uses up an attempt, and with `no_room` this node leaves the job."""
         me, manifest = self._core.me, job.manifest

@@ -149,6 +149,7 @@ class Runner:
             tries = [(job, run, node) for job, run, node in tries if self._earlier_tries(job, run) > 1]
         for job, run, node in tries:
             self._stop(job, run, keep=False)
+            job.trade.end_second_try(run.start, run.stop)
             self._core.send(node, WorkReturned(job.id, (run.start, run.stop)))
         return bool(tries)
 
@@ -414,7 +415,13 @@ class Runner:
             job.work.stop(run, keep=True)
             self._core.claims_changed(job)
             if not (event.scene_gone or event.unstored or event.needs_all or run.is_ending):
-                self._failing.failed(job, (run.start, run.stop), event)
+                self._fail(job, run, event)
+
+    def _fail(self, job: Job, run: Run, event: RenderFailed) -> None:
+        if job.original_renderer(run) is None:
+            self._failing.failed(job, (run.start, run.stop), event)
+        else:
+            self._failing.second_try_failed(job, (run.start, run.stop), event)
 
     def on_stall(self, job: Job) -> None:
         """Fail the units that the stall rule ends, and plan the next check of the others."""
@@ -423,8 +430,7 @@ class Runner:
             if not run.queued and (stall := run.clock.stall(limits, core.now)):
                 self._stop(job, run, keep=True)
                 unit = job.layout.unit(run.start, run.begun_stop)
-                failed = RenderFailed(job.id, unit, run.attempt, _stall_reason(stall, limits))
-                self._failing.failed(job, (run.start, run.stop), failed)
+                self._fail(job, run, RenderFailed(job.id, unit, run.attempt, _stall_reason(stall, limits)))
         for run in job.work.begun():
             self._update_overdue(job, run)
         for run in job.work.runs.values():

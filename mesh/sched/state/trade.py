@@ -77,6 +77,11 @@ class Trade:
         """What this node has started although a slow one is at it."""
         return IntervalSet(span for spans in self.speculative.values() for span in spans)
 
+    def end_second_try(self, start: int, stop: int) -> None:
+        """If these positions come back later, this node may be the only one that renders them."""
+        for spans in (self.overdue, *self.speculative.values()):
+            spans.remove(start, stop)
+
     def begun(self, start: int, stop: int) -> None:
         """Somebody has taken up what a node that is gone was rendering."""
         self.interrupted.remove(start, stop)
