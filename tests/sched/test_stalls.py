@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import math
+from dataclasses import replace
 
 import pytest
 
 from mesh.model.controls import JobControls
+from mesh.model.features import SUPPORTED, Feature
 from mesh.model.policy import JobPolicy
 from mesh.model.stalls import StallLimits, stall_limits
 from mesh.sched.config import SchedConfig
@@ -16,7 +18,8 @@ from mesh.wire.ledger import JobSummary
 from mesh.wire.stealing import StealGrant
 from tests.support.sched_bench import A, Bench
 from tests.support.soak import few
-from tools.sim.farm import manifest
+from tools.sim.farm import LIMIT, farm, manifest
+from tools.sim.rendering import Stuck
 from tools.sim.scenarios import play
 
 MINUTE, HOUR = 60.0, 3600.0
@@ -146,3 +149,22 @@ def test_a_frame_that_got_two_helpers_before_it_was_overdue_keeps_one():
 @pytest.mark.parametrize("seed", few(range(30), 3))
 def test_a_second_try_that_fails_does_not_end_the_first(seed):
     play("farm-failing-helper", seed, check_every=50)
+
+
+@pytest.mark.parametrize(("features", "tries"), [(SUPPORTED, 2), (SUPPORTED & ~Feature.SCENE_CORRECTIONS, 1)])
+def test_only_a_node_with_the_same_stall_rule_gets_the_second_try(features, tries):
+    made, starts = farm(0, 3, config=SchedConfig(progress_seconds=8.0), check_every=50), []
+
+    def stuck(host, _render):
+        starts.append(host)
+        return Stuck(30.0)
+
+    made.world.stuck = stuck
+    for host in (1, 2):
+        made.infos[host] = replace(made.infos[host], features=features)
+    made.start_all()
+    made.simulation.run(1.0)
+
+    made.run_until_done(made.submit(0, manifest(frames=1, buckets=1)), LIMIT)
+
+    assert len(starts) == tries

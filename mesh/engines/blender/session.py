@@ -454,9 +454,8 @@ class BlenderSession(Session):
             kernels.check(time.monotonic())
             if fraction := headway.fraction(time.monotonic()):
                 progress(fraction)
-                if (
-                    uses_metal
-                ):  # the card may be silent for most of the frame, so `watch` alone sets the limit
+                # The card may be silent for most of the frame, so `watch` alone sets the limit.
+                if uses_metal:
                     self._scene.report_activity(False)
 
         def hear(about: str, status: Any) -> None:

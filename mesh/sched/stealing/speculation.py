@@ -20,6 +20,7 @@ from heapq import nlargest
 from itertools import chain
 
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.features import Feature
 from mesh.model.ids import JobId, NodeId
 from mesh.sched.ledger.intervals import Interval, IntervalSet
 from mesh.sched.notifications import SpeculativeStart
@@ -263,7 +264,7 @@ class Speculation:
         if thief in job.facts.failures.tried_by(*unit.span):
             return False
         if unit.is_overdue:
-            return self._needs_second_try(job, unit)
+            return self._has_stall_rule(thief) and self._needs_second_try(job, unit)
         if (pace.is_guess or unit.silent_for) and has_better_device(core, job, thief, unit.node):
             # A card that waited for both paces would idle for longer than it needs for the unit.
             return unit.node not in self._helped(job, unit.span, trials=_is_trial(pace, unit))
@@ -288,6 +289,11 @@ class Speculation:
         helped = self._helped(job, unit.span, trials=_is_trial(pace, unit))
         is_helped = unit.node in helped if is_slow else bool(helped)  # a helper may turn out to be slow too
         return not is_helped and (is_certain or self._is_within_budget(job, unit))
+
+    def _has_stall_rule(self, node: NodeId) -> bool:
+        """An older release would end a quiet frame and pass it on, until its attempts are used up. The rule came with this feature."""
+        peer = self._core.peers.get(node)
+        return node == self._core.me or bool(peer and peer.features & Feature.SCENE_CORRECTIONS)
 
     def _needs_second_try(self, job: Job, unit: Undelivered) -> bool:
         """Return whether an overdue unit can be rendered elsewhere, and no other node is rendering it."""

@@ -79,7 +79,6 @@ class Audits:
         self._waiting: deque[Check] = deque()
         self._running: dict[Attempt, Check] = {}
         self._clocks: dict[Attempt, StallClock] = {}
-        """When each of those will have taken too long."""
         self._comparing: dict[Digest, list[tuple[Check, Digest]]] = {}
         """Rendered again; the result's own pixels are on their way here."""
         self._seen: dict[JobId, int] = {}
