@@ -187,6 +187,19 @@ def test_the_session_never_ends_a_blender_that_computes(opened, monkeypatch, com
         frame.render(opened(_1="hang"), is_computing=lambda: not frame.computes)
 
 
+def test_the_time_in_which_the_machine_stood_still_does_not_count_as_sleep(opened, monkeypatch):
+    frame, session = QuietFrame(monkeypatch), opened()
+    watch = sleep_watch.SleepWatch(session._blender, session._scene)
+
+    for minute in (60, 61):
+        frame.minutes = minute
+        watch.look()
+
+    frame.minutes = 62
+    with pytest.raises(Hanging, match="no progress for 2 minutes"):
+        watch.look()
+
+
 def test_a_status_line_is_progress(opened):
     session, activity = opened(), []
     session._scene = replace(session._scene, report_activity=activity.append)

@@ -14,6 +14,9 @@ from mesh.engines.contract import FailedHere, Scene
 from mesh.engines.hosting.processor_use import CHECK_SECONDS, ProcessorMeter, ProcessorUse
 from mesh.model.stalls import BLENDER_ASLEEP_SECONDS, METAL_ASLEEP_SECONDS, StallClock, StallLimits
 
+_STOOD_STILL_SECONDS = 90.0
+"""`look` is called several times a second. A gap this long means that the machine or the process was suspended."""
+
 
 class Hanging(FailedHere):
     """Blender is not responding: it has made no progress for {minutes:.0f} minutes{words}"""
@@ -36,8 +39,11 @@ class SleepWatch:
     def look(self) -> None:
         """Raises Hanging."""
         now = time.monotonic()
-        if now - self._checked_at < CHECK_SECONDS:
+        gap = now - self._checked_at
+        if gap < CHECK_SECONDS:
             return
+        if gap > _STOOD_STILL_SECONDS:
+            self._clock.skip(now, gap)
         self._checked_at = now
         has_computed = self._meter.has_computed(now, ProcessorUse(self._blender.worked()))
         # Blender may wait for a compiler or a script's program, which cannot be measured from inside the sandbox.
