@@ -16,6 +16,8 @@ NOTICE_SECONDS = 30 * 60.0
 COMPUTING_SECONDS = 6 * 3600.0
 _FRAMES_UNTIL_ENDED = 10
 _FRAMES_UNTIL_OVERDUE = 2
+_MAX_RESTARTS = 100
+"""A program that has restarted its count more often may be retrying for ever."""
 
 BLENDER_ASLEEP_SECONDS = 120.0
 """An unknown program may wait for a licence or a server. Blender does not, so it need not get all of `stall_minutes`."""
@@ -58,11 +60,12 @@ def stall_limits(
 class StallClock:
     """Remembers when a renderer was last active, and when it last progressed. Times are seconds on any one clock."""
 
-    __slots__ = ("_fraction", "active_at", "progressed_at")
+    __slots__ = ("_fraction", "_highest", "_restarts", "active_at", "progressed_at")
 
     def __init__(self, now: float) -> None:
         self.active_at = self.progressed_at = now
-        self._fraction = 0.0
+        self._fraction = self._highest = 0.0
+        self._restarts = 0
 
     def note_activity(self, now: float, *, is_progress: bool = False) -> None:
         self.active_at = now
@@ -72,8 +75,10 @@ class StallClock:
     def note_fraction(self, now: float, fraction: float) -> None:
         """A lower fraction is progress too, because many programs count to 100 % once for each pass."""
         if fraction != self._fraction:
-            self._fraction = fraction
-            self.note_activity(now, is_progress=True)
+            if fraction < self._fraction:
+                self._restarts += 1
+            self.note_activity(now, is_progress=fraction > self._highest or self._restarts <= _MAX_RESTARTS)
+            self._fraction, self._highest = fraction, max(fraction, self._highest)
 
     def skip(self, now: float, seconds: float) -> None:
         """Leave out the last `seconds`, during which the machine stood still."""

@@ -10,7 +10,7 @@ import pytest
 from mesh.model.controls import JobControls
 from mesh.model.features import SUPPORTED, Feature
 from mesh.model.policy import JobPolicy
-from mesh.model.stalls import StallLimits, stall_limits
+from mesh.model.stalls import Stall, StallClock, StallLimits, stall_limits
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import Woke
 from mesh.wire.effects import RenderDone, RenderProgress, RenderWorking, Send, StopRender
@@ -168,3 +168,27 @@ def test_only_a_node_with_the_same_stall_rule_gets_the_second_try(features, trie
     made.run_until_done(made.submit(0, manifest(frames=1, buckets=1)), LIMIT)
 
     assert len(starts) == tries
+
+
+def test_a_program_that_counts_to_100_percent_for_ever_is_ended_like_any_other_loop():
+    clock, limits = StallClock(0.0), stall_limits(10 * MINUTE, 0, 0)
+
+    def count(minute):
+        clock.note_fraction(minute * MINUTE, 0.5)
+        clock.note_fraction((minute + 0.5) * MINUTE, 1.0)
+        return clock.stall(limits, (minute + 1) * MINUTE)
+
+    stalls = [count(minute) for minute in range(8 * 60)]
+
+    assert stalls.index(Stall.COMPUTING) == 100 + 6 * 60
+    assert Stall.ASLEEP not in stalls
+
+
+def test_a_new_maximum_is_progress_however_often_the_fraction_has_fallen():
+    clock = StallClock(0.0)
+
+    for second in range(1, 500):
+        clock.note_fraction(second, 0.0)
+        clock.note_fraction(second, second / 500)
+
+    assert clock.progressed_at == 499
