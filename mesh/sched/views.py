@@ -31,6 +31,7 @@ from mesh.sched.reuse import twins_of_replaced
 from mesh.sched.state.constraints import may_have, obstacle, unsubmitted
 from mesh.sched.state.core import Core
 from mesh.sched.state.dependencies import dependencies, dependents
+from mesh.sched.state.stalls import longest_frame
 from mesh.sched.state.stored import SceneState
 from mesh.sched.storage.copy_views import final_results, single_copies, unconfirmed_frames
 from mesh.sched.view_types import ActivityView, AttemptView, FrameView, JobView, MissingView, Obstacle
@@ -320,6 +321,11 @@ class Views:
     def activities_of(self, job_id: JobId) -> list[ActivityView]:
         job = self._core.jobs.get(job_id)
         return [] if job is None else activities_in(self._core, job)
+
+    def longest_frame(self, job_id: JobId) -> float:
+        """Return the seconds that the job's longest frame has taken, or 0 before its first."""
+        job = self._core.jobs.get(job_id)
+        return 0.0 if job is None else longest_frame(job)
 
     def frame_ledger(self, job_id: JobId) -> FrameLedger | None:
         job = self._core.jobs.get(job_id)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 import re
 import sys
 import time
@@ -27,13 +28,16 @@ NOTICE_SECONDS = 20.0
 
 
 @pytest.fixture
-def farm(tmp_path, monkeypatch):
-    """The node `desk` submits a frame, and `ada` renders it until `may_finish` is set."""
-    farm = SimpleNamespace(may_finish=False, sent=[])
+def farm(tmp_path, monkeypatch, request):
+    """The node `desk` submits, and the others render. A frame takes `seconds`, or until `may_finish` is set."""
+    farm = SimpleNamespace(may_finish=False, seconds=math.inf, sent=[])
+    names = ("desk", *getattr(request, "param", ("ada",)))
 
     def render(output):
-        while not farm.may_finish:
+        waited = 0
+        while not farm.may_finish and waited < farm.seconds:
             time.sleep(1)  # of the virtual clock
+            waited += 1
         Path(output).write_text("frame")
 
     async def send(targets, notification):
@@ -49,7 +53,7 @@ def farm(tmp_path, monkeypatch):
     monkeypatch.setattr(sched_config, "SchedConfig", partial(SchedConfig, notice_seconds=NOTICE_SECONDS))
     fork_server.enable()
     run = json.dumps([sys.executable, "-IS", __file__, "{output}"])
-    for name in ("desk", "ada"):
+    for name in names:
         (tmp_path / name).mkdir()
         (tmp_path / name / "mesh.toml").write_text(
             '[notify]\nurls = ["json://127.0.0.1:9"]\nevents = ["job-stalled"]\nstalled_minutes = 0.3\n'
@@ -58,19 +62,12 @@ def farm(tmp_path, monkeypatch):
     (tmp_path / "shot").write_text("scene")
     with (
         one_process(scripts={__file__: render}),
-        running_mesh(tmp_path, ("desk", "ada"), {"desk": ("--no-render",)}) as farm.nodes,
+        running_mesh(tmp_path, names, {"desk": ("--no-render",)}) as farm.nodes,
         farm.nodes["desk"].connect() as farm.client,
     ):
         wait_for(farm.client, lambda status: not any(node.exploring for node in status.nodes))
-        mesh(
-            "submit",
-            tmp_path / "shot",
-            "--engine=command",
-            "--template=slow",
-            "--resolution=8x8",
-            "--frames=7",
-            "--detach",
-        )
+        options = ("--engine=command", "--template=slow", "--resolution=8x8", "--detach")
+        farm.submit = partial(mesh, "submit", tmp_path / "shot", *options)
         farm.mesh = mesh
         yield farm
 
@@ -84,6 +81,7 @@ def alerts(farm):
 
 @pytest.mark.parametrize("end", ["the frame finishes", "the advice is followed", "the machine dies"])
 def test_a_frame_without_progress_is_reported_until(farm, end):
+    farm.submit("--frames=7")
     (job,) = wait_for(farm.client, lambda status: any(job.warnings for job in status.jobs), 600).jobs
     assert job.warnings[0].startswith("ada: frame 7 has shown no progress")
     assert "no progress" in " ".join(farm.mesh("show", "shot").split())
@@ -101,3 +99,23 @@ def test_a_frame_without_progress_is_reported_until(farm, end):
     assert [(one.title, one.job) for one in farm.sent if "no progress" in one.title] == [
         ("shot shows no progress", job.job)
     ]
+
+
+@pytest.mark.parametrize("farm", [("ada", "bob")], indirect=True)
+def test_a_second_try_causes_no_second_notification(farm):
+    farm.submit("--frames=7")
+
+    wait_for(farm.client, lambda status: any(len(job.warnings) == 2 for job in status.jobs), 600)
+
+    assert alerts(farm) == [False]
+    assert len(farm.sent) == 1
+
+
+def test_frames_that_are_all_quiet_do_not_cause_a_notification_each(farm, monkeypatch):
+    monkeypatch.setattr(time, "perf_counter", time.monotonic)  # so that frames are timed by the virtual clock
+    farm.seconds = NOTICE_SECONDS + 2 * service.POLL_SECONDS
+    farm.submit("--frames=1-3")
+
+    wait_for(farm.client, lambda status: any(job.frames_done == 3 for job in status.jobs), 600)
+
+    assert alerts(farm) == [True, True], "one for the first frame, and one for all that take no longer"

@@ -24,21 +24,31 @@ class FrameWatch:
 
     def poll(self) -> None:
         stalled = {
-            alert_key(_EVENT, activity.job + activity.node, activity.unit.frame): activity
+            (self._key(activity), activity.node): activity
             for activity in self._views.activities()
             if activity.stalled_for and self._is_online(activity.node)
         }
-        for key, activity in stalled.items():
+        for (key, _), activity in stalled.items():
             view = self._views.job(activity.job, shares=False)
             if view is not None and not view.unlisted and self._acts_for(activity.node, activity.job):
                 # `stalled_minutes` counts from the alert's time, so the time without progress is part of it.
                 since_ms = unix_ms() - round(activity.stalled_for * 1000)
                 self._writer.raise_alert(key, self._alert(view, activity), since_ms)
         for entry, alert in self._writer.open_alerts(_EVENT):
-            if alert.frame_of is None or alert.node is None or entry.key in stalled:
+            if alert.frame_of is None or alert.node is None or (entry.key, alert.node) in stalled:
                 continue
             if not self._is_online(alert.node) or self._acts_for(alert.node, alert.frame_of):
                 self._writer.clear(entry)
+
+    def _key(self, activity: ActivityView) -> bytes:
+        """A key is notified only once, so it names no machine: a second try or another attempt is no news.
+
+        Nor is a frame that has been quiet for no longer than a finished one took. All such frames of a job share a key.
+        """
+        subject = activity.job + b"frame"  # `JobWatch` uses the same event
+        if activity.stalled_for <= self._views.longest_frame(activity.job):
+            return alert_key(_EVENT, subject)
+        return alert_key(_EVENT, subject, activity.unit.frame)
 
     def _is_online(self, node: NodeId) -> bool:
         member = self._node.core.membership.view(node)

@@ -9,13 +9,18 @@ from mesh.sched.state.work import Run
 from mesh.wire.fields import MAX_SECONDS
 
 
+def longest_frame(job: Job) -> float:
+    """A node that does not keep the ledger hears this from a keeper."""
+    return max(job.facts.longest_frame, job.replica.summary_longest_frame)
+
+
 def limits_of(core: Core, job: Job, *, is_audit: bool = False) -> StallLimits:
     """The frame timeout does not end an audit, which therefore has the limits of a job without one."""
     config = core.config
     return stall_limits(
         config.progress_seconds,
         0 if is_audit else job.controls.frame_timeout,
-        max(job.facts.longest_frame, job.replica.summary_longest_frame),
+        longest_frame(job),
         config.notice_seconds,
         config.computing_seconds,
     )
