@@ -280,7 +280,7 @@ MUTANTS = (
     Mutant(
         "overdue-frame-gets-no-helper",
         "sched/stealing/speculation",
-        "return self._needs_second_try(job, unit)",
+        "return self._has_stall_rule(thief) and self._needs_second_try(job, unit)",
         "return False",
         _LONG_FRAMES,
     ),
