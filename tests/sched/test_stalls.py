@@ -142,8 +142,9 @@ def test_generated_long_frames(seed):
     play("farm-long-frame", seed, check_every=50)
 
 
-def test_a_frame_that_got_two_helpers_before_it_was_overdue_keeps_one():
-    play("farm-long-frame", 159, nodes=9, check_every=50)
+@pytest.mark.parametrize(("seed", "nodes"), [(159, 9), (119, 6)], ids=["one after the other", "together"])
+def test_a_frame_that_got_two_helpers_before_it_was_overdue_keeps_one(seed, nodes):
+    play("farm-long-frame", seed, nodes=nodes, check_every=50)
 
 
 @pytest.mark.parametrize("seed", few(range(30), 3))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterable
 from itertools import chain
 
@@ -154,10 +155,18 @@ class Runner:
         return bool(tries)
 
     def _earlier_tries(self, job: Job, run: Run) -> int:
-        """Count the nodes that began the unit before this one. It may have got several helpers before it was overdue."""
+        """Count the nodes that began the unit before this one. It may have got several helpers before it was overdue.
+
+        The ledger gives the order. By their clocks, two helpers that began together would each take itself for the earlier one.
+        """
+        helpers = (
+            fact.helper for start, stop, _, fact in job.facts.speculations if start <= run.start < stop
+        )
+        places = {helper: place for place, helper in enumerate(helpers)}
+        own_place = places.get(self._core.me, math.inf)
         return sum(
-            job.layout.span(activity.unit)[0] == run.start and claim.at - activity.age < run.began
-            for claim in job.replica.claims.values()
+            job.layout.span(activity.unit)[0] == run.start and places.get(node, -1) < own_place
+            for node, claim in job.replica.claims.items()
             for activity in claim.activities
         )
 
