@@ -81,7 +81,9 @@ class RestartGuard:
         suspects = list(self._without_their_marks(records, written))
         if not suspects:
             return set()
-        clock, current, earlier = self._read_clock(), self._uptime.current(), self._uptime.earlier()
+        clock = self._read_clock()
+        current = self._uptime.current()
+        earlier = self._uptime.earlier()
         lost = set()
         for frame, path, status, receipt in suspects:
             # Files that rendering nodes have written have no marks, and a new mount can change all marks.
@@ -122,7 +124,8 @@ class RestartGuard:
         status = status_of(file)
         if status is None or not status.st_size:
             return True
-        baseline, path = self._baseline(frame), real_file(file)
+        baseline = self._baseline(frame)
+        path = real_file(file)
         found = self._found.get(name_in(self._record.pattern, file))
         if found and found.is_at(path):
             return True
