@@ -209,7 +209,7 @@ def _code_digest() -> str:
     inside = folder.parent / "inside"
     files = (
         *sorted(folder.glob("[!.]*.py")),
-        inside / "normalize.py",
+        *(inside / f"{name}.py" for name in ("library_links", "mirror", "normalize", "stored_paths")),
         *sorted(inside.glob("playhead/[!._]*.*")),
     )
     sources = [file.read_text("utf-8") for file in files]
