@@ -189,6 +189,45 @@ def rolling_wheel():
     scene().frame_set(1)
 
 
+def wheel_reads_itself(space):
+    """Blender drops the dependency of an object on its own transform, so it reports no cycle."""
+
+    def prepare():
+        rolling_wheel()
+        variable = bpy.data.objects["Wheel"].animation_data.drivers[0].driver.variables[0]
+        variable.type = "TRANSFORMS"
+        variable.targets[0].id, variable.targets[0].transform_space = bpy.data.objects["Wheel"], space
+
+    return both(prepare, scrub(4), scrub(4), scrub(1))
+
+
+def bone_reads(kind, driven, **target):
+    """The rig and its bone move. `driven` adds the driver to the bone."""
+
+    def prepare():
+        bpy.ops.object.armature_add()
+        arm = bpy.context.view_layer.objects.active
+        bone = arm.pose.bones["Bone"]
+        key(arm, "location", {1: (0, -3, 0), 4: (0.5, -3, 0)})
+        key(bone, "location", {1: (0, 0, 0), 4: (1, 0, 0)})
+        hand = bpy.data.objects.new("Hand", thing().data)
+        scene().collection.objects.link(hand)
+        hand.parent, hand.parent_type, hand.parent_bone = arm, "BONE", bone.name
+        found = driven(bone).driver
+        variable = found.variables.new()
+        variable.type, found.expression = kind, "var + 0.2"
+        for name, value in {"id": arm, **target}.items():
+            setattr(variable.targets[0], name, value)
+
+    return both(prepare, scrub(4), scrub(4), scrub(1))
+
+
+def driven_influence(bone):
+    constraint = bone.constraints.new("COPY_ROTATION")
+    constraint.target = bpy.data.objects["Sun"]
+    return constraint.driver_add("influence")
+
+
 def cycle_outside_the_viewport():
     """Only a render evaluates the driver of this collection's object."""
     rolling_wheel()
@@ -414,6 +453,17 @@ PLAYHEAD_READERS = {
     "that key is in a library": (wind_from_library(is_overridden=False), scrub(4), "hide_render of Wind"),
     "that key is in an override": (wind_from_library(is_overridden=True), scrub(4), "hide_render of Wind"),
     "a dependency cycle": (rolling_wheel, scrub(4), "the dependency cycle of Wheel"),
+    "an object reads its own transform": (wheel_reads_itself("WORLD_SPACE"), scrub(4), "Variable of Wheel"),
+    "a bone reads its rig's transform": (
+        bone_reads("TRANSFORMS", lambda bone: bone.driver_add("scale", 1)),
+        scrub(4),
+        "Variable of Armature",
+    ),
+    "a constraint reads its own bone's head": (
+        bone_reads("SINGLE_PROP", driven_influence, data_path='pose.bones["Bone"].head[0]'),
+        scrub(4),
+        "Variable of Armature",
+    ),
     "a driver fails at the playhead": (
         both(division_by_zero, scrub(1)),
         scrub(4),
@@ -443,6 +493,7 @@ UNBAKED = {
 """Blender alone renders one frame of these from what was played, but the farm bakes them first."""
 HARMLESS = {
     "an animated camera, light, material and modifier": (ordinary_animation, scrub(4)),
+    "an object reads its own keyed channel": (wheel_reads_itself("TRANSFORM_SPACE"), scrub(4)),
     "a rig in an NLA strip": (push_down("Rig"), scrub(4)),
     "a driver for a modifier that is gone": (driver_without_a_property, scrub(4)),
     "a force field that nothing animates": (

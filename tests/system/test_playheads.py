@@ -7,7 +7,7 @@ import pytest
 from tests.support.soak import scaled
 from tests.system.conftest import blender_or_skip
 from tools.differential.blenders import Blender
-from tools.differential.playheads.trials import fewest_failing, listed_for, try_subject
+from tools.differential.playheads.trials import Findings, fewest_failing, listed_for, try_subject
 from tools.harness.system_blender import NEWEST, USUAL
 
 SAFE = {
@@ -17,6 +17,8 @@ SAFE = {
     "copy_location_constraint": ("CopyLocationConstraint", "[itself]", "cuts"),
 }
 STUCK = {
+    "calm_ocean": ("Object/OceanModifier", "choppiness", "keyed"),
+    "displace_modifier": ("Object/DisplaceModifier", "texture_coords", "keyed"),
     "shutter": ("Scene/RenderSettings", "motion_blur_shutter", "keyed"),
     "own_bone_in_world_space": ("DriverVariable(TRANSFORMS, own bone in WORLD_SPACE)", "[itself]", "used"),
 }
@@ -42,7 +44,7 @@ def test_what_stays_as_it_is_at_the_playhead_is_not_listed(judge, subject, kind,
     found = try_subject(judge, subject, tmp_path)
 
     assert kind in found.stuck
-    assert found.stuck.isdisjoint(listed_for(judge))
+    assert Findings(listed_for(judge), found.stuck).safe == listed_for(judge)
 
 
 @pytest.mark.parametrize("culprits", [[0], [6], [1, 5], [2, 3, 6]])

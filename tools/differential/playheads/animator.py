@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from functools import cache
 from hashlib import sha256
 from importlib import import_module
@@ -65,6 +66,50 @@ def describe(subject: str, folder: str) -> dict[str, object]:
         "inert": [index for index, varied in enumerate(trial.properties) if varied.is_inert],
         "has_feature": trial.feature is not None,
     }
+
+
+def rewiring(subject: str, folder: str) -> dict[str, object]:
+    """Return the `indices` of the switches and menus in modifiers and constraints that change the dependency graph.
+
+    A render builds its graph from the values at the playhead. Whether a missing relation shows in the picture depends
+    on the order of evaluation, so pictures cannot prove these properties safe.
+    """
+    indices = []
+    for index, varied in enumerate(_build(subject, folder).properties):
+        if isinstance(varied.holder, (bpy.types.Modifier, bpy.types.Constraint)) and _rewires(varied):
+            indices.append(index)
+    return {"indices": indices}
+
+
+def _rewires(varied: Varied) -> bool:
+    holder, name = varied.holder, varied.name
+    about = holder.bl_rna.properties.get(name)
+    if about is None or about.type not in ("ENUM", "BOOLEAN") or getattr(about, "is_array", False):
+        return False
+    _fill_pointers(holder)
+    before, graphs = getattr(holder, name), set()
+    for value in about.enum_items.keys() if about.type == "ENUM" else (False, True):
+        with suppress(TypeError):  # the menu does not offer it here
+            setattr(holder, name, value)
+        layer = scene().view_layers[0]
+        layer.update()
+        layer.depsgraph.debug_tag_update()
+        layer.update()
+        graphs.add(layer.depsgraph.debug_stats())
+    with suppress(TypeError):
+        setattr(holder, name, before)
+    return len(graphs) > 1
+
+
+def _fill_pointers(holder: Any) -> None:
+    """Blender adds no relation for an empty pointer."""
+    for about in holder.bl_rna.properties:
+        if about.type != "POINTER" or about.is_readonly or getattr(holder, about.identifier):
+            continue
+        if about.fixed_type.identifier == "Object":
+            setattr(holder, about.identifier, stage.place("Pointed at"))
+        elif about.fixed_type.identifier == "Texture":
+            setattr(holder, about.identifier, bpy.data.textures.new("Pointed at", "CLOUDS"))
 
 
 def render_properties(

@@ -149,9 +149,23 @@ def _own_bone(space: str, *, on_constraint: bool) -> Trial:
     return _variable(bone, "scale", 0, "TRANSFORMS", **to)
 
 
+def _own_object(space: str) -> Trial:
+    wheel = monkey(size=2)
+    return _variable(wheel, "delta_rotation_euler", 1, "TRANSFORMS", id=wheel, transform_space=space)
+
+
 for _space in ("WORLD_SPACE", "TRANSFORM_SPACE", "LOCAL_SPACE"):
+    SUBJECTS[f"own_object_in_{_space.lower()}"] = partial(_own_object, _space)
     SUBJECTS[f"own_bone_in_{_space.lower()}"] = partial(_own_bone, _space, on_constraint=False)
     SUBJECTS[f"own_constraint_in_{_space.lower()}"] = partial(_own_bone, _space, on_constraint=True)
+
+
+@subject
+def calm_ocean() -> Trial:
+    """Blender prepares no choppy waves at all if the choppiness is 0 at the playhead."""
+    ocean = monkey().modifiers.new("Ocean", "OCEAN")
+    assign(ocean, resolution=3, viewport_resolution=3, spatial_size=5, wave_scale=2, choppiness=0)
+    return Trial([Varied(ocean, "choppiness")])
 
 
 @subject

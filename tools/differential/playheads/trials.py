@@ -15,6 +15,7 @@ from tools.differential.recipes import BadRecipe
 
 _ANIMATOR = "tools.differential.playheads.animator"
 _PLAIN = -1
+_PROPERTY_WAYS = ("keyed", "timed", "driven", "read")
 Pictures = dict[int, str]
 """The digest of each property's own frame by the index of that property, and that of the plain frame as `_PLAIN`."""
 
@@ -69,10 +70,15 @@ class _SubjectTrial:
         about = self._ask("describe")
         if about["kinds"]:
             self._try_properties(about["kinds"], set(about["inert"]))
+            self._findings.stuck |= self._rewiring(about["kinds"])
         if about["has_feature"]:
             self._try_feature(has_cuts=False)
             self._try_feature(has_cuts=True)
         return self._findings
+
+    def _rewiring(self, kinds: Sequence[Sequence[str]]) -> set[Entry]:
+        indices = self._ask("rewiring")["indices"]
+        return {_entry([*kinds[index], way]) for index in indices for way in _PROPERTY_WAYS}
 
     def _ask(self, function: str, **arguments: object) -> Any:
         return self._blender.call(
@@ -137,16 +143,16 @@ class _SubjectTrial:
         """Return the frames if both playheads give the same ones. A crash counts as a difference.
 
         A value that stays as it is at the second playhead shows in the plain frame. The other frames are compared only
-        for keys, to save time.
+        for keys, to save time. Those include the frames that look unchanged from the first playhead, because Blender
+        may have skipped a preparation there, as for an ocean without choppiness.
         """
-        shown = sorted(visible.intersection(animated))
         try:
             if way != "keyed":
-                first, second = self._render(way, animated, shown, [])
+                first, second = self._render(way, animated, sorted(visible.intersection(animated)), [])
             elif self._all_keyed.keys() == {_PLAIN, *animated}:
-                first, second = self._all_keyed, self._render(way, animated, [], shown)[1]
+                first, second = self._all_keyed, self._render(way, animated, [], animated)[1]
             else:
-                first, second = self._render(way, animated, shown, shown)
+                first, second = self._render(way, animated, animated, animated)
         except BlenderFailed:
             return None
         return first if second.items() <= first.items() else None
@@ -195,11 +201,11 @@ def try_subjects(blender: Blender, names: Sequence[str], folder: Path, *, writes
             continue
         findings.add(found)
         print(f"{name}: {len(found.safe)} safe", *_lines("stuck", found.stuck), sep="\n  ", flush=True)
+    shown_by_others = listed_for(blender) if names else set()
+    safe = Findings(findings.shown | shown_by_others, findings.stuck).safe
     if writes:
-        others = listed_for(blender) - findings.stuck if names else set()
-        write_table(read_table() | {_minor_version(blender): others | findings.safe})
-    listed = listed_for(blender)
-    wrong = listed & findings.stuck if names else listed - findings.safe
+        write_table(read_table() | {_minor_version(blender): safe})
+    wrong = listed_for(blender) - safe
     print(*_lines("LISTED, BUT NOT SHOWN TO BE SAFE", wrong), sep="\n")
     print(
         f"Blender {blender.version}: {len(findings.safe)} kinds are safe, and {len(findings.stuck)} are stuck."

@@ -188,19 +188,19 @@ def variable_name(
 ) -> str:
     """Name a driver's variable. `driven` is what its driver sets, and `read` is where its path leads.
 
-    Blender ignores some dependencies within one bone, node tree or scene, and reports no cycle for them.
+    Blender ignores some dependencies within one object, bone, node tree or scene, and reports no cycle for them.
     """
     roles = [variable.type]
     block = driven.holder.id_data
     if read is None:
-        roles += _own_bone_roles(variable, driven, all_driven)
+        roles += _own_transform_roles(variable, driven, all_driven)
     elif (
         isinstance(block, (bpy.types.NodeTree, bpy.types.Scene))
         and read.holder.id_data == block
         and read in all_driven
     ):
         roles.append("driven in own data-block")
-    elif read.holder == driven.holder and not read.is_stored:
+    elif _is_part_of(driven.holder, read.holder) and not read.is_stored:
         roles.append("own result")
     starts_in_scene = variable.type == "CONTEXT_PROP" or variable.targets[0].id_type == "SCENE"
     if read and starts_in_scene and not isinstance(read.holder.id_data, bpy.types.Scene):
@@ -210,17 +210,35 @@ def variable_name(
     return _with_roles("DriverVariable", roles)
 
 
-def _own_bone_roles(
+def _own_transform_roles(
     variable: Any, driven: ResolvedProperty, all_driven: Collection[ResolvedProperty]
 ) -> Iterator[str]:
-    rig = driven.holder.id_data
+    thing = driven.holder.id_data
     for target in variable.targets:
-        bone = rig.pose.bones.get(target.bone_target) if target.id == rig and rig.pose else None
-        if bone is not None and (driven.holder == bone or driven.holder in bone.constraints.values()):
+        if target.id != thing or not isinstance(thing, bpy.types.Object):
+            continue
+        bone = thing.pose.bones.get(target.bone_target) if thing.pose else None
+        if bone is None:
+            yield f"own object in {target.transform_space}"
+        elif _is_part_of(driven.holder, bone):
             yield f"own bone in {target.transform_space}"
-            channel = _CHANNELS[target.transform_type[:3]]
-            if any(other.holder == bone and other.name.startswith(channel) for other in all_driven):
-                yield "driven channel"
+        else:
+            continue
+        channel, holder = _CHANNELS[target.transform_type[:3]], thing if bone is None else bone
+        if any(other.holder == holder and other.name.startswith(channel) for other in all_driven):
+            yield "driven channel"
+
+
+def _is_part_of(struct: Any, holder: Any) -> bool:
+    """Blender evaluates a bone together with its constraints, and with their targets."""
+    if struct == holder:
+        return True
+    if not isinstance(holder, bpy.types.PoseBone) or struct.id_data != holder.id_data:
+        return False
+    return any(
+        struct == constraint or struct in list(getattr(constraint, "targets", ()))
+        for constraint in holder.constraints
+    )
 
 
 def _with_roles(name: str, roles: list[str]) -> str:
