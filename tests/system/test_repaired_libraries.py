@@ -39,7 +39,9 @@ ADD_SCRIPT = """
 import bpy, os, sys
 bpy.ops.wm.open_mainfile(filepath=sys.argv[1])
 text = bpy.data.objects["Skin"]["script"] = bpy.data.texts.new("rig_ui.py")
-text.write("import pathlib; print((pathlib.Path(__file__).parents[1] / 'notes.txt').read_text())")
+text.write('''import bpy, pathlib
+print((pathlib.Path(__file__).parents[1] / "notes.txt").read_text())
+print((pathlib.Path(bpy.data.filepath).resolve().parent / "notes.txt").read_text())''')
 text.use_module = True
 bpy.ops.wm.save_mainfile()
 os._exit(0)
@@ -163,6 +165,7 @@ def test_a_linked_script_finds_the_files_beside_its_library(blender, artist, tmp
     project, printed = Project(artist, tmp_path, "010", "library_of_library absolute_path"), []
     subprocess.run((blender, "-I", "-c", ADD_SCRIPT, project.folder / "rigs/Figür.blend"), check=True)
     (project.folder / "rigs/notes.txt").write_text("beside the rig")
+    (project.folder / "notes.txt").write_text("beside the shot")
     home = str(project.folder)
     view = SceneView(project.folder, FileMap(home, str(project.file), home), tmp_path)
 
@@ -171,7 +174,7 @@ def test_a_linked_script_finds_the_files_beside_its_library(blender, artist, tmp
             "open_relocated", file=view.place(view.map.scene), root=view.root, absolute=True, scripts=True
         )
 
-    assert "beside the rig" in printed
+    assert {"beside the rig", "beside the shot"} <= set(printed)
 
 
 def saves_with(artist, folder, *names):

@@ -70,7 +70,8 @@ class Name:
 
     @property
     def climbs_above_root(self) -> bool:
-        return os.path.normpath(self.unresolved[1:]).startswith("../")
+        below_root = os.path.splitdrive(self.unresolved)[1].lstrip("/\\")
+        return os.path.normpath(below_root).startswith(os.pardir + os.sep)
 
     @property
     def path(self) -> str:

@@ -92,10 +92,9 @@ def repair_links(file: str, root: str, *, absolute: bool) -> None:
             repairs[link.linked_by][link.holder] = f"//{relative}"
     for blend, paths in repairs.items():
         with copying(blend):
-            copy_with_paths(blend, copy := _temporary(blend), paths)
             expand_folder(os.path.dirname(blend), root)
-            os.unlink(blend)
-            link_file(copy, blend)
+            copy_with_paths(blend, f"{blend}@", paths)
+            os.replace(f"{blend}@", blend)
 
 
 def _locate(name: Name, root: str, absolute: bool) -> str:
