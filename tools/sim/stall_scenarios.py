@@ -130,8 +130,8 @@ def failing_helper(seed: int, nodes: int, log: Log | None, check_every: int) -> 
     story = LongFrame(made, Kind.QUIET, 1, 0.8 * COMPUTING)
     helpers: list[int] = []
 
-    def fails(host: int, _unit: Unit) -> str | None:
-        if not story.tries or host == story.tries[0][1]:
+    def fails(host: int, unit: Unit) -> str | None:
+        if unit.frame != 1 or not story.tries or host == story.tries[0][1]:
             return None
         helpers.append(host)
         return "the renderer was killed"
@@ -139,12 +139,15 @@ def failing_helper(seed: int, nodes: int, log: Log | None, check_every: int) -> 
     made.world.stuck, made.world.fails = story.stuck, fails
     made.start_all()
     made.simulation.run(1.0)
-    of = manifest(frames=1, buckets=1)
+    # Other frames give the job a pace, so the long one gets a helper before it is overdue.
+    of = manifest(frames=(1, 4, 12)[seed % 3], buckets=1)
     story.job = made.submit(0, of)
     made.run_until_done(story.job, LIMIT)
     assert not story.failures(), "a second try used up an attempt of a healthy frame"
     made.check_results(story.job, of)
-    assert len(helpers) == 1, f"hosts {helpers} tried the frame too"
+    # A helper of unknown pace does not count as the overdue frame's second try.
+    allowed = (1,) if len(of.frames) == 1 else (1, 2)
+    assert len(helpers) in allowed, f"hosts {helpers} tried the frame too"
     settle(made, story.job)
     return {"tries": len(story.tries)}
 

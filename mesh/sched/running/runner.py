@@ -427,7 +427,7 @@ class Runner:
                 self._fail(job, run, event)
 
     def _fail(self, job: Job, run: Run, event: RenderFailed) -> None:
-        if job.original_renderer(run) is None:
+        if run.rendered or job.helped_node(run) is None:
             self._failing.failed(job, (run.start, run.stop), event)
         else:
             self._failing.second_try_failed(job, (run.start, run.stop), event)

@@ -178,6 +178,10 @@ class Job:
         """Return the node that renders the unit too, if this node's run is only a second try that may never finish."""
         if run.rendered or not (run.is_overdue or run.start in self.trade.overdue):
             return None
+        return self.helped_node(run)
+
+    def helped_node(self, run: Run) -> NodeId | None:
+        """Return the node that began the unit before this one was asked to start it too, unless that node has failed it."""
         others = (node for node, spans in self.trade.speculative.items() if run.start in spans)
         failed = self.facts.failures.tried_by(run.start, run.stop)
         return next((node for node in others if node not in failed), None)
