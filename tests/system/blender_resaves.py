@@ -228,6 +228,19 @@ def driven_influence(bone):
     return constraint.driver_add("influence")
 
 
+def hidden_instance():
+    """The Actor moves, and its instances remain while it is hidden."""
+    bpy.ops.mesh.primitive_plane_add()
+    thing().parent = bpy.context.view_layer.objects.active
+    thing().parent.instance_type = "VERTS"
+    key(thing(), "hide_render", {1: False, FRAME: True})
+
+
+def hidden_camera():
+    key(scene().camera, "location", {1: (0, -8, 2), 4: (1, -8, 2)})
+    key(scene().camera, "hide_render", {1: False, FRAME: True})
+
+
 def cycle_outside_the_viewport():
     """Only a render evaluates the driver of this collection's object."""
     rolling_wheel()
@@ -464,6 +477,8 @@ PLAYHEAD_READERS = {
         scrub(4),
         "Variable of Armature",
     ),
+    "a moving instance is hidden by a key": (hidden_instance, scrub(4), "the keyed hide_render of Actor"),
+    "a moving camera is hidden by a key": (hidden_camera, scrub(4), "the keyed hide_render of Front"),
     "a driver fails at the playhead": (
         both(division_by_zero, scrub(1)),
         scrub(4),

@@ -232,7 +232,6 @@ _USERS: dict[str, Callable[[Any], object]] = {
         "Copy", instance_type="COLLECTION", instance_collection=collection_of(source)
     ),
     "boolean": _cut_by,
-    "vertices": _instanced_on_vertices,
     "hair": _instanced_as_hair,
     "emitter": hair,
     "background_scene": _in_background_scene,
@@ -240,6 +239,32 @@ _USERS: dict[str, Callable[[Any], object]] = {
 }
 for _name, _use in _USERS.items():
     SUBJECTS[f"used_by_{_name}"] = partial(_used, _use)
+
+
+@subject
+def used_by_vertices() -> Trial:
+    """Its visibility is another kind, which `hidden_instance` tries."""
+    source = _used(_instanced_on_vertices).properties[0].holder
+    return Trial(some(source, "location"))
+
+
+def _hidden_while_moving(thing: Any) -> Trial:
+    """Blender does not evaluate a hidden object, even if the picture still depends on it."""
+    key(thing, "delta_location", {1: (0, 0, 0), 5: (1, 0, 0)})
+    return Trial(some(thing, "hide_render"))
+
+
+@subject
+def hidden_instance() -> Trial:
+    _instanced_on_vertices(source := monkey())
+    return _hidden_while_moving(source)
+
+
+@subject
+def hidden_camera() -> Trial:
+    monkey(size=2)
+    bpy.data.objects["Gauge"].parent = None  # a visible child would keep the camera evaluated
+    return _hidden_while_moving(scene().camera)
 
 
 def _hair_after(kind: str, names: str, **settings: object) -> Trial:

@@ -207,9 +207,9 @@ def _constraint(kind: str, *, on_bone: bool) -> Trial:
     if kind == "ACTION" and hasattr(constraint, "action_slot"):
         constraint.action_slot = constraint.action.slots[0]
     # `enabled` and `mute` are the same setting, so the curve of one would hide that of the other.
-    properties = (
-        every(constraint, but="mute joint_bindings") if on_bone else some(constraint, "mute influence offset")
-    )
+    # Blender resets `set_inverse_pending` itself, so its effect depends on what was evaluated before.
+    untried = "mute joint_bindings set_inverse_pending"
+    properties = every(constraint, but=untried) if on_bone else some(constraint, "mute influence offset")
     return Trial([*properties, *every(*getattr(constraint, "targets", ()))], constraint)
 
 

@@ -96,6 +96,9 @@ class KindNames:
         if found.name == "value" and _MODIFIER_INPUT.fullmatch(found.holder.bl_rna.identifier):
             return AnimationKind("Object/NodesModifier", CUSTOM_PROPERTY, way)
         holder = _custom_holder(found.holder) if found.is_custom else self._holder(found.holder)
+        # Its instances remain while it is hidden, but Blender no longer evaluates it.
+        if found.name == "hide_render" and _is_instanced_by_parent(found.holder):
+            holder += " in its parent's instances"
         # Blender orders a driver after what it reads, but a curve is evaluated with the data-block that has it.
         if way is not Way.READ and found.holder.id_data != start:
             holder += f" from {start.id_type}"
@@ -135,6 +138,11 @@ def _custom_holder(struct: Any) -> str:
     """Only drivers and nodes read a custom property, so the type and the role of its data-block do not matter."""
     place = str(struct.id_data.id_type).title()
     return place if struct == struct.id_data else f"{place}/{_struct_name(struct)}"
+
+
+def _is_instanced_by_parent(struct: Any) -> bool:
+    parent = struct.parent if isinstance(struct, bpy.types.Object) else None
+    return parent is not None and parent.instance_type in ("VERTS", "FACES")
 
 
 def _is_plain_object(block: Any) -> bool:
