@@ -102,7 +102,7 @@ soak-networks: $(READY)  ## generated networks, simulated and on real nodes; nee
 	$(PYTHON) -m tools.networks $(SERIES)000-$(SERIES)019 --real --jobs 2
 soak-scenes: $(READY)  ## generated scenes against Blender alone; it resumes: make soak-scenes SERIES=2
 	sh tools/system_packages.sh
-	$(PYTHON) -m tools.differential run $(SERIES)000-$(SERIES)619 --again --fill
+	$(PYTHON) -m tools.differential run $(SERIES)000-$(SERIES)659 --again --fill
 	$(PYTHON) -m tools.differential run $(SERIES)000-$(SERIES)049 --again --blender debian
 	$(PYTHON) -m tools.differential run $(SERIES)000-$(SERIES)049 --again --blender newest
 	$(PYTHON) -m tools.differential run $(SERIES)000-$(SERIES)029 --again --card --blender 4.2 --only animations

@@ -24,8 +24,8 @@ OLD = frozenset({"fluids"})
 
 
 @pytest.mark.parametrize("abilities", [MODERN, OLD], ids=["modern", "old"])
-def test_the_first_620_seeds_of_a_series_are_valid_and_cover_every_valid_pair(abilities):
-    recipes = [recipe for _, recipe in recipes_of(range(1000, 1620), abilities)]
+def test_the_first_660_seeds_of_a_series_are_valid_and_cover_every_valid_pair(abilities):
+    recipes = [recipe for _, recipe in recipes_of(range(1000, 1660), abilities)]
 
     assert all(is_possible(recipe, abilities) for recipe in recipes)
     assert set().union(*map(pairs_in, recipes)) == set(valid_pairs(abilities))
