@@ -15,7 +15,11 @@ def delivered_cell(job: JobStatus) -> str:
     if job.delivery is DeliveryState.NONE:
         return "-"
     mark = " held" if job.delivery is DeliveryState.HELD else _MARKS.get(job.verdict, "")
-    if job.movie and job.delivery is DeliveryState.REPLACED and not job.frames_delivered:
+    if (
+        job.movie
+        and job.delivery in (DeliveryState.HELD, DeliveryState.REPLACED)
+        and not job.frames_delivered
+    ):
         return f"not written,{mark}"
     if job.movie:
         return f"{'written' if job.frames_delivered else 'not yet'}{mark}"

@@ -99,6 +99,7 @@ def test_frames_and_movie_are_held_at_every_boot_and_every_view_says_why(film, r
     for words in (["jobs"], ["show", old.job], ["status", "--once"]):
         text = " ".join(succeed(film, *words).split())
         assert REASON in text and "✓" not in text, text
+    assert "not written, held" in succeed(film, "jobs")
     status = next(job for job in json.loads(succeed(film, "jobs", "--json")) if job["job"] == old.job)
     assert (status["delivery"], REASON in status["verdict_reason"]) == ("held", True)
     in_panel = with_commands(for_blender(status["delivery_waiting"]))[1]
