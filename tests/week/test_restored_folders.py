@@ -156,6 +156,7 @@ def test_an_update_keeps_the_newer_frames_and_offers_to_replace_them(film):
 
     until(film, lambda: "has kept the files of frames 1-2" in rows(film, "hall")[0].delivery_waiting)
     assert (film.files(), verdicts(film)) == (newer, [Verdict.RENDERED])
+    assert "may be newer" in rows(film, "hall")[0].delivery_waiting
     run_offered_commands(film)
     assert are_all_replaced(film, newer)
 

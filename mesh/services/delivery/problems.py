@@ -50,7 +50,7 @@ def spared(record: DeliveryRecord, frames: Sequence[int]) -> str:
     kept, command = frames_in_words(frames_in(record.spared)), _collect_command(record, frames)
     return (
         f"--update has kept the files of {kept}, which were changed or are not from this shot. "
-        f"Replace them with `{command} --overwrite`"
+        f"They may be newer than this job's frames. If you no longer need them, replace them with `{command} --overwrite`"
     )
 
 
