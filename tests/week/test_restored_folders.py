@@ -178,6 +178,24 @@ def test_on_a_shared_volume_the_claim_of_an_expired_job_keeps_its_frames(film):
     assert are_all_replaced(film, newer)
 
 
+@pytest.mark.parametrize("film", ["shared"], indirect=True)
+@pytest.mark.parametrize("has_earlier_version", [False, True])
+def test_an_update_does_not_send_the_user_to_the_machine_that_it_runs_on(film, has_earlier_version):
+    if has_earlier_version:
+        submit(film, ["hall"], "--update")
+    backup = film.back_up(DESK)
+    newer = deliver_newer_version(film, "hall", "--update")
+    film.restore_backup(DESK, backup)
+
+    code, output = submit(film, ["hall"], "--update")
+
+    assert (code, film.files()) == (1, newer)
+    assert "data folder has no record of them" in output and "use --overwrite" in output, output
+    assert "there" not in output
+    assert submit(film, ["hall"], "--overwrite")[0] == 0
+    assert submit(film, ["hall"], "--update") == (0, "hall: up to date\n")
+
+
 @pytest.mark.parametrize("film", ["drive"], indirect=True)
 @pytest.mark.parametrize("trouble", ["is unplugged", "hangs"])
 def test_frames_are_held_on_a_drive_that_answers_only_after_the_start(film, trouble):

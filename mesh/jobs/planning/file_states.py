@@ -25,6 +25,8 @@ from mesh.system.real_paths import real_path
 
 UNKNOWN_ORIGIN = "this machine has no record of rendering"
 """The reason of a protected file without a record."""
+_FORGOTTEN = "this machine's data folder has no record of"
+"""The reason of a file that only a shared volume remembers as this machine's, as after a restore."""
 STILL_COMING = "is going to write"
 """Ends the reason of a file that another shot's unfinished job has claimed."""
 _MAX_REASONS = 3
@@ -155,6 +157,8 @@ class Comparison:
             return FileState(frame, path, State.MISSING, (own and self.why_stale(own.job)) or "", own)
         newest = own if is_held else records.receipts.newest(path)
         if own is None or newest is None or newest.digest != own.digest:
+            if newest and records.receipts.names_this_node(newest):
+                return FileState(frame, path, State.PROTECTED, _FORGOTTEN)
             reason = "another machine has written" if newest else UNKNOWN_ORIGIN
             return FileState(frame, path, State.PROTECTED, reason, foreign=newest)
         why = self.why_stale(own.job) or ("" if own.look == self._look else "the view or the format changed")

@@ -47,6 +47,8 @@ class FileReceipt(NamedTuple):
     unix_ms: int = 0
     host: str = ""
     """The computer that has written the file. It is for messages only, and 0.4.0 did not record it."""
+    home: str = ""
+    """A hash of the path of the writer's data folder, which tells apart the nodes of one computer. It is new in 0.6.0."""
 
 
 def absolute_look(look: Look) -> Look:
@@ -85,10 +87,11 @@ class Receipts:
         A full disk must not stop the frames, so this raises nothing. Files without a receipt count as the user's.
         """
         real, now, lines = real_path(folder), time.time_ns() // 1_000_000, []
-        host = socket.gethostname()
+        host, home = socket.gethostname(), self._home()
         for file, receipt in written:
             path = real_file(file)
-            receipt = receipt._replace(mark=mark_at(path) if is_read else "", unix_ms=now, host=host)  # noqa: PLW2901
+            mark = mark_at(path) if is_read else ""
+            receipt = receipt._replace(mark=mark, unix_ms=now, host=host, home=home)  # noqa: PLW2901
             # A subfolder may be a link to another disk.
             record = real if Path(path).is_relative_to(real) else os.path.dirname(path)
             lines.append((record, name_key(Path(path).relative_to(record).as_posix()), receipt))
@@ -115,6 +118,10 @@ class Receipts:
     def own(self, path: str) -> FileReceipt | None:
         """The newest of this machine."""
         return self._newest(path, with_shared=False)
+
+    def names_this_node(self, receipt: FileReceipt) -> bool:
+        """Whether a receipt on a shared volume names this node as the writer. Like `newest`, that must not allow anything."""
+        return receipt.host == socket.gethostname() and receipt.home in ("", self._home())
 
     def own_history(self, path: str) -> list[FileReceipt]:
         """All receipts of this machine, newest first, including those of jobs that have kept the file."""
@@ -152,6 +159,9 @@ class Receipts:
                 text = path.read_bytes()
                 if any(digest and digest.encode() in text for digest in digests):
                     yield log_at(path).read()
+
+    def _home(self) -> str:
+        return hashlib.sha256(os.fsencode(real_path(self._local))).hexdigest()[:8] if self._local else ""
 
     def _newest(self, path: str, *, with_shared: bool) -> FileReceipt | None:
         folder, name = os.path.split(path)
@@ -214,7 +224,8 @@ _TYPES = tuple(map(type, FileReceipt("", 0, "")))
 
 def _receipts(log: LineLog | None, key: str, *, with_kept: bool = False) -> Iterator[FileReceipt]:
     for fields in log.newest_first(key) if log else ():
-        known = [*fields, ""][: len(_TYPES)] if isinstance(fields, list) else []  # `host` may be missing
+        # Earlier releases wrote no `host` or `home`.
+        known = [*fields, "", ""][: len(_TYPES)] if isinstance(fields, list) else []
         if tuple(map(type, known)) == _TYPES:
             receipt = FileReceipt(*known)
             is_job = len(receipt.job) == 64 and not receipt.job.strip("0123456789abcdef")
