@@ -110,6 +110,27 @@ def test_frames_and_movie_are_held_at_every_boot_and_every_view_says_why(film, r
     assert are_all_replaced(film, newer)
 
 
+def test_collect_reports_what_happens_to_held_frames(film):
+    send(film, "command", "hall", overwrite=True, paused=True)
+    (old,), backup = rows(film, "hall"), film.back_up(DESK)
+    newer = deliver_newer_version(film, "hall")
+    film.restore_backup(DESK, backup)
+    succeed(film, "resume", old.job)
+    until(film, lambda: "frames 1-2" in rows(film, "hall")[0].delivery_waiting)
+
+    output = succeed(film, "collect", old.job, "--deliver")
+    assert "still holds frames 1-2" in output and "writes" not in output
+    until(film, lambda: "--skip-existing" in succeed(film, *output.rpartition("run: mesh ")[2].split()))
+
+    output = succeed(film, "collect", old.job, "--deliver", "--skip-existing", "--frames=1")
+    assert "keeps the existing files of frame 1" in output and "still holds frame 2" in output
+    until(film, lambda: rows(film, "hall")[0].frames_delivered == 1)
+    output = succeed(film, "collect", old.job, "--deliver", "--skip-existing")
+    assert "keeps the existing files of frame 2" in output and "writes" not in output
+    until(film, lambda: deliveries(film) == ["delivered"])
+    assert film.files() == newer
+
+
 def test_a_job_that_the_farm_has_seen_delivered_loses_its_check_mark(film):
     send(film, "command", "hall", overwrite=True, paused=True)
     (old,), backup = rows(film, "hall"), film.back_up(DESK)

@@ -36,6 +36,8 @@ class DeliveryDetail:
     """The frames that a client has left to the node, as a frame set."""
     ceded: str = ""
     """The frames whose files another job has taken over, as a frame set."""
+    held: str = ""
+    """The frames that are held because their files were written while the node was off, as a frame set."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ from typing import Any
 
 import click
 
+from mesh.api.bodies.delivery import DeliveryDetail
 from mesh.cli.following.delivering import remembered
 from mesh.cli.options.spec import OUTPUT_FIELDS, spec_options, typed_spec
 from mesh.cli.shared.common import connect
@@ -177,17 +178,52 @@ def _deliver(job: JobStatus, destination: Destination, *, is_new_place: bool, as
             f"{job.name} is written only to {job.destination}. Use `mesh package` for another folder."
         )
     with connect() as client:
-        old = None if is_new_place else remembered(client, job.job).destination
+        before = DeliveryDetail() if is_new_place else remembered(client, job.job)
+        old = before.destination
         if old is not None:
             look = old.look if destination.look == Look() else destination.look
             destination = replace(
                 destination, output=old.output, formats=destination.formats or old.formats, look=look
             )
         job = client.deliver(job.job, destination)
+        after = remembered(client, job.job)
     if as_json:
         JsonReport().delivering(job)
     elif job.delivery in UNDER_WAY:
-        what = job.name if job.movie or job.kind is Kind.PACKAGE else f"the frames of {job.name}"
-        click.echo(f"This machine's node writes {what} to {job.destination}.")
+        click.echo(_what_the_node_does(job, before, after))
     else:
         click.echo(f"No rendered frame of {job.name} that you asked for is missing in {job.destination}.")
+
+
+def _what_the_node_does(job: JobStatus, before: DeliveryDetail, after: DeliveryDetail) -> str:
+    """`before` and `after` describe the delivery on either side of the user's request."""
+    is_one_file = job.movie or job.kind is Kind.PACKAGE
+    held = _frame_set(after.held)
+    keeps_files = after.destination is not None and after.destination.skip_existing
+    kept = _frame_set(before.held) - held if keeps_files else set()
+    lines = []
+    if kept:
+        what = "file" if is_one_file else f"files of {frames_in_words(kept)}"
+        lines.append(f"This machine's node keeps the existing {what} at {job.destination}.")
+    if held:
+        what = job.name if is_one_file else frames_in_words(held)
+        lines.append(
+            f"This machine's node still holds {what}, because {job.destination} may have a newer job's work. "
+            f"For the commands that replace or keep it, run: mesh show {job.short}"
+        )
+    if lines:
+        if len(held | kept | _frame_set(after.written) | _frame_set(after.ceded)) < job.frames_total:
+            lines.append("It writes any missing frames that you have asked for.")
+        return "\n".join(lines)
+    # An earlier --overwrite still covers the frames that were due.
+    if keeps_files and not (before.destination and before.destination.overwrite):
+        what = f"{job.name}, if it is missing," if is_one_file else f"the missing frames of {job.name}"
+        return (
+            f"This machine's node writes {what} to {job.destination}. It keeps files that are not this job's."
+        )
+    what = job.name if is_one_file else f"the frames of {job.name}"
+    return f"This machine's node writes {what} to {job.destination}."
+
+
+def _frame_set(text: str) -> set[int]:
+    return set(parse_frames(text) if text else ())

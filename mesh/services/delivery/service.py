@@ -146,6 +146,7 @@ class Deliveries:
             self._recent[-1][0] if self._recent else after,
             record.left,
             record.ceded,
+            format_frames(deliverer.due.intersection(frames_in(record.held))),
         )
 
     async def on_disk(self, job: JobId) -> FilesOnDisk:
