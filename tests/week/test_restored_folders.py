@@ -110,6 +110,35 @@ def test_frames_and_movie_are_held_at_every_boot_and_every_view_says_why(film, r
     assert are_all_replaced(film, newer)
 
 
+@pytest.mark.parametrize("route", ["offered command", "new job"])
+def test_a_job_that_only_the_farm_remembers_loses_its_check_mark_with_its_files(film, route):
+    def verdict(job):
+        return {film.client(machine).job(job.job).status.verdict for machine in (DESK, RACK)}
+
+    send(film, "command", "hall", overwrite=True, paused=True)
+    (old,), backup = rows(film, "hall"), film.back_up(DESK)
+    edit(film, "hall")
+    submit(film, ["hall", "van"], "--overwrite")
+    (newer,), (other,) = [job for job in rows(film, "hall") if job.job != old.job], rows(film, "van")
+    until(film, lambda: verdict(newer) == verdict(other) == {Verdict.CURRENT})
+    film.restore_backup(DESK, backup)
+    succeed(film, "resume", old.job)
+    until(film, lambda: verdict(old) == {Verdict.HELD} and len(rows(film, "hall")) == 2)
+    assert verdict(newer) == {Verdict.CURRENT}
+
+    if route == "new job":
+        edit(film, "hall")
+        assert submit(film, ["hall"], "--overwrite")[0] == 0
+    else:
+        succeed(film, "collect", old.job, "--deliver", "--overwrite")
+
+    until(film, lambda: verdict(newer) == {Verdict.REPLACED})
+    film.restart(DESK, kill=False)
+    assert (verdict(newer), verdict(other)) == ({Verdict.REPLACED}, {Verdict.CURRENT})
+    succeed(film, "collect", newer.job, "--deliver", "-o", film.folder / "again")
+    until(film, lambda: verdict(newer) == {Verdict.CURRENT})
+
+
 def test_collect_reports_what_happens_to_held_frames(film):
     send(film, "command", "hall", overwrite=True, paused=True)
     (old,), backup = rows(film, "hall"), film.back_up(DESK)

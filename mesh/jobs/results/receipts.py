@@ -87,7 +87,8 @@ class Receipts:
         A full disk must not stop the frames, so this raises nothing. Files without a receipt count as the user's.
         """
         real, now, lines = real_path(folder), time.time_ns() // 1_000_000, []
-        host, home = socket.gethostname(), self._home()
+        host = socket.gethostname()
+        home = self._home()
         for file, receipt in written:
             path = real_file(file)
             mark = mark_at(path) if is_read else ""

@@ -41,6 +41,11 @@ class FoundFile:
     stamp: str
     digest: str = ""
 
+    @property
+    def modified_ns(self) -> int:
+        """By the volume's clock. It needs a `stamp`."""
+        return int(self.stamp.rpartition(" ")[2])
+
     def is_at(self, path: str) -> bool:
         return read_digest(path) == self.digest if self.digest else stamp_at(path) == self.stamp
 
@@ -91,6 +96,10 @@ class Baselines:
         """Raises HomeUnwritable."""
         write_record(self._file(job), _StoredBaselines(newest_first))
 
+    def receipts(self) -> Receipts:
+        """Those in the data folder, without the copies on shared volumes."""
+        return Receipts(self._owners)
+
     def forget(self, job: JobId) -> None:
         """Raises OSError."""
         files.remove(self._file(job).path)
@@ -118,7 +127,7 @@ class Baselines:
     def _without_receipts(
         self, pattern: OutputPattern, frames: Sequence[int]
     ) -> Iterator[tuple[os.stat_result, Path]]:
-        receipts = Receipts(self._owners)
+        receipts = self.receipts()
         for part in pattern.with_others():
             real = real_path(part.folder)
             likely = part.listed(frames) if len(frames) > _MAX_SINGLE_LOOKUPS else frames

@@ -17,6 +17,7 @@ from mesh.model.ids import JobId, short
 from mesh.model.status import JobStatus
 from mesh.model.verdict import Verdict
 from mesh.services.delivery.deliverer import Deliverer, Depot
+from mesh.services.delivery.forgotten import ForgottenJobs
 from mesh.services.delivery.hook import run_hook
 from mesh.services.delivery.succession import Successions
 from mesh.services.delivery.takeover import Takeovers
@@ -50,6 +51,9 @@ class Dispatcher:
         self._takeovers = takeovers
         self._verdicts = verdicts
         self._describe = describe
+        self._forgotten = ForgottenJobs(
+            depot.host, deliverers, depot.baselines.receipts, takeovers.mark_forgotten_overwritten
+        )
         self._marks: dict[JobId, object] = {}
         self._busy: set[str] = set()
         """The folders that are being written. Jobs that share one take turns."""
@@ -88,6 +92,7 @@ class Dispatcher:
         """Starts the deliverers that have something to do, and returns when the next one will."""
         now = trio.current_time()
         wake_at = min(self._takeovers.review_shares(now), self._verdicts.dispatch(nursery, now))
+        self._forgotten.dispatch(nursery)
         for job, deliverer in list(self._deliverers.items()):
             place, mark = deliverer.record.place, self._host.views.change_mark(job)
             folder = str(place.whole) if deliverer.record.package else place.real_folder

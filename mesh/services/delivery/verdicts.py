@@ -225,13 +225,18 @@ class VerdictTracker:
                 continue
             old, deliverer = self._views.findings(job), self._deliverers.get(job)
             cause, name = (old.cause, old.name) if found is None else self._cause(job, found)
-            new = SubmitterFindings(
-                bool(deliverer and deliverer.record.overwritten()), newer.get(job), cause, name
-            )
+            has_lost = bool(deliverer.record.overwritten()) if deliverer else old.lost_files
+            new = SubmitterFindings(has_lost, newer.get(job), cause, name)
             if new != old:
                 self._host.feed(ActOnJob(job, EditName.VERDICT, number=int(new.lost_files), words=new.words))
                 if cause and not old.cause and self._host.has_older_nodes():
                     self._host.feed(ActOnJob(job, EditName.OUTDATED, words=(name,)))
+
+    def publish_loss(self, job: JobId) -> None:
+        """A job without a delivery has lost files. That stands until the user gives it a destination again."""
+        self._traces.setdefault(job, None)
+        self._due.add(job)
+        self._host.feed(ActOnJob(job, EditName.VERDICT, number=1, words=self._views.findings(job).words))
 
     def _cause(self, job: JobId, found: Trace) -> tuple[Cause | None, str]:
         if found.replaced_by:
