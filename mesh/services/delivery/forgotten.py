@@ -61,7 +61,7 @@ class ForgottenJobs:
 
     def dispatch(self, nursery: trio.Nursery) -> None:
         """Review the deliveries that have written frames. The farm may report a forgotten job only after those writes."""
-        if self._is_reviewing:
+        if self._is_reviewing or not self._deliverers:
             return
         forgotten = set(filter(self._is_forgotten, self._host.views.jobs()))
         if forgotten != self._forgotten:
