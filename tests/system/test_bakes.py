@@ -213,7 +213,7 @@ def test_blender_survives_resetting_two_fluid_domains_at_once(studio, tmp_path):
     log = []
 
     # when a node has it open the scene again and again,
-    with Program(str(wrapper), "settle", tmp_path, threads=2, hear_log=log.append) as blender:
+    with Program(str(wrapper), "opening", tmp_path, threads=2, hear_log=log.append) as blender:
         for _ in range(10):
             blender.ask("open_file", path=str(file), scripts=False)
 
