@@ -34,6 +34,8 @@ class Directions:
     """Addresses that have failed, or that are unlikely to work from here."""
     guessed_relays: tuple[NodeId, ...] = ()
     """Peers that may be able to reach the node, although nothing says so."""
+    shortcuts: tuple[NodeId, ...] = ()
+    """The relays of a node at another site that the caller can dial. A route through one of them needs no second relay."""
     decisive: Address | None = None
     """The address at which a refused connection means that the node has stopped."""
 
@@ -98,3 +100,11 @@ def ways_to(
     is_direct = all(isinstance(way, Dial) and way.proxy is None for way in usual)
     decisive: list[Way] = [dial for dial in dials if is_direct and dial.address == known.decisive]
     return [*usual, *known.dials(known.fallbacks), *guessed], decisive
+
+
+def shortcuts_for(relay: NodeId, known: Directions) -> list[Way]:
+    """Return the relayed routes that should replace one that starts with `relay`.
+
+    That relay may have been guessed before the node named its own, and may only pass the call on to one of those.
+    """
+    return [] if relay in known.shortcuts else [Through(shortcut, 0) for shortcut in known.shortcuts]

@@ -176,6 +176,41 @@ def test_the_straight_way_is_taken_up_once_it_works(tmp_path: Path) -> None:
     run(test)
 
 
+def test_a_detour_ends_once_the_relay_of_the_other_node_is_known(tmp_path: Path) -> None:
+    identities = make_mesh(tmp_path, "ann", "bob", "cat", "dan")
+
+    async def test() -> None:
+        async with network() as net:
+            way = Map(net)
+            ann = await way.start("ann", identities[0], Timing(straighten=0.0))
+            bob, cat, dan = [
+                await way.start(*each) for each in zip(("bob", "cat", "dan"), identities[1:], strict=True)
+            ]
+            # Given that ann has guessed dan as a relay, which passes the call on to bob's relay cat
+            for name in ("ann", "bob", "dan"):
+                way.directions[name, cat.id] = Directions((cat.address,))
+            way.directions["ann", dan.id] = Directions((dan.address,))
+            way.directions["ann", bob.id] = Directions(guessed_relays=(dan.id,))
+            way.directions["dan", bob.id] = Directions((), (cat.id,))
+            bob.links.keep([cat.id])
+            await _connected(cat, bob.id)
+            for message in (control(1), block(1)):
+                ann.links.send(bob.id, message)
+                await bob.inbox.receive()
+            assert len(dan.links.relay.flows) == 2
+
+            way.directions["ann", bob.id] = Directions((), (dan.id, cat.id), shortcuts=(cat.id,))
+
+            while dan.links.relay.flows:
+                await trio.lowlevel.checkpoint()
+            assert ann.links.relay_to(bob.id) == cat.id
+            for message in (control(2), block(2)):
+                ann.links.send(bob.id, message)
+                assert await bob.inbox.receive() == (ann.id, message)
+
+    run(test)
+
+
 def test_a_relay_that_is_gone_is_replaced_by_the_next(tmp_path: Path) -> None:
     ann_identity, bob_identity, cat_identity, dan_identity = make_mesh(tmp_path, "ann", "bob", "cat", "dan")
 

@@ -7,8 +7,9 @@ import pytest
 from mesh.config.values import Proxy
 from mesh.gossip.events import UpdateMeta
 from mesh.model.ids import NodeId
+from mesh.sites.events import Met
 from mesh.sites.tracker import AddressTracker
-from mesh.sites.ways import CallBack, Dial, Directions, Through, Way, ways_to
+from mesh.sites.ways import CallBack, Dial, Directions, Through, Way, shortcuts_for, ways_to
 from mesh.wire.gossip import Handle, Meta, handle_of
 from tests.support.gossip_lab import lab, node, record_of
 from tests.support.net_nodes import routing_of
@@ -68,3 +69,28 @@ def test_who_needs_relays_expects_only_neighbours_to_dial_it(
 def test_a_refusal_is_decisive_only_if_no_usual_route_goes_round_the_address(others, is_decisive):
     known = Directions((THERE, ("192.0.2.2", 7400)), decisive=THERE, **others)
     assert ways_to(BOB, ME, known, 2, has_dialled_us=False)[1] == ([Dial(THERE, None)] if is_decisive else [])
+
+
+@pytest.mark.parametrize(
+    ("site", "can_dial_relay", "current", "shortcuts"),
+    [
+        ("home", True, node(3), [Through(node(1), 0)]),
+        ("home", True, node(1), []),
+        ("home", False, node(3), []),
+        ("berlin", True, node(3), []),
+    ],
+)
+def test_only_a_detour_to_another_site_is_replaced_and_only_by_a_relay_that_can_be_dialled(
+    site, can_dial_relay, current, shortcuts
+):
+    bench, addresses = lab(start=True), AddressTracker(node(0))
+    bench.tell(UpdateMeta(Meta(site="berlin")))
+    bench.until(2.0)
+    bench.hear(record_of(1, meta=Meta(site="paris")))
+    bench.hear(record_of(2, meta=Meta(site=site, via=(handle_of(node(1)),))))
+    if can_dial_relay:
+        addresses.handle(Met(node(1), THERE), 0.0)
+
+    known = routing_of(bench.machine, addresses).to(node(2))
+
+    assert shortcuts_for(current, known) == shortcuts

@@ -126,11 +126,12 @@ def test_a_job_outlives_the_site_that_submitted_it(tmp_path: Path) -> None:
     described = [Site("paris", 1, Inbound.FORWARDED), Site("berlin", 2), Site("home", 1)]
     with Sites(described, rate="50mbit", rtt=RTT) as made, joined(made, tmp_path) as nodes:
         assert not unseen(nodes, PATIENCE)
-        # and a job of home's, of which berlin renders a part
         with nodes["home/1"].connect() as home, nodes["berlin/1"].connect() as berlin:
+            # A route that is guessed in the first seconds can lead through berlin-2 as well, until it is shortened.
+            wait_for(berlin, lambda status: _relay_to(status, "home-1") == "paris-1")
+            # and a job of home's, of which berlin renders a part
             job = _submit(home, tmp_path, 6_000_000, Options(500, last_step=1))
-            status = wait_for(berlin, lambda status: _is_at_work(status, "berlin-2", job))
-            assert next(node for node in status.nodes if node.name == "home-1").through == "paris-1"
+            wait_for(berlin, lambda status: _is_at_work(status, "berlin-2", job))
             # when the line of home is dead in the middle of it
             made.cut_off("home")
             # then the others end it
@@ -302,6 +303,10 @@ def _mesh(node: NodeProcess, *arguments: str, ends_with: int = 0) -> str:
     done = run_mesh(node.environment, *arguments, timeout=PATIENCE)
     assert done.returncode == ends_with, done.stdout + done.stderr
     return " ".join(done.stdout.split())
+
+
+def _relay_to(status: MeshStatus, name: str) -> str:
+    return next(node.through for node in status.nodes if node.name == name)
 
 
 def _is_at_work(status: MeshStatus, name: str, job: str) -> bool:

@@ -280,7 +280,9 @@ MUTANTS = (
     ),
     Mutant("relays-out-of-reach", "sites/reachability", " or node in self._away or ", " or ", _REACH),
     Mutant("any-neighbour-is-a-gateway", "sites/reachability", "(peer.gets_out or ", "(True or ", _REACH),
-    Mutant("relays-of-others-unused", "node/network/routing", "self._nodes(member.meta.via)", "()", _ROUTERS),
+    Mutant(
+        "relays-of-others-unused", "node/network/routing", "= self._nodes(member.meta.via)", "= ()", _ROUTERS
+    ),
     Mutant("own-relays-unused", "node/network/routing", " if relay not in relays)", " if False)", _ROUTERS),
     Mutant("as-fit-behind-a-router", "sites/fitness", "OPEN * is_open + ", "", _FITNESS),
     Mutant("fitness-wavers", "sites/fitness", ">= STEP", ">= 1", _FITNESS),
@@ -301,9 +303,16 @@ MUTANTS = (
     Mutant(
         "relayed-for-ever",
         "net/links/manager",
-        "nursery.start_soon(self._straighten, *key)",
+        "nursery.start_soon(self._straighten, *key, queue.relay)",
         "pass",
         f"{_CALLS} -k taken_up",
+    ),
+    Mutant(
+        "detour-for-ever",
+        "sites/ways",
+        "[] if relay in known.shortcuts else",
+        "[] if known.shortcuts else",
+        "tests/sites/test_ways.py -k detour",
     ),
     Mutant(
         "one-proxy-for-all-links",

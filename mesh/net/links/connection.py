@@ -86,7 +86,7 @@ class Timing:
     retire: float = 2.0
     """How long a duplicate connection stays open so that messages in flight can arrive."""
     straighten: float = 15.0
-    """Interval between attempts to replace a relayed connection with a direct one."""
+    """Interval between attempts to replace a relayed connection with a shorter one."""
     first_backoff: float = 0.1
     longest_backoff: float = 5.0
 

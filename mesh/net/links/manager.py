@@ -257,9 +257,9 @@ class Links:
             for key, queue in list(self._queues.items()):
                 if trio.current_time() < queue.retry_at:
                     continue
-                if queue.wants_straight_way(trio.current_time()):
+                if queue.relay is not None and queue.wants_straight_way(trio.current_time()):
                     queue.dialled_at = trio.current_time()
-                    nursery.start_soon(self._straighten, *key)
+                    nursery.start_soon(self._straighten, *key, queue.relay)
                 if queue.kept:
                     self._dial_if_needed(queue)
                 elif queue.forgettable:
@@ -327,10 +327,10 @@ class Links:
                 self._fail_to_reach(queue, error)
         self._settle(queue)
 
-    async def _straighten(self, node: NodeId, kind: ConnectionKind) -> None:
-        """Try to replace a relayed connection with a direct one. Failure is expected and ignored."""
+    async def _straighten(self, node: NodeId, kind: ConnectionKind, relay: NodeId) -> None:
+        """Try to replace the connection through `relay` with a shorter one. Failure is expected and ignored."""
         with suppress(Broken):
-            async with self._dialer.connected(node, self._contexts[kind], hops=0) as reached:
+            async with self._dialer.connected(node, self._contexts[kind], bypassing=relay) as reached:
                 frames = await Frames.dialled(reached.stream)
                 if self._gate.dismissal(node) is None and self._gate.belongs(reached.certificate):
                     queue = self._queue_for(node, kind)

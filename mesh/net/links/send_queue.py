@@ -28,7 +28,7 @@ class SendQueue:
         self.retry_at = 0.0
         """The earliest time (on trio's clock) for the next dial."""
         self.dialled_at = 0.0
-        """The time of the last attempt at a direct connection."""
+        """The time of the last dial, also of one that looked for a shorter route."""
         self._timing = timing
         self._backoff = timing.first_backoff
         self._queue: deque[Outgoing] = deque()
@@ -116,13 +116,11 @@ class SendQueue:
         return bool(self._queue or self.doubtful or self.kept) and not (self._connections or self.dialling)
 
     def wants_straight_way(self, now: float) -> bool:
-        """Return whether it is time to try a direct connection instead of the relay.
+        """Return whether it is time to look for a shorter route than that of the open, relayed connection.
 
         Bulk connections wait for a pause. Blocks in flight would be lost with the old connection, and the
         loss would be noticed only much later.
         """
-        if self.relay is None:
-            return False
         busy_at = self._connections[0].used if self.kind is ConnectionKind.BULK else 0.0
         return now >= max(self.dialled_at, busy_at) + self._timing.straighten
 

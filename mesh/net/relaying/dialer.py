@@ -27,7 +27,7 @@ from mesh.net.transport.tls_stream import TlsStream
 from mesh.net.transport.websocket import Broken, Refused
 from mesh.sites.candidates import DialOutcome
 from mesh.sites.events import DialFailed, Met, RelayTried
-from mesh.sites.ways import CallBack, Dial, Directions, Through, Way, ways_to
+from mesh.sites.ways import CallBack, Dial, Directions, Through, Way, shortcuts_for, ways_to
 from mesh.wire.relays import CALL_SIZE, MOST_HOPS, Called, CallThrough
 
 T = TypeVar("T")
@@ -35,6 +35,8 @@ T = TypeVar("T")
 
 Report = Callable[[Met | DialFailed | RelayTried], None]
 """Receives the result of each attempt, for the address book."""
+_Routes = tuple[list[Way], list[Way]]
+"""The routes to try, and those among them whose refusal ends the attempt."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,14 +78,15 @@ class Dialer:
 
     @asynccontextmanager
     async def connected(
-        self, node: NodeId, context: ssl.SSLContext, hops: int = MOST_HOPS
+        self, node: NodeId, context: ssl.SSLContext, *, bypassing: NodeId | None = None
     ) -> AsyncIterator[Reached]:
-        """Connect to `node` through at most `hops` relays.
+        """Connect to `node`. With `bypassing`, try only the routes that are better than the one through that relay.
 
         Raises Refused if the node's machine refuses the connection, and Broken for other failures.
         """
         secured = partial(self._secured, node=node, context=context)
-        reached = await self._race(node, hops, secured, lambda late: late.stream.close())
+        routes = self._routes(node, MOST_HOPS) if bypassing is None else self._bypasses(node, bypassing)
+        reached = await self._race(node, routes, secured, lambda late: late.stream.close())
         with closing(reached.stream):
             if isinstance(reached.way, Dial):
                 self._report(Met(node, reached.way.address))
@@ -93,19 +96,19 @@ class Dialer:
 
     async def open(self, node: NodeId, hops: int) -> trio.SocketStream:
         """Open a stream without TLS to `node`, through at most `hops` relays. Raises Broken."""
-        return await self._race(node, hops, partial(self._plain, node=node), _hang_up)
+        return await self._race(node, self._routes(node, hops), partial(self._plain, node=node), _hang_up)
 
     async def _race(
         self,
         node: NodeId,
-        hops: int,
+        routes: _Routes,
         attempt: Callable[[Way], Awaitable[T]],
         dispose: Callable[[T], None],
-        *,
-        is_answer: bool = False,
     ) -> T:
         """Return the result of the first route on which `attempt` succeeds, and report the failures. Raises Broken."""
-        ways, decisive = self._to(node, hops, is_answer=is_answer)
+        ways, decisive = routes
+        if not ways:
+            raise Broken("no route to it is known")
 
         async def try_way(way: Way) -> T:
             try:
@@ -149,19 +152,25 @@ class Dialer:
             raise
         return stream
 
-    def _to(self, node: NodeId, hops: int, *, is_answer: bool) -> tuple[list[Way], list[Way]]:
-        """Return the routes to `node`, and the decisive ones. Raises Broken if there are none."""
+    def _known(self, node: NodeId) -> Directions:
         known = self._directions(node)
         if known is None:
             raise Broken("no address is known")
+        return known
+
+    def _routes(self, node: NodeId, hops: int, *, is_answer: bool = False) -> _Routes:
+        """Return the routes through at most `hops` relays. Raises Broken if the node is unknown."""
+        known = self._known(node)
         # An answer must not ask for another dial-back, or two nodes that cannot dial each other would ask in turn for ever.
         is_connected = not is_answer and self._is_connected(node)
-        ways, decisive = ways_to(
+        return ways_to(
             node, self._me, known, hops, has_dialled_us=self._has_dialled_us(node), is_connected=is_connected
         )
-        if not ways:
-            raise Broken("no route to it is known")
-        return ways, decisive
+
+    def _bypasses(self, node: NodeId, relay: NodeId) -> _Routes:
+        """No refusal is decisive here, because the open connection shows that the node is running."""
+        direct, _ = self._routes(node, hops=0)
+        return [*direct, *shortcuts_for(relay, self._known(node))], []
 
     async def _go(self, way: Way, node: NodeId) -> trio.SocketStream:
         match way:
@@ -198,7 +207,7 @@ class Dialer:
         Raises Broken."""
         attempt = partial(self._plain, node=relay, call=call)
         try:
-            stream = await self._race(relay, hops, attempt, _hang_up, is_answer=True)
+            stream = await self._race(relay, self._routes(relay, hops, is_answer=True), attempt, _hang_up)
         except Refused as error:  # the relay refused, so the target may well be running
             raise Broken(f"the relay does not answer: {error}") from None
         try:

@@ -52,9 +52,11 @@ class Routing:
             return None
         relays: tuple[NodeId, ...] = ()
         guessed: tuple[NodeId, ...] = ()
+        shortcuts: tuple[NodeId, ...] = ()
         can_dial_us = True
         if member is not None and me is not None:
             relays = self._relays(member, me)
+            shortcuts = self._shortcuts(member, me)
             can_dial_us = member.meta.site == me.meta.site or not me.meta.via
             if not likely and member.state is NodeState.ALIVE:
                 # Traffic between neighbours has no limits, so it must not cross a link that has some.
@@ -70,6 +72,7 @@ class Routing:
             can_dial_us=can_dial_us,
             fallbacks=tuple(candidate.address for candidate in fallbacks),
             guessed_relays=guessed,
+            shortcuts=shortcuts,
             decisive=self._book.decisive_address(node, expected, now),
         )
 
@@ -79,6 +82,11 @@ class Routing:
             # Our own relays can forward to any node that they reach.
             relays += tuple(relay for relay in self._nodes(me.meta.via) if relay not in relays)
         return relays
+
+    def _shortcuts(self, member: Member, me: Member) -> tuple[NodeId, ...]:
+        if member.meta.site == me.meta.site:  # its relays may be at other sites, so any neighbour is nearer
+            return ()
+        return tuple(filter(self._book.works, self._nodes(member.meta.via)))
 
     def _proxies(self, node: NodeId, address: Address) -> Proxies:
         """Neighbours are dialled directly. Two nodes without a site need not be on one network, so they try both."""
