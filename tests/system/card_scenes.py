@@ -28,7 +28,10 @@ cycles.samples, cycles.use_denoising = 4, False
 save("shot")
 save("other", with_reference=False)
 
-for name in ("samples", "use_denoising"):
+cycles.samples, cycles.use_adaptive_sampling = 1_000_000, False  # adaptive sampling would stop after seconds
+save("endless", with_reference=False)
+
+for name in ("samples", "use_adaptive_sampling", "use_denoising"):
     cycles.property_unset(name)
 render.resolution_x, render.resolution_y, scene.frame_end = 48, 32, 1
 render.image_settings.file_format = "OPEN_EXR_MULTILAYER"

@@ -180,7 +180,7 @@ def test_the_device_test_gets_the_card_that_a_still_holds(farm):
 
 def test_a_local_render_takes_the_card_from_a_piece_that_is_being_rendered(farm, tmp_path, monkeypatch):
     does(farm.ada, "addon", "-o", str(tmp_path / "addon.zip"))
-    job = farm.submit("other", "--frames", "1", "--resolution", "48x32", "--samples", "1000000", "--paused")
+    job = farm.submit("endless", "--frames", "1", "--resolution", "48x32", "--paused")
     does(farm.ada, "exclude", job, "bob")
     does(farm.ada, "resume", job)
     wait_until(lambda: farm.memory.used_megabytes() > ONE_SCENE / 2, PATIENCE, 0.2, farm.ada.log)
@@ -192,7 +192,7 @@ def test_a_local_render_takes_the_card_from_a_piece_that_is_being_rendered(farm,
     wait_until(lambda: farm.memory.used_megabytes() > ONE_SCENE / 2, PATIENCE, 0.2, farm.ada.log)
     status = job_once(farm.ada, job)
     does(farm.ada, "cancel", job)
-    assert (status.buckets_total, status.failures) == (7, ())
+    assert (status.buckets_done, status.buckets_total, status.failures) == (0, 7, ())
 
 
 def test_a_live_view_has_left_the_card_when_a_local_render_may_begin(farm):
