@@ -185,17 +185,19 @@ class Replication:
     def tell_summary(self, job: Job, worker: NodeId, redundant: tuple[int, ...] = ()) -> None:
         facts = job.facts
         hints = () if job.ended else tuple(self._hints(job, worker, _HINTS))
-        done, failed = facts.done.size, facts.failed.size
         left = None if worker in facts.scene_holders else self._core.seconds_left(job)
-        left = left and min(left, MAX_SECONDS)
-        stamp = facts.rerenders.stamp
-        longest = min(facts.longest_frame, MAX_SECONDS)
-        self._core.send(
-            worker,
-            JobSummary(
-                job.id, done, failed, facts.complete, redundant, hints, left, stamp, longest_frame=longest
-            ),
+        summary = JobSummary(
+            job.id,
+            done=facts.done.size,
+            failed=facts.failed.size,
+            complete=facts.complete,
+            done_spans=redundant,
+            hints=hints,
+            seconds_left=None if left is None else min(left, MAX_SECONDS),
+            rerenders=facts.rerenders.stamp,
+            longest_frame=min(facts.longest_frame, MAX_SECONDS),
         )
+        self._core.send(worker, summary)
 
     # --- comparing ----------------------------------------------------------------------------------
 
