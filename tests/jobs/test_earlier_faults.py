@@ -1,14 +1,25 @@
 """Which results of the releases up to 0.5.0 are stale, because a library's path has needed a repair."""
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
 from mesh.config.paths import Paths
+from mesh.control.client import Client
 from mesh.engines.blender.repairs import earlier_faults
+from mesh.errors import Mistakes
+from mesh.jobs import submission
+from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.file_states import Comparison
+from mesh.jobs.planning.planner import Planner
+from mesh.jobs.planning.submitting import draft_recipe
 from mesh.jobs.results.freshness import are_alike
 from mesh.jobs.results.recipes import JobRecipe, Records
+from mesh.jobs.spec.json_specs import spec_from_json
+from tests.jobs.test_updating import update
+
+pytest_plugins = ("tests.support.cli_fixtures",)
 
 OLD, NEW = "1" * 64, "2" * 64
 RENDERED = JobRecipe("shot", {"engine": "blender"})
@@ -25,39 +36,90 @@ def records(tmp_path, monkeypatch):
     return Records(Paths.locate())
 
 
-def why_stale(records, rendered, now, systems=("Linux",)):
+def why_stale(records, rendered, now):
     records.save(OLD, rendered)
-    reread = Records(records.paths)
-    return Comparison(reread, {}, now, compare_scene=lambda *_: None, systems=systems).why_stale(OLD)
+    return Comparison(Records(records.paths), {}, now, compare_scene=lambda *_: None).why_stale(OLD)
 
 
 @pytest.mark.parametrize(
-    ("kinds", "systems", "resaved", "named"),
+    ("kinds", "resaved", "named"),
     [
-        ((), ("Windows",), ("shot.blend",), ""),
-        (("volume",), ("Linux",), (), "volume"),
-        (("drive",), ("Linux",), (), "drive"),
-        (("absolute_with_files",), ("Linux",), (), "absolute_with_files"),
-        (("bare",), ("Linux",), (), "bare"),
-        (("above_root",), ("Linux",), (), "above_root"),
-        (("absolute",), ("Linux",), ("shot.blend",), ""),
-        (("absolute",), ("Linux", "Windows"), (), "absolute"),
-        (("absolute",), ("macOS",), (), "absolute"),
-        (("spelling",), ("Linux", "Windows"), (), ""),
-        (("spelling",), ("Linux",), ("shot.blend",), "spelling"),
-        (("spelling", "absolute", "volume", "drive"), ("Linux",), (), "volume"),
+        ((), ("shot.blend",), ""),
+        (("volume",), (), "volume"),
+        (("drive",), (), "drive"),
+        (("absolute_with_files",), (), "absolute_with_files"),
+        (("bare",), (), "bare"),
+        (("above_root",), (), "above_root"),
+        (("absolute",), ("shot.blend",), ""),
+        (("spelling",), (), ""),
+        (("spelling",), ("shot.blend",), "spelling"),
+        (("spelling", "absolute", "volume", "drive"), (), "volume"),
     ],
 )
-def test_a_result_is_stale_only_if_its_repair_has_lost_data(records, kinds, systems, resaved, named):
-    reason = why_stale(records, replace(RENDERED, resaved=resaved), today(*kinds), systems)
+def test_a_result_is_stale_only_if_its_repair_has_lost_data(records, kinds, resaved, named):
+    reason = why_stale(records, replace(RENDERED, resaved=resaved), today(*kinds))
 
     expected = f"an earlier release may have lost poses and overrides of {named}.blend, which is linked as P:\\{named}.blend"
     assert reason == (expected if named else "")
 
 
-def test_an_absolute_path_has_lost_data_if_this_machine_has_windows(records, monkeypatch):
-    monkeypatch.setattr("mesh.system.locations.SYSTEM", "windows")
-    assert why_stale(records, RENDERED, today("absolute"), systems=())
+@pytest.fixture
+def old_shot(home, monkeypatch):
+    """An earlier release has rendered frame 1 as a PNG. Returns that job, and the faults that each scan reports."""
+    faults, scans = {}, []
+
+    def prepare(wish):
+        scans.append(prepared := submission.prepare(wish))
+        return replace(prepared, plan=replace(prepared.plan, earlier_faults=faults))
+
+    monkeypatch.setattr("mesh.jobs.planning.inspecting.prepare", prepare)
+    update(file="triangle.gltf", output="out", frames="1")
+    (job,) = (path.stem for path in home.recipes.glob("*.recipe"))
+    records = Records(home)
+    records.save(job, replace(records.recipe(job), earlier_faults=None))
+    scans.clear()
+    return SimpleNamespace(job=job, faults=faults, scans=scans)
+
+
+def planned(**keys):
+    spec, mistakes = (
+        spec_from_json({"file": "triangle.gltf", "output": "out", "format": "png"} | keys),
+        Mistakes(),
+    )
+    with Planner(Caller(Paths.locate(), lambda _spec: Client.connect(Paths.locate()))) as planner:
+        jobs = planner.together(planner.plan(spec, mistakes), mistakes)
+    mistakes.tell()
+    return jobs[0]
+
+
+@pytest.mark.parametrize(
+    ("kind", "own", "other", "is_stale"),
+    [
+        ("absolute", "linux", "Linux", False),
+        ("absolute", "linux", "Windows", True),
+        ("absolute", "linux", "macOS", True),
+        ("absolute", "windows", "Linux", True),
+        ("spelling", "linux", "Windows", False),
+    ],
+)
+def test_updates_notes_and_warnings_agree_on_the_farms_systems(
+    old_shot, node, home, monkeypatch, kind, own, other, is_stale
+):
+    monkeypatch.setattr("mesh.jobs.planning.resources.locations", SimpleNamespace(SYSTEM=own))
+    node.shown = replace(node.shown, nodes=tuple(replace(one, system=other) for one in node.shown.nodes))
+    old_shot.faults.update(today(kind).earlier_faults)
+
+    skipping = planned(frames="1-2", skip_existing=True)
+    mixing = planned(frames="1", skip_existing=True, format=["png", "exr"])
+    records = Records(home)
+    records.file(draft_recipe(skipping, records), NEW, "")
+
+    assert any("keeps outdated files" in note.text for note in skipping.notes) == is_stale
+    assert any("mixes new files with old ones" in note.text for note in mixing.notes) == is_stale
+    assert are_alike(records, old_shot.job, NEW) != is_stale
+    # The first of these updates takes the scan of the new job.
+    for frames in ("1-2", "1-3"):
+        assert planned(frames=frames, update=True).update.is_stale == is_stale
 
 
 def test_the_results_of_this_release_are_sound(records):

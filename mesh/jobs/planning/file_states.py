@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from enum import Enum, auto
 from itertools import islice, takewhile
@@ -64,14 +64,12 @@ class Comparison:
         shot: Comparison | None = None,
         retouched: Sequence[str] = (),
         compare_scene: Callable[[str, JobRecipe, JobRecipe], Resave | None] | None = None,
-        systems: Collection[str] = (),
     ) -> None:
         """`look` is as in `FileReceipt`. A movie is current only if it was made from the `retouched` files.
 
-        `compare_scene` is `Resaves.compare`. Without it, any other bytes are a change. `systems` is as in `earlier_fault`.
+        `compare_scene` is `Resaves.compare`. Without it, any other bytes are a change.
         """
         self._retouched, self._compare_scene = retouched, compare_scene
-        self._systems = systems
         self._resaves: dict[str, Resave] = {}
         self._writers: set[str] = set()
         """The jobs that have written the files that were judged."""
@@ -95,7 +93,7 @@ class Comparison:
             return "there is no record of the files that it was made from"
         if found := self._differences(job, recipe):
             return listed([*found[:_MAX_REASONS], *["more"] * len(found[_MAX_REASONS:])])
-        if fault := earlier_fault(recipe, self.today, self._systems):
+        if fault := earlier_fault(recipe, self.today):
             return fault
         if self._shot is not None and self._shot.why_stale(recipe.shot):
             return f"it shows an earlier version of {self._shot.today.name}"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from itertools import product
@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from mesh.api.bodies.plans import NoteKind, PlanNote
 from mesh.engines.contract import Engine, Plan, SceneContents
+from mesh.engines.earlier_faults import FaultCondition
 from mesh.engines.protocol import Existing
 from mesh.engines.support.job_names import scene_job_name
 from mesh.errors import MeshError, Mistakes
@@ -124,7 +125,7 @@ class SceneInspector:
             if may_skip_scan and (
                 known := unchanged_scan(scene, self._resources.records, self._resources.resaves(spec))
             ):
-                return replace(scene, known=known)
+                return self._with_systems(replace(scene, known=known), known.earlier_faults or ())
             if not spec.wait_for_files:
                 return self.scan(scene, may_prepare=not mistakes)
             if spec.update:
@@ -168,9 +169,15 @@ class SceneInspector:
         with self._caller.working(f"Scanning {scene.target.file.name}."):
             prepared = (self._caller.prepare or prepare)(wish)
         # The node must not add files from a working copy by itself, because that may hold another revision by then.
-        return replace(
-            scene, known=None, prepared=replace(prepared, source=None) if spec.checks_out else prepared
-        )
+        if spec.checks_out:
+            prepared = replace(prepared, source=None)
+        return self._with_systems(replace(scene, known=None, prepared=prepared), prepared.plan.earlier_faults)
+
+    def _with_systems(self, scene: InspectedScene, faults: Container[str]) -> InspectedScene:
+        """Today's machines decide, because nothing records which ones have rendered an expired job."""
+        if FaultCondition.OTHER_SYSTEM not in faults:
+            return scene
+        return replace(scene, has_other_systems=self._resources.farm_systems(scene.spec) != {"Linux"})
 
 
 def _read_options(

@@ -65,6 +65,8 @@ class InspectedScene:
     """Whether the user gave the job's name."""
     stands_for: tuple[str, ...] = ()
     """The `scene_paths` of an upload or a checkout."""
+    has_other_systems: bool = False
+    """Whether the farm has a machine without Linux. It is only set if one of the scene's earlier faults depends on that."""
 
     @property
     def scene_paths(self) -> tuple[str, ...]:

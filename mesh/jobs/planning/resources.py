@@ -17,6 +17,8 @@ from mesh.jobs.results.recipes import Records
 from mesh.jobs.results.resaves import Resaves
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.model.status import JobStatus
+from mesh.model.systems import system_name, system_number
+from mesh.system import locations
 from mesh.system.staging import staging_folder
 
 if TYPE_CHECKING:  # most requests check nothing out
@@ -30,6 +32,7 @@ class PlanResources:
         """The connection that `connect_for_update` has opened."""
         self._stack = ExitStack()
         self._jobs: Sequence[JobStatus] | None = None
+        self._systems: set[str] = set()
 
     def close(self) -> None:
         """Remove the temporary files, and release the working copies."""
@@ -76,3 +79,11 @@ class PlanResources:
         if self._jobs is None:
             self._jobs = client.jobs()
         return self._jobs
+
+    def farm_systems(self, spec: JobSpec) -> set[str]:
+        """Return the operating systems of the farm's machines. Without a running node, only this machine's is known."""
+        if not self._systems:
+            with self.caller.connect(spec) as client:
+                nodes = client.status().nodes if client else ()
+            self._systems = {system_name(system_number(locations.SYSTEM)), *(node.system for node in nodes)}
+        return self._systems

@@ -15,6 +15,7 @@ from typing import Any
 from mesh.api.convert import Json, to_json
 from mesh.config.node_files import node_file_test
 from mesh.engines.contract import Engine, Plan
+from mesh.engines.earlier_faults import FaultCondition
 from mesh.engines.file_map import is_temporary
 from mesh.engines.options import pack
 from mesh.engines.support.folders import walk_files
@@ -48,7 +49,9 @@ def result_options(
 def shot_recipe(job: PlannedJob, records: Records) -> JobRecipe:
     scene, prepared = job.scene, job.scene.prepared
     if prepared is None:
-        return scene.known or JobRecipe(scene.name)
+        known = scene.known or JobRecipe(scene.name)
+        faults = known.earlier_faults
+        return replace(known, earlier_faults=_on_this_farm(faults, scene)) if faults else known
     plan, spec = prepared.plan, scene.spec
     named = [(file.tree_path, file.local) for file in prepared.files if not is_temporary(file.local)]
     named += [(file.name, file) for file in (*plan.consulted, *_color_files(scene))]
@@ -87,8 +90,15 @@ def shot_recipe(job: PlannedJob, records: Records) -> JobRecipe:
         scan=to_json(scan),
         scene_paths=scene.scene_paths,
         is_comparable=prepared.terms.progressive is None,  # a still may show the frame at the playhead
-        earlier_faults=dict(plan.earlier_faults),
+        earlier_faults=_on_this_farm(plan.earlier_faults, scene),
     )
+
+
+def _on_this_farm(faults: Mapping[str, str], scene: InspectedScene) -> dict[str, str]:
+    """The recipe records what follows from the farm's systems, so that all who compare it with another one agree."""
+    if scene.has_other_systems and FaultCondition.OTHER_SYSTEM in faults:
+        return {FaultCondition.ALWAYS: faults[FaultCondition.OTHER_SYSTEM], **faults}
+    return dict(faults)
 
 
 def _color_files(scene: InspectedScene) -> list[Path]:

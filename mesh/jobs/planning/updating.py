@@ -255,15 +255,8 @@ class Updater:
             if job.spec.compare_bytes
             else partial(self._resaves.compare, snapshot=job.spec.snapshot or "")
         )
-        systems = {node.system for node in self._mesh.nodes} if self._mesh else ()
-        shot = Comparison(
-            self.records,
-            self.jobs,
-            shot_recipe(job, self.records),
-            look,
-            compare_scene=compare,
-            systems=systems,
-        )
+        today = shot_recipe(job, self.records)
+        shot = Comparison(self.records, self.jobs, today, look, compare_scene=compare)
         states, leftovers = self._frame_states(job, shot, here)
         own = self._namesakes.check_frames(job, shot.today, (*states, *leftovers))
         states = self._namesakes.without_neighbours(job, shot.today, own, states)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections import defaultdict
-from collections.abc import Callable, Collection, Container, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import field
 from itertools import chain
 from pathlib import Path
@@ -15,8 +15,6 @@ from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.receipts import FileReceipt, is_below, real_file
 from mesh.jobs.results.recipes import Input, JobRecipe, Records, are_of_same_shot
 from mesh.lazy.dataclasses import dataclass
-from mesh.model.systems import system_name, system_number
-from mesh.system import locations
 from mesh.system.real_paths import real_path
 
 
@@ -75,15 +73,12 @@ def _sources(
                 yield newest.job, True
 
 
-def earlier_fault(old: JobRecipe, new: JobRecipe, systems: Collection[str] = ()) -> str:
-    """Why the release that has rendered `old` may have got the scene of `new` wrong, or an empty string.
-
-    `systems` are those of the farm's other machines, because nothing records which of them have rendered an expired job.
-    """
+def earlier_fault(old: JobRecipe, new: JobRecipe) -> str:
+    """Why the release that has rendered `old` may have got the scene of `new` wrong, or an empty string."""
     if old.earlier_faults is not None:
         return ""
     applies: dict[str, bool] = {
-        FaultCondition.OTHER_SYSTEM: {system_name(system_number(locations.SYSTEM)), *systems} != {"Linux"},
+        FaultCondition.OTHER_SYSTEM: False,  # on a farm with other systems, `shot_recipe` has made it ALWAYS
         FaultCondition.RESAVED: bool(old.resaved),
     }
     faults = (new.earlier_faults or {}).items()
