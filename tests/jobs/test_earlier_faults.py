@@ -122,6 +122,17 @@ def test_updates_notes_and_warnings_agree_on_the_farms_systems(
         assert planned(frames=frames, update=True).update.is_stale == is_stale
 
 
+def test_each_shot_of_an_earlier_release_is_scanned_once(old_shot, node):
+    updates = [planned(frames="1", update=True).update for _ in range(3)]
+
+    assert ([shot.is_stale for shot in updates], len(old_shot.scans)) == ([False] * 3, 1)
+
+
+def test_a_shot_without_libraries_can_have_an_earlier_fault(old_shot, node):
+    old_shot.faults["always"] = "it has cuts"
+    assert planned(frames="1", update=True).update.reason == "it has cuts"
+
+
 def test_the_results_of_this_release_are_sound(records):
     assert why_stale(records, today("volume"), today("volume")) == ""
 

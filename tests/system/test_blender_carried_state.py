@@ -117,7 +117,7 @@ def test_a_still_on_a_cut_has_its_own_camera_as_after_f12(blender, folder, tmp_p
 
 
 @pytest.mark.parametrize(
-    ("frames", "is_noted", "lag"), [((2,), True, 0), ((3,), False, 0), ((2, 4), False, 1)]
+    ("frames", "is_noted", "lag"), [((2,), True, 0), ((3,), False, 1), ((2, 4), False, 1)]
 )
 def test_a_single_frame_that_differs_from_the_animation_gets_a_note(blender, folder, frames, is_noted, lag):
     plan = planned(blender, folder / "exposure.blend", frames=frames)

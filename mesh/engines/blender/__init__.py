@@ -136,9 +136,12 @@ class Blender(Engine[Options]):
         return inspecting()
 
     def result_options(self, options: Options) -> Mapping[str, object]:
-        return super().result_options(
+        chosen = super().result_options(
             replace(options, reuse=None, play_simulations=False, no_persistent_data=False, no_split=False)
         )
+        if options.differs_at_cuts:  # the choice of frames has caused that
+            return {**chosen, "frames": f"with a camera lag of {options.camera_lag}"}
+        return chosen
 
     def comparer(self, settings: Mapping[str, object], volumes: Sequence[Volume]) -> SceneComparer:
         from mesh.engines.blender.comparing.comparer import BlendComparer

@@ -22,6 +22,7 @@ from mesh.engines.blender.builds import BuildLocation, find
 from mesh.engines.blender.cards import piece_side
 from mesh.engines.blender.carried_state import plan_carried_state
 from mesh.engines.blender.colors import color_config
+from mesh.engines.blender.cuts import compare_with_animation, missed_cuts
 from mesh.engines.blender.header import saved_by
 from mesh.engines.blender.inside.piece_versions import CUTS_SINCE, SUMS_SINCE
 from mesh.engines.blender.inspection import Inspection, inspecting
@@ -122,10 +123,13 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         options = replace(options, keeps_unkeyed=facts["has_unkeyed"])
     name = default_job_name(scene.stem, options.scene, facts["scenes"]) if wish.name_after_scene else ""
     carried_notes: list[str] = []
+    faults = earlier_faults(repairs)
     if "carried" in facts:  # a live view and a bake render no animation
         options, carried_notes = plan_carried_state(
             facts["carried"], inspection.printed, options, frames, step, facts["frame"]
         )
+        options = compare_with_animation(options, facts, frames)
+        faults = missed_cuts(facts, frames) | faults
     options, reuse_notes = plan_reuse(wish, options, facts, frames)
     if options.reuses:  # every machine then needs that frame's files
         facts["timing"]["saved_frames"].append(COMPARED_FRAME)
@@ -183,7 +187,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         generated=facts["generated"] | sent.generated | colors.generated | addons.generated,
         consulted=(*colors.sources, *addons.sources),
         patterns=sent.patterns,
-        earlier_faults=earlier_faults(repairs),
+        earlier_faults=faults,
         movie=MovieExport(
             partial(scene_movie, scanner, wish, frames) if facts["movie"] else None,
             next((note for note in notes if note.startswith(IS_MOVIE)), ""),

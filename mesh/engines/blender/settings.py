@@ -257,6 +257,8 @@ class Options:
     camera_lag: Annotated[int, Range(0, 1 << 21)] | None = added(None, Feature.SCENE_CORRECTIONS)
     """A frame starts with the camera of the frame that is so many frames earlier (`inside/frame_start.py`). None if nothing reads
     that camera, because setting it has Blender evaluate the scene again in spite of Persistent Data."""
+    differs_at_cuts: bool = added(False, Feature.SCENE_CORRECTIONS)
+    """Because of `camera_lag`, some frame may not be that of the scene's own animation."""
 
     def in_folder(self, name: str) -> str:
         """Return the name that a file of a frame gets, as in `File.name`."""

@@ -195,20 +195,15 @@ def unchanged_scan(scene: InspectedScene, records: Records, resaves: Resaves) ->
     """The recipe of the last job of this request, if its inputs are unchanged. `has_new_files` must be asked too."""
     key = scan_key(scene)
     recipe = records.recipe(job := records.latest(key)) if key else None
-    if recipe is None or recipe.scan.get("key") != key or _may_have_earlier_fault(scene, recipe):
+    if recipe is None or recipe.scan.get("key") != key:
+        return None
+    if (
+        recipe.earlier_faults is None
+    ):  # only a scan can tell whether an earlier release has rendered it wrongly
         return None
     if any(changed_inputs(records, recipe.inputs)):
         recipe = None if scene.spec.compare_bytes else _only_saved(job, recipe, records, resaves)
     return recipe and replace(recipe, name=recipe.scan["name"])
-
-
-def _may_have_earlier_fault(scene: InspectedScene, recipe: JobRecipe) -> bool:
-    """Only a scan can tell, if a release up to 0.5.0 has rendered a scene that links others."""
-    # A library can also be a backup, such as set.blend1.
-    names = (os.path.basename(file.link or file.path).lower() for file in recipe.inputs[1:])
-    return recipe.earlier_faults is None and any(
-        ending in name for name in names for ending in scene.engine.endings
-    )
 
 
 def _only_saved(job: str, recipe: JobRecipe, records: Records, resaves: Resaves) -> JobRecipe | None:

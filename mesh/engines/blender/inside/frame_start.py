@@ -16,8 +16,9 @@ import bpy
 from .compositor_inputs import reads_render
 from .datablocks import animated_blocks
 from .driver_failures import has_partial_operation, is_python, reads_camera
+from .identity import active_cameras
 from .open_render import assign, handling
-from .outputs import compositing_nodes
+from .outputs import compositing_nodes, shown_in
 
 
 class FrameStart:
@@ -103,6 +104,21 @@ def camera_at(scene: Any, frame: int) -> Any:
     if passed := [marker for marker in markers if marker.frame <= time]:
         return max(passed, key=lambda marker: marker.frame).camera
     return min(markers, key=lambda marker: marker.frame).camera
+
+
+def cut_frames(scene: Any) -> list[int] | None:
+    """Return the frames that have another camera than the frame before. None if a strip has cuts, which are in its own time."""
+    in_strips = (shot for shown in shown_in(scene)[1:] for shot in switched_late(shown, in_strip=True))
+    if any(len(active_cameras(shot)) > 1 for shot in in_strips):
+        return None
+    cuts: set[int] = set()
+    for shot in switched_late(scene, in_strip=False):
+        stretch = shot.render.frame_map_old / shot.render.frame_map_new
+        for marker in shot.timeline_markers:
+            # Rounding decides at which frame a stretched time reaches the marker.
+            near = range(int((marker.frame - 1) / stretch) - 1, int(marker.frame / stretch) + 3)
+            cuts.update(frame for frame in near if camera_at(shot, frame) != camera_at(shot, frame - 1))
+    return sorted(cuts)
 
 
 def switched_late(scene: Any, *, in_strip: bool) -> list[Any]:

@@ -17,6 +17,7 @@ from .choice_checks import ChoiceCheck
 from .datablocks import animated_blocks, grease_pencils, node_trees, strips
 from .files import Scan
 from .frame_shape import file_size, garbles_strips, main_files
+from .frame_start import cut_frames
 from .identity import active_cameras, by_name, scene_name
 from .live_scene import inspect_live
 from .machine import device_of, of_cycles
@@ -189,6 +190,7 @@ def look(
     _inspected = usage, scan, second_scan
     if mode != "live" and not to_bake:
         facts["carried"] = carried_state(scene, usage, written)
+        facts["cuts"] = cut_frames(scene) if facts["carried"]["has_cuts"] else []
     return facts | _about_rendered_data(scene, usage)
 
 
