@@ -209,6 +209,17 @@ def test_older_nodes_neither_bake_nor_render_such_a_scene(blender, nested):
     assert not features_of(correct.options) & Feature.SCENE_CORRECTIONS
 
 
+@pytest.mark.parametrize("spelling", ["other_case", "decomposed_name"])
+def test_a_missing_library_with_two_spellings_counts_once(blender, artist, tmp_path, spelling):
+    project = Project(artist, tmp_path, "010", f"library_linked_twice {spelling}")
+    (rig := project.folder / "rigs/Figür.blend").unlink()
+
+    plan = Engine().plan(Wish(project.file, Options(), settings={"programs": [str(blender)]}))
+
+    (problem,) = plan.problems
+    assert f"A file is missing: {rig}. " in str(problem)
+
+
 def test_linked_data_that_is_packed_needs_no_repair(nested, tmp_path):
     newest = blender_or_skip(NEWEST)
     subprocess.run(

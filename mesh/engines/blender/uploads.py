@@ -14,7 +14,7 @@ from unicodedata import normalize
 
 from mesh.blocks.split import FRAMES_FILE, encode_frame_list
 from mesh.engines.blender.frame_files import MIN_SPLIT_BYTES, FrameFileRules
-from mesh.engines.blender.inside.disk import image_number
+from mesh.engines.blender.inside.disk import fold, image_number
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Needed, Wish
 from mesh.engines.file_map import FileMap, TreeNames, take_inventory
@@ -50,6 +50,8 @@ def uploads(
     gaps = (*(gap for gaps in shown.values() for gap in gaps), *by_frame.missing(frames))
     wanted = dict.fromkeys((*facts["files"], *gaps))
     missing = dict.fromkeys(file for file in wanted if not os.path.isfile(file))
+    # A scene can spell one file in several ways, and restoring it once serves them all.
+    reported = list({fold(file): file for file in missing}.values())
     by_hand = dict.fromkeys((str(scene), *map(str, wish.extra), *scan["bundled"]))
     # A file that no frame is known to use is no reason to ask for permission. A renderer notices if one does use it.
     unused = [file for file in scan["unused"] if is_inside(project, file)]
@@ -95,8 +97,8 @@ def uploads(
         ),
         file_map,
         options,
-        tuple(_notes(scan, list(missing), shown)),
-        () if wish.allow_missing or not missing else (_missing_problem(list(missing)),),
+        tuple(_notes(scan, reported, shown)),
+        () if wish.allow_missing or not missing else (_missing_problem(reported),),
         tuple(map(glob.escape, missing)),
         tuple(map(_pattern, dict.fromkeys((*missing, *scan["absent"], *scan["probed"])))),
         {FRAMES_FILE: encode_frame_list({names[file]: read for file, read in ranges.items()})}
