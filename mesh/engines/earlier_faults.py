@@ -1,8 +1,10 @@
-"""How an engine tells `--update` that the releases up to 0.5.0 may have rendered a scene wrongly."""
+"""How an engine reports that the releases up to 0.5.0 may have rendered a scene wrongly."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from enum import StrEnum
+from typing import Any, Protocol, runtime_checkable
 
 
 class FaultCondition(StrEnum):
@@ -13,3 +15,12 @@ class FaultCondition(StrEnum):
     """Those that a machine without Linux may have rendered."""
     RESAVED = "resaved"
     """Those that an update has kept for a later save of the scene."""
+
+
+@runtime_checkable
+class ExcludesEarlierNodes(Protocol):
+    """An engine may have this method too, for archives and resubmissions, which get no new scan."""
+
+    def excluding_earlier_nodes(self, options: Any, files: Sequence[str]) -> Any:
+        """Return options that keep those releases off a job that they may get wrong. `files` are the names in its scene."""
+        ...

@@ -229,6 +229,11 @@ class Blender(Engine[Options]):
     def from_archive(self, options: Options) -> Options:
         return replace(options, origin="")  # or it could share a renderer process with the user's own scenes
 
+    def excluding_earlier_nodes(self, options: Options, files: Sequence[str]) -> Options:
+        from mesh.engines.blender.repairs import assuming_repairs
+
+        return assuming_repairs(options, files)
+
     def for_rehearsal(self, options: Options) -> Options:
         return (
             options

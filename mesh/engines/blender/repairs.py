@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import PurePosixPath
 from typing import Literal, TypedDict
 
+from mesh.engines.blender.settings import Options
 from mesh.engines.earlier_faults import FaultCondition
 
 
@@ -33,3 +36,12 @@ def earlier_faults(repairs: Sequence[LibraryRepair]) -> dict[str, str]:
         )
         for repair in reversed(repairs)  # the nearest link is named
     }
+
+
+def assuming_repairs(options: Options, files: Sequence[str]) -> Options:
+    """Jobs of the releases up to 0.5.0 do not record their repairs, but only that some path is not plainly relative."""
+    # A library can also be a backup, such as set.blend1.
+    blends = [name for name in files if ".blend" in PurePosixPath(name).name.lower()]
+    if len(blends) > 1 and (options.home or options.needs_file_map):
+        return replace(options, repaired_libraries=True)
+    return options

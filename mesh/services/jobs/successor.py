@@ -9,6 +9,7 @@ from mesh.api.bodies.core import JobPlan, SubmitRequest
 from mesh.api.bodies.jobs import ResubmitRequest
 from mesh.api.terms import JobTerms
 from mesh.engines.contract import NoBuild
+from mesh.engines.earlier_faults import ExcludesEarlierNodes
 from mesh.engines.jpeg2000_options import Jpeg2000Options, group_size
 from mesh.engines.movie_options import MovieOptions
 from mesh.engines.options import pack, unpack
@@ -16,6 +17,7 @@ from mesh.engines.registry import engine
 from mesh.errors import MeshError
 from mesh.jobs.submission import choose_build, known_builds, picture_for, submitter
 from mesh.model.builds import is_same_series, shares_its_frame, why_unmixable
+from mesh.model.features import Feature, feature_names
 from mesh.model.frames import covers, format_frames, parse_frames
 from mesh.model.ids import JobId
 from mesh.model.kinds import Kind, kind_of
@@ -24,6 +26,8 @@ from mesh.model.status import MeshStatus
 from mesh.model.traits import MAX_PIECES
 from mesh.model.words import listed
 from mesh.sched.view_types import JobView
+
+(_CORRECTIONS,) = feature_names(Feature.SCENE_CORRECTIONS)
 
 
 class FramesNotReplaced(MeshError):
@@ -46,7 +50,11 @@ def successor_request(
     old = plan.manifest
     frames = tuple(old.frames) if request.frames is None else parse_frames(request.frames)
     renderer = engine(old.engine)
-    options = unpack(renderer.options, old.options, old.engine)
+    options = saved = unpack(renderer.options, old.options, old.engine)
+    # Other options can mean another bake, so a farm without older nodes keeps them as they are.
+    has_older_nodes = any(_CORRECTIONS not in node.features for node in mesh.nodes)
+    if has_older_nodes and isinstance(renderer, ExcludesEarlierNodes):
+        options = renderer.excluding_earlier_nodes(saved, [file.path for file in plan.files])
     if request.mix_builds:
         shares = shares_its_frame(old.picture, len(frames))
         if why := why_unmixable(old.engine, old.build, old.traits, shares_frames=shares):
@@ -65,7 +73,7 @@ def successor_request(
         picture=old.picture if old.progressive else picture_for(renderer, options, old.picture, build),
         engine=old.engine,
         build=build,
-        options=old.options,
+        options=old.options if options == saved else pack(options),
         traits=renderer.traits(options),
         needs=old.needs,
         terms=terms,
