@@ -113,13 +113,19 @@ def test_a_scene_that_no_node_can_bake_is_refused_with_the_object_s_name():
 
 def test_a_scene_without_anything_to_bake_is_refused_with_the_reason(tmp_path):
     with pytest.raises(NothingToBake, match="because Flag is linked from a library"):
-        plan_baking(PLAN, facts((), refused={"Flag": "Flag is linked from a library"}), None, "", tmp_path)
+        plan_baking(
+            PLAN,
+            facts((), refused={"Flag": "Flag is linked from a library"}),
+            None,
+            program="",
+            scene=tmp_path,
+        )
 
 
 def test_a_baked_file_that_loses_its_colour_settings_gets_a_note(tmp_path):
     found = facts() | {"unknown_colors": ['the view "Film"']}
 
-    (note,) = plan_baking(PLAN, found, None, "", tmp_path).notes
+    (note,) = plan_baking(PLAN, found, None, program="", scene=tmp_path).notes
 
     assert 'lacks the view "Film", so the baked file gets Blender\'s defaults' in note
 
@@ -146,7 +152,7 @@ def test_an_archive_holds_only_cache_files_of_its_job(tmp_path, name):
 
 
 def test_frames_of_runs_that_differ_are_not_attached(tmp_path):
-    baking = plan_baking(PLAN, facts([[{**CLOTH, "last": 4}]]), None, "", tmp_path).baking
+    baking = plan_baking(PLAN, facts([[{**CLOTH, "last": 4}]]), None, program="", scene=tmp_path).baking
     cache = tmp_path / f"{archive.PREFIX}{KEY}_000003_00.bphys"
     cache.write_bytes(b"data")
 

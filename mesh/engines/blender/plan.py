@@ -197,7 +197,15 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     if options.sampling:
         return plan_sampling(planned, facts, scene.name)
     if wish.to_bake:
-        return plan_baking(planned, facts, wish.size, scanner.program, scene, colors.local, wish.volumes)
+        return plan_baking(
+            planned,
+            facts,
+            wish.size,
+            program=scanner.program,
+            scene=scene,
+            colors=colors.local,
+            volumes=wish.volumes,
+        )
     return plan_rendering(planned, facts, wish.size, scene.name)
 
 

@@ -82,6 +82,7 @@ def plan_baking(
     plan: Plan[Options],
     facts: Any,
     size: Size | None,
+    *,
     program: str,
     scene: Path,
     colors: str = "",
