@@ -96,7 +96,8 @@ def look(
     with saved.reading() if mode == "live" else nullcontext(), listing_saved() as in_file:
         links = open_at_home(file, mapped or {})
     has_unkeyed = bool(saved.replaced())
-    scan, second_scan = Scan(links), Scan()
+    scan = Scan(links)
+    second_scan = Scan()
     problems = [against_size(scene_called(wishes.get("scene", "")), wishes.get("size"))]
     as_saved = contested(scene_called(wishes.get("scene", "")))
     check = ChoiceCheck(wishes)
@@ -105,21 +106,25 @@ def look(
     problems.append(choices["problem"])
     renderers = {scene_name(shown): shown.render.engine for shown in scenes_of(scene)}
     of_addons = addons.renderers()
-    moved, beside, output = {}, [], output_path(scene)
+    output = output_path(scene)
     name_notes = list(output_notes(scene))
     written = written_sequences(scene)
     try:
         check_camera(scene)
     except RuntimeError as error:
         problems.append(str(error))
+    moved: dict[str, str] = {}
+    beside: list[str] = []
     try:
         moved = redirect(scene, "/")
         beside = [] if is_sequence(scene) else node_files(scene, "/")
     except RuntimeError as error:
         problems.append(str(error))
-    unknown_format, unsaved = not knows_format(scene), not saves_output(scene)
+    unknown_format = not knows_format(scene)
+    unsaved = not saves_output(scene)
     simulations = needed(scene, with_viewport=to_bake)
-    used, unbaked = [*simulations.rendered, *simulations.feeding], simulations.unbaked
+    used = [*simulations.rendered, *simulations.feeding]
+    unbaked = simulations.unbaked
     plays_more = any(one.first < scene.frame_start or frames_ahead(scene) > 0 for one in unbaked)
     corrected = unknown_format or unsaved or plays_more or contested(scene) != as_saved
     movie = write_images(scene)
@@ -182,8 +187,9 @@ def look(
         choices["notes"] = []
         facts |= {"sampling": inspect_live(scene), "denoises": scene.cycles.use_preview_denoising}
     elif mode:
-        facts["sampling"] = sums = inspect_sums(scene)
+        sums = inspect_sums(scene)
         sums["obstacles"] += no_camera
+        facts["sampling"] = sums
     elif not (to_bake or unbaked or no_camera) and bpy.app.version >= SUMS_SINCE:
         facts["can_sum"] = not inspect_sums(scene)["obstacles"]
     usage = RenderUsage(scene, is_live=mode == "live", bakes=bool(unbaked) or to_bake, with_sound=bool(movie))

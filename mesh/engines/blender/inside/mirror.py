@@ -11,7 +11,7 @@ import tempfile
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from typing import Any
+from typing import Any, NamedTuple
 
 import bpy
 
@@ -30,7 +30,8 @@ def open_at_home(file: str, mapped: dict[str, str], *, with_ui: bool = False) ->
     The file's scripts never run, whatever the job allows, because this process may have no sandbox.
     """
     map_prefixes(mapped)
-    file, spellings = os.path.normpath(file), Spellings()
+    file = os.path.normpath(file)
+    spellings = Spellings()
 
     def locate(name: Name) -> str:
         found = spellings.resolve(name.path)
@@ -59,24 +60,36 @@ def _key(library: Any) -> str:
     return os.path.normcase(Name(library, "filepath").path)
 
 
+class _MirroredDrive(NamedTuple):
+    root: str
+    """Its folder in the mirror, with a trailing separator."""
+    start: str
+    """The folder below `root` that stands for `real_start`."""
+    real_start: str
+    """The deepest real folder that has all of the drive's files."""
+
+
 class _Mirror:
     """Its files keep their places relative to each other, because Blender derives the paths in an override from those."""
 
     def __init__(self, file: str, links: Sequence[LibraryLink], folder: str) -> None:
-        self._file, self._links = file, links
+        self._file = file
+        self._links = links
+        libraries = [link.found for link in links if link.found]
         by_drive = defaultdict(list)
-        for real in dict.fromkeys((file, *(link.found for link in links if link.found))):
-            by_drive[os.path.normcase(os.path.splitdrive(real)[0])].append(real)
+        for real in dict.fromkeys((file, *libraries)):
+            drive, _ = os.path.splitdrive(real)
+            by_drive[os.path.normcase(drive)].append(real)
         self._places: dict[str, str] = {}
-        self._drives: list[tuple[str, str, str]] = []
-        """For each drive, its folder in the mirror, a folder below that, and the real folder that the latter stands for."""
+        self._drives: list[_MirroredDrive] = []
         for number, files in enumerate(by_drive.values()):
             common = os.path.commonpath([os.path.dirname(real) for real in files])
             # Paths can climb as far as from the real folder. Its own names could exceed the length that Windows allows.
             root = os.path.join(folder, str(number), "")
             start = os.path.join(root, *["_"] * common.count(os.sep))
-            self._places |= {real: os.path.join(start, os.path.relpath(real, common)) for real in files}
-            self._drives.append((root, start, common))
+            for real in files:
+                self._places[real] = os.path.join(start, os.path.relpath(real, common))
+            self._drives.append(_MirroredDrive(root, start, common))
 
     def open(self, *, with_ui: bool) -> None:
         """Raises RuntimeError."""
@@ -115,9 +128,10 @@ class _Mirror:
                 library.filepath = _relative(link.found) if link.starts_at_blend else link.found
         # If Blender has resynced an override, its new parts have paths into the mirror.
         for name in names():
-            for root, start, common in self._drives:
-                if name.path.startswith(root):
-                    real = os.path.normpath(os.path.join(common, os.path.relpath(name.path, start)))
+            for drive in self._drives:
+                if name.path.startswith(drive.root):
+                    below_start = os.path.relpath(name.path, drive.start)
+                    real = os.path.normpath(os.path.join(drive.real_start, below_start))
                     setattr(name.holder, name.field, _relative(real))
 
 

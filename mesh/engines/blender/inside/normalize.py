@@ -34,8 +34,9 @@ def save_at(
         if library.is_missing and fold(os.path.basename(Name(library, "filepath").path)) in uploaded:
             raise RuntimeError(f"the copy would lack what depends on {library.filepath}")
     restore_written_paths(links)
-    _save(bpy.data.scenes[scene, None], frame, copy)
-    return find_dependence(bpy.data.scenes[scene, None])
+    chosen = bpy.data.scenes[scene, None]
+    _save(chosen, frame, copy)
+    return find_dependence(chosen)
 
 
 def save_without_keys(
@@ -50,7 +51,8 @@ def save_without_keys(
     if computes_paths():  # a copied frame would not look for a file that has appeared since
         return {"obstacle": "an Import node computes its path"}
     chosen = scene_called(scene)
-    state, actions = playhead_state(chosen), plain_actions()
+    state = playhead_state(chosen)  # before the keys are replaced
+    actions = plain_actions()
     for curve in (curve for action in actions for curve in keyed_curves(action)):
         curve.keyframe_points.clear()
         # A size or a step of 0 could take Blender very long. What the viewport hides is not evaluated.
@@ -90,7 +92,8 @@ def _save(scene: Any, frame: int, copy: str) -> None:
     scene.frame_set(frame, subframe=scene.frame_subframe)
     bpy.data.use_autopack = False
     settings = bpy.context.preferences.filepaths
-    settings.save_version, settings.file_preview_type = 0, "NONE"
+    settings.save_version = 0
+    settings.file_preview_type = "NONE"
     bpy.ops.wm.save_as_mainfile(filepath=copy, copy=True, compress=False, relative_remap=False)
 
 
