@@ -12,6 +12,7 @@ from dataclasses import replace
 import pytest
 import zstandard
 
+import mesh.engines.blender
 from mesh.config.volumes import foreign_prefixes
 from mesh.engines.blender import Blender as Engine
 from mesh.engines.blender.inside.stored_paths import read_paths
@@ -44,6 +45,19 @@ print((pathlib.Path(__file__).parents[1] / "notes.txt").read_text())
 print((pathlib.Path(bpy.data.filepath).resolve().parent / "notes.txt").read_text())''')
 text.use_module = True
 bpy.ops.wm.save_mainfile()
+os._exit(0)
+"""
+COUNT_READS = """
+import os, sys, bpy
+sys.path.append(sys.argv[1])
+from inside import library_links, relocate
+read, read_paths = [], library_links.read_paths
+library_links.read_paths = lambda file: read.append(file) or read_paths(file)
+relocate.open_untouched(sys.argv[2], sys.argv[3], absolute=True)
+relocate.save_again()
+for frame in range(3):
+    relocate.reopen(sys.argv[2], sys.argv[3], absolute=True, scripts=False)
+print("reads:", read.count(sys.argv[2]), flush=True)
 os._exit(0)
 """
 PACK_LINKED = """
@@ -159,6 +173,19 @@ def test_no_step_on_a_node_misses_a_library(blender, nested, tmp_path):
 
     assert [line for line in printed[:with_volume] if "missing" in line] == []
     assert any("missing" in line for line in printed[with_volume:])
+
+
+def test_a_node_reads_the_links_of_a_file_and_of_its_saved_copy_once_each(blender, nested, tmp_path):
+    home = "/home/ada/film/shots/010"
+    file_map = FileMap(home, f"{home}/{FILE}", home, mapped={"p:": "/home/ada"})
+    view = SceneView(nested.folder, file_map, tmp_path)
+    arguments = (*mesh.engines.blender.__path__, view.place(view.map.scene), view.root)
+
+    done = subprocess.run(
+        (blender, "-I", "-c", COUNT_READS, *arguments), check=True, capture_output=True, text=True
+    )
+
+    assert "reads: 2" in done.stdout
 
 
 def test_a_linked_script_finds_the_files_beside_its_library(blender, artist, tmp_path):

@@ -26,6 +26,8 @@ from .watching import begin_watching
 
 _copies: dict[str, str] = {}
 """The writable copy of each path, which is made once however often the file is reopened."""
+_repaired: set[str] = set()
+"""The files whose links need not be read again. Each view has its own paths, and its libraries never change."""
 
 
 def open_relocated(file: str, root: str, *, absolute: bool, scripts: bool) -> None:
@@ -85,6 +87,8 @@ def repair_links(file: str, root: str, *, absolute: bool) -> None:
     own = [folder.replace("\\", "/").rstrip("/") for folder in (root, bpy.app.tempdir) if WINDOWS]
     with open(f"{root}{MAPPED_SUFFIX}", "rb") as table:
         map_prefixes(json.load(table) | {folder.lower(): folder for folder in own})
+    if file in _repaired:
+        return
     repairs: dict[str, dict[PathField, str]] = defaultdict(dict)
     for link in follow_links(file, partial(_locate, root=root, absolute=absolute)):
         if link.is_repaired:
@@ -95,6 +99,7 @@ def repair_links(file: str, root: str, *, absolute: bool) -> None:
             expand_folder(os.path.dirname(blend), root)
             copy_with_paths(blend, f"{blend}@", paths)
             os.replace(f"{blend}@", blend)
+    _repaired.add(file)
 
 
 def _locate(name: Name, root: str, absolute: bool) -> str:
@@ -146,6 +151,7 @@ def save_again() -> None:
         bpy.ops.wm.save_as_mainfile(filepath=copy, copy=True, relative_remap=False)
     os.unlink(link)
     link_file(copy, link)
+    _repaired.discard(link)
 
 
 def _temporary(path: str) -> str:
