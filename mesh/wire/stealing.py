@@ -95,6 +95,8 @@ class WorkReturned(Message):
 
     job: JobId
     spans: Spans
+    has_failed: bool = added(False)
+    """The sender was rendering them beside the receiver, and has failed. The ledger has no entry for that."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -152,6 +152,11 @@ def test_a_second_try_that_fails_does_not_end_the_first(seed):
     play("farm-failing-helper", seed, check_every=50)
 
 
+@pytest.mark.parametrize("seed", few(range(30), 4))
+def test_a_slow_machine_gets_another_helper_if_one_fails(seed):
+    play("farm-slow-failing-helpers", seed, check_every=50)
+
+
 @pytest.mark.parametrize(("features", "tries"), [(SUPPORTED, 2), (SUPPORTED & ~Feature.SCENE_CORRECTIONS, 1)])
 def test_only_a_node_with_the_same_stall_rule_gets_the_second_try(features, tries):
     made, starts = farm(0, 3, config=SchedConfig(progress_seconds=8.0), check_every=50), []

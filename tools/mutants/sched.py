@@ -302,6 +302,20 @@ MUTANTS = (
         _LONG_FRAMES,
     ),
     Mutant(
+        "failed-helper-is-asked-again",
+        "sched/running/failing",
+        "has_failed=True",
+        "has_failed=False",
+        f"{_STALLS} -k second_try_that_fails",
+    ),
+    Mutant(
+        "keeper-trusts-a-failed-helper",
+        "sched/stealing/speculation",
+        "not self._is_claimed_by(job, fact.helper, span)",
+        "False",
+        f"{_STALLS} -k slow_machine",
+    ),
+    Mutant(
         "opening-stalls-an-audit",
         "sched/trust/audits",
         "if isinstance(event, RenderWorking):",

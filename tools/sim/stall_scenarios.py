@@ -145,11 +145,46 @@ def failing_helper(seed: int, nodes: int, log: Log | None, check_every: int) -> 
     made.run_until_done(story.job, LIMIT)
     assert not story.failures(), "a second try used up an attempt of a healthy frame"
     made.check_results(story.job, of)
-    # A helper of unknown pace does not count as the overdue frame's second try.
-    allowed = (1,) if len(of.frames) == 1 else (1, 2)
-    assert len(helpers) in allowed, f"hosts {helpers} tried the frame too"
+    assert len(helpers) == len(set(helpers)), f"a host tried the frame again after it had failed: {helpers}"
+    # A helper of unknown pace can begin beside the last one that is allowed.
+    assert min(3, nodes - 1) <= len(helpers) <= 4, f"hosts {helpers} tried the frame too"
     settle(made, story.job)
     return {"tries": len(story.tries)}
+
+
+def slow_with_failing_helpers(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
+    """One machine is very slow, and the first one or two nodes that repeat its frame fail."""
+    rng = random.Random(f"{seed}/slow with failing helpers")
+    slow, slow_seconds, failures = 1, 300.0, rng.randint(1, 2)
+    made = farm(
+        seed,
+        nodes,
+        config=SchedConfig(keepers=rng.choice((1, 2, 6))),
+        log=log,
+        check_every=check_every,
+        bucket_seconds=lambda host, *_: slow_seconds if host == slow else _FRAME_SECONDS,
+    )
+    first_hosts: dict[int, int] = {}
+    helpers: list[int] = []
+
+    def fails(host: int, unit: Unit) -> str | None:
+        if first_hosts.setdefault(unit.frame, host) != slow or host == slow:
+            return None
+        helpers.append(host)
+        return "the renderer was killed" if len(helpers) <= failures else None
+
+    made.world.fails = fails
+    made.start_all()
+    made.simulation.run(1.0)
+    of = manifest(frames=6 * nodes, buckets=1)
+    job = made.submit(0, of)
+    made.run_until_done(job, LIMIT)
+    took = made.simulation.now
+    assert len(helpers) > failures, "no healthy helper was asked"
+    assert took < _SLACK, f"the job took {took:.0f} s beside idle nodes"
+    made.check_results(job, of)
+    settle(made, job)
+    return {"tries": len(helpers), "seconds": took}
 
 
 def _check_while_it_computes(story: LongFrame, frames: int, *, has_timeout: bool) -> None:
@@ -185,5 +220,6 @@ def _check_the_end(story: LongFrame, *, has_timeout: bool) -> None:
 STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] = {
     "farm-long-frame": (6, long_frame),
     "farm-failing-helper": (6, failing_helper),
+    "farm-slow-failing-helpers": (6, slow_with_failing_helpers),
 }
 """By name: the maximum number of nodes by default, and the story."""

@@ -41,6 +41,7 @@ STORIES = (
     "farm-long-opening",
     "farm-long-frame",
     "farm-failing-helper",
+    "farm-slow-failing-helpers",
     "farm-long-buckets",
     "farm-storm",
     "farm-turned-away",

@@ -50,14 +50,15 @@ class Failing:
                 self._core.rng.choice(others), WorkReturned(job.id, rest.numbers(MAX_SPAN_NUMBERS))
             )
 
-    def second_try_failed(self, job: Job, span: Interval, event: RenderFailed) -> None:
-        """Leave the unit to the node that is still rendering it.
+    def second_try_failed(self, job: Job, span: Interval, event: RenderFailed, helped: NodeId) -> None:
+        """Leave the unit to the `helped` node, which is still rendering it and may ask another helper.
 
         That node may be the only one that can. If this failure counted, or the unit were passed on, a few idle nodes would
         use up its attempts and so end a healthy frame.
         """
         job.work.release([span])
         job.trade.end_second_try(*span)
+        self._core.send(helped, WorkReturned(job.id, span, has_failed=True))
         if event.scene_needs > self._core.capacity.memory_bytes or event.no_room:  # these use up no attempt
             self._tell(job, job.layout.unit(*span), event, retryable=True)
 

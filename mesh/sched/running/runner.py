@@ -427,10 +427,11 @@ class Runner:
                 self._fail(job, run, event)
 
     def _fail(self, job: Job, run: Run, event: RenderFailed) -> None:
-        if run.rendered or job.helped_node(run) is None:
+        helped = None if run.rendered else job.helped_node(run)
+        if helped is None:
             self._failing.failed(job, (run.start, run.stop), event)
         else:
-            self._failing.second_try_failed(job, (run.start, run.stop), event)
+            self._failing.second_try_failed(job, (run.start, run.stop), event, helped)
 
     def on_stall(self, job: Job) -> None:
         """Fail the units that the stall rule ends, and plan the next check of the others."""

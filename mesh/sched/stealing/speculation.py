@@ -40,6 +40,8 @@ from mesh.wire.stealing import StealGrant, StealRequest, Want
 
 _ALWAYS = 4
 """So many units may be started again in the smallest of jobs."""
+_MAX_FAILED_HELPERS = 3
+"""If so many have failed at a unit, the frame is the likely cause, and no further node is asked."""
 _NAMED_SECONDS = 0.2
 """A straggler is named to one idle node at a time."""
 _LOOK_SECONDS, _LOOK_SECONDS_PER_CLAIM = 1.0, 0.005
@@ -103,8 +105,9 @@ class Speculation:
         """When the claims of each job were looked through, and whose units will take longest."""
         self._asked: dict[tuple[JobId, NodeId, int], SecondStart] = {}
         """By job, helper and its request: what it has not answered yet."""
-        self._returned: dict[JobId, set[SpeculationFact]] = {}
-        """The second starts that their helpers have given up for other work. The ledger does not record that."""
+        self._returned: dict[JobId, dict[SpeculationFact, bool]] = {}
+        """The second starts of this node's units that their helpers have given up, each with whether it has failed.
+        The ledger records neither."""
 
     def unit_to_start_again(
         self, thief: NodeId, request: StealRequest
@@ -261,7 +264,8 @@ class Speculation:
         core = self._core
         if pace.backlog >= SLOW_SECONDS or not _is_repeatable(job, unit.span):
             return False
-        if thief in job.facts.failures.tried_by(*unit.span):
+        failed = self._failed_helpers(job, unit.span)
+        if thief in (*failed, *job.facts.failures.tried_by(*unit.span)) or len(failed) >= _MAX_FAILED_HELPERS:
             return False
         if unit.is_overdue:
             return self._has_stall_rule(thief) and self._needs_second_try(job, unit)
@@ -322,16 +326,30 @@ class Speculation:
             node
             for start, stop, node, fact in chain(job.facts.speculations, unanswered)
             if start < span[1] and span[0] < stop
-            if (trials or not fact.is_trial) and self._is_helping(job, fact, span)
+            if (trials or not fact.is_trial) and self._is_helping(job, node, fact, span)
         ]
 
-    def _is_helping(self, job: Job, fact: SpeculationFact, span: Interval) -> bool:
+    def _failed_helpers(self, job: Job, span: Interval) -> set[NodeId]:
+        """Only the node that was helped knows them."""
+        failed = (fact for fact, has_failed in self._returned.get(job.id, {}).items() if has_failed)
+        return {fact.helper for fact in failed if IntervalSet([job.layout.span(fact.unit)]).meets(*span)}
+
+    def _is_helping(self, job: Job, helped: NodeId, fact: SpeculationFact, span: Interval) -> bool:
         """A helper may have died, restarted, failed at the unit, or been taken back by its owner."""
         core = self._core
         helper = core.myself() if fact.helper == core.me else core.peers.get(fact.helper)
         if helper is None or 0 < fact.helper_boot < helper.boot or fact in self._returned.get(job.id, ()):
             return False
+        # A keeper learns only from the claims that a helper has given up. If they are merely late, its hint is refused.
+        if helped != core.me and not self._is_claimed_by(job, fact.helper, span):
+            return False
         return core.can_render(job, helper) and fact.helper not in job.facts.failures.tried_by(*span)
+
+    def _is_claimed_by(self, job: Job, node: NodeId, span: Interval) -> bool:
+        if node == self._core.me:
+            return job.work.holds(span[0])
+        claim = job.replica.claims.get(node)
+        return claim is not None and claim.spans.meets(*span)
 
     # --- doing it -----------------------------------------------------------------------------------
 
@@ -344,7 +362,7 @@ class Speculation:
         fact = SpeculationFact(job.layout.unit(*unit.span), thief, is_trial, request.boot)
         self._asked[job.id, thief, request.request] = SecondStart(*unit.span, core.now, fact)
         pace = unit.pace.rendering
-        self._returned.get(job.id, set()).discard(fact)
+        self._returned.get(job.id, {}).pop(fact, None)
         if unit.is_overdue:
             pace = 0.0  # the time that it has taken says nothing about other units
         elif not (unit.silent_for and has_better_device(core, job, thief, core.me)):  # that shows no pace
@@ -376,15 +394,15 @@ class Speculation:
         """The request did not arrive."""
         self._asked.pop((job.id, helper, request), None)
 
-    def on_returned(self, job: Job, helper: NodeId, spans: IntervalSet) -> None:
+    def on_returned(self, job: Job, helper: NodeId, spans: IntervalSet, *, has_failed: bool) -> None:
         """It does not start what it was asked to, or has stopped it."""
         if returned := {
-            fact
+            fact: has_failed
             for start, stop, _, fact in job.facts.speculations
             if fact.helper == helper and spans.meets(start, stop)
         }:
             self._returned = {key: facts for key, facts in self._returned.items() if key in self._core.awake}
-            self._returned.setdefault(job.id, set()).update(returned)
+            self._returned.setdefault(job.id, {}).update(returned)
         for key, asked in list(self._asked.items()):
             if key[:2] == (job.id, helper) and spans.covers(asked.start, asked.stop):
                 del self._asked[key]
