@@ -152,7 +152,10 @@ def delivered_text(job: JobStatus, delivery: DeliveryDetail, disk: FilesOnDisk) 
     if job.delivery is DeliveryState.REPLACED:
         text = f"{text}; another job writes the other frames to the same files"
         if delivery.destination and job.kind is not Kind.PACKAGE and not job.successor:
-            return f"{text}; to replace them, run: mesh collect {job.short} --deliver --overwrite"
+            return (
+                f"{text}; to replace that job's files with these frames, run: "
+                f"mesh collect {job.short} --deliver --overwrite"
+            )
         return text
     return f"{text} ✓" if job.verdict is Verdict.CURRENT else text
 

@@ -67,6 +67,12 @@ def held_job(desk: Desk, server: FileServer, frames: int = 1):
     return job
 
 
+def damage(file: Path, old: str, new: str) -> None:
+    text = file.read_text()
+    assert old in text
+    file.write_text(text.replace(old, new))
+
+
 def collect(desk: Desk, job, **flags) -> None:
     desk.call(desk.deliveries.deliver, job, desk.destination(**flags))
     desk.wait()
@@ -307,6 +313,22 @@ def test_the_offered_command_leaves_out_the_frames_that_another_job_owns(desk, s
     desk.wait(60)
 
     assert re.findall(r"--frames (\S+) --overwrite", desk.problem(job)) == ["1"]
+
+
+def test_the_offered_command_replaces_only_the_files_that_the_message_names(desk, server):
+    job = desk.submit(2, desk.destination(overwrite=True))
+    for name in ("1.png", "2.png"):
+        server.write(desk.out / name, b"newer")
+    desk.restart()
+    desk.render(b"a")
+    desk.wait()
+
+    (frames,) = re.findall(r"--deliver (?:--frames (\S+) )?--overwrite", desk.problem(job))
+    collect(desk, job, overwrite=True, frames=frames)
+    desk.render(b"b")
+    desk.wait()
+
+    assert (desk.files(), desk.state(job)) == ({"1.png": b"a", "2.png": b"newer"}, ("held", 1))
 
 
 def test_a_file_that_matches_the_result_or_a_receipt_is_no_obstacle(desk, server):
@@ -566,7 +588,7 @@ def test_a_lost_delivery_leaves_no_baseline(desk, server):
 def test_a_damaged_baseline_counts_as_missing(desk, server):
     job = desk.submit(2, desk.destination(overwrite=True))
     (file,) = desk.home.with_name("baselines").iterdir()
-    file.write_text(file.read_text().replace('"1-2"', '"1/2"'))
+    damage(file, '"1-2"', '"1/2"')
     desk.restart()
 
     desk.render(b"a", b"b")
@@ -579,7 +601,7 @@ def test_a_damaged_record_of_the_runs_hides_no_file(desk, server):
     job = desk.submit(1, desk.destination(overwrite=True))
     desk.stop()
     file, end_ns = desk.home.with_name("uptime.json"), server.local_ns
-    file.write_text(file.read_text().replace(f'"end_ns": {end_ns}', f'"end_ns": {end_ns + 100 * SECOND}'))
+    damage(file, f'"end_ns": {end_ns}', f'"end_ns": {end_ns + 100 * SECOND}')
     server.write(desk.out / "1.png", b"newer")
     desk.restart()
 

@@ -332,12 +332,12 @@ def _copy_in(studio: Studio, request: Request, version: int) -> None:
 
 @step(4, job=jobs(lambda job, model: model.held(job) and not job.successor))
 def replace_held_frames(studio: Studio, job: Job) -> None:
-    """Run the command that the job's status offers."""
-    output = job.output
+    """Run the command that the job's status offers. It must not release the files of frames that are still to come."""
+    output, held = job.output, studio.model.held(job)
     reason = studio.client(output.machine).job(studio.ids[job]).status.delivery_waiting
     (command,) = re.findall(r"`mesh ([^`]* --overwrite)`", reason)
     routes.agree(True, routes.refusal_of(studio.start(output.machine, *shlex.split(command))))
-    studio.model.unknown_files.difference_update(map(output.path, output.due))
+    studio.model.unknown_files.difference_update(map(output.path, held))
 
 
 # --- operations -------------------------------------------------------------------------------------------

@@ -222,7 +222,7 @@ def test_on_a_shared_volume_the_claim_of_an_expired_job_keeps_its_frames(film):
 
     until(film, lambda: rows(film, "hall")[0].frames_done == 2)
     assert (film.files(), verdicts(film)) == (newer, [Verdict.REPLACED])
-    (command,) = re.findall(r"to replace them, run: mesh (.*)", succeed(film, "show", old.job))
+    (command,) = re.findall(r"with these frames, run: mesh (.*)", succeed(film, "show", old.job))
     succeed(film, *command.split())
     until(film, lambda: verdicts(film) == [Verdict.CURRENT])
     assert are_all_replaced(film, newer)

@@ -33,32 +33,36 @@ def in_the_way(record: DeliveryRecord, error: NameTaken) -> str:
 
 def written_while_off(record: DeliveryRecord, frames: Sequence[int], held: Collection[int], file: str) -> str:
     """`frames` are all frames of the job, and `file` is the first that is in the way."""
-    command = _collect_command(record, frames)
+    command = _collect_command(record, frames, held)
     cause = "while this node was off, as far as its data folder knows, and may be from a newer job"
     if record.package:
         delete = f"mesh delete {short(record.job)}"
         return (
             f"{file} was written {cause}. Replace it with `{command} --overwrite`, or keep it with `{delete}`"
         )
-    what, them = f"{file} was written", "it"
     if len(held) > 1:
-        what, them = f"the files of {frames_in_words(held)}, such as {file}, were written", "them"
+        what = f"the files of {frames_in_words(held)}, such as {file}, were written"
+        them = "them"
+    else:
+        what = f"{file} was written"
+        them = "it"
     return f"{what} {cause}. Replace {them} with `{command} --overwrite`, or keep {them} with `{command} --skip-existing`"
 
 
 def spared(record: DeliveryRecord, frames: Sequence[int]) -> str:
-    kept, command = frames_in_words(frames_in(record.spared)), _collect_command(record, frames)
+    kept = frames_in(record.spared)
+    command = _collect_command(record, frames, kept)
     return (
-        f"--update has kept the files of {kept}, which were changed or are not from this shot. "
+        f"--update has kept the files of {frames_in_words(kept)}, which were changed or are not from this shot. "
         f"They may be newer than this job's frames. If you no longer need them, replace them with `{command} --overwrite`"
     )
 
 
-def _collect_command(record: DeliveryRecord, frames: Sequence[int]) -> str:
-    """Without --frames, it would also take back the frames that other jobs own, and add those that nobody has asked for."""
+def _collect_command(record: DeliveryRecord, frames: Sequence[int], named: Collection[int]) -> str:
+    """It covers only the `named` frames. Without --frames, it would also replace the files of frames that are not rendered
+    yet, take back those that other jobs own, and add those that nobody has asked for."""
     command = f"mesh collect {short(record.job)} --deliver"
-    unwritten = record.due(frames).union(frames_in(record.spared))
-    is_whole = len(unwritten) + len(frames_in(record.written)) == len(frames)
+    is_whole = len(named) + len(frames_in(record.written)) == len(frames)
     if record.package or (is_whole and not record.ceded and not record.replaced):
         return command
-    return f"{command} --frames {format_frames(unwritten)}"
+    return f"{command} --frames {format_frames(named)}"
