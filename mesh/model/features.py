@@ -116,7 +116,8 @@ class Feature(IntEnum):
     BATCH_CORRECTIONS = 1 << 49
     """The node renders the batches and templates correctly that 0.4.0 gets wrong (docs/design/planning.md)."""
     SCENE_CORRECTIONS = 1 << 50
-    """The node renders the Blender scenes correctly that 0.5.0 gets wrong (docs/design/libraries.md, docs/blender.md)."""
+    """The node renders the Blender scenes correctly that 0.5.0 gets wrong (docs/design/libraries.md, docs/blender.md),
+    and lets a quiet frame continue (docs/design/stalls.md)."""
 
 
 SUPPORTED: int = sum(Feature)

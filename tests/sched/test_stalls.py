@@ -9,8 +9,12 @@ import pytest
 
 from mesh.model.controls import JobControls
 from mesh.model.features import SUPPORTED, Feature
+from mesh.model.ids import short
+from mesh.model.inputs import Inputs
 from mesh.model.policy import JobPolicy
 from mesh.model.stalls import Stall, StallClock, StallLimits, stall_limits
+from mesh.model.traits import Picture
+from mesh.node.status.stalls import stall_warnings
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import Woke
 from mesh.wire.effects import RenderDone, RenderProgress, RenderWorking, Send, StopRender
@@ -23,6 +27,7 @@ from tools.sim.rendering import Stuck
 from tools.sim.scenarios import play
 
 MINUTE, HOUR = 60.0, 3600.0
+FILES = Picture(64, 64, files=("*.zip",))
 FEW_TIMERS = SchedConfig(
     settle_seconds=HOUR,
     pulse_seconds=HOUR,
@@ -80,6 +85,21 @@ def test_a_frame_timeout_replaces_those_limits_but_does_not_protect_a_renderer_t
     assert compute(bench, bench.render(), 7 * HOUR) and stalled_for(bench) == [0]
     bench.wait(10 * MINUTE)
     assert bench.machine.views.job(job).failures[0].reason == "no progress for 600 s"
+
+
+def test_a_shot_has_the_warning_of_its_bake():
+    bench = Bench(config=FEW_TIMERS)
+    bake = replace(manifest("bake", frames=1, buckets=1), picture=FILES)
+    inputs = Inputs(bench.submit(bake), bake.frames, FILES, window=1, dedicated=True)
+    shot = bench.submit(replace(bake, name="shot", inputs=inputs))
+    render, views = bench.render(), bench.machine.views
+
+    assert compute(bench, render, 29 * MINUTE) and not list(stall_warnings(views, views.job(shot)))
+    assert compute(bench, render, MINUTE)
+
+    ((text, _),) = stall_warnings(views, views.job(shot))
+    assert text.startswith("in bake, frame 1 has shown no progress")
+    assert f"mesh edit {short(inputs.job)} --frame-timeout" in text
 
 
 def test_repeating_a_fraction_is_no_progress():

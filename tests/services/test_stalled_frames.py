@@ -101,6 +101,14 @@ def test_a_frame_without_progress_is_reported_until(farm, end):
     ]
 
 
+def test_an_unlisted_job_is_notified_too(farm):
+    farm.submit("--frames=7", "--unlisted")
+
+    wait_for(farm.client, lambda status: any(job.warnings for job in status.jobs), 600)
+
+    assert alerts(farm) == [False]
+
+
 @pytest.mark.parametrize("farm", [("ada", "bob")], indirect=True)
 def test_a_second_try_causes_no_second_notification(farm):
     farm.submit("--frames=7")

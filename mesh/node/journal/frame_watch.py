@@ -1,7 +1,8 @@
 """Raises the alert about a frame that shows no progress, and clears it.
 
 The node that renders the frame does this, because keepers of 0.5.0 neither raise such an alert nor pass on what it needs. A
-pool's worker has no journal, so the first of the job's keepers acts for it.
+pool's worker has no journal, so the first of the job's keepers acts for it. Unlisted jobs count too, because a shot waits
+for its bake, and a movie for its segments.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ class FrameWatch:
         }
         for (key, _), activity in stalled.items():
             view = self._views.job(activity.job, shares=False)
-            if view is not None and not view.unlisted and self._acts_for(activity.node, activity.job):
+            if view is not None and self._acts_for(activity.node, activity.job):
                 # `stalled_minutes` counts from the alert's time, so the time without progress is part of it.
                 since_ms = unix_ms() - round(activity.stalled_for * 1000)
                 self._writer.raise_alert(key, self._alert(view, activity), since_ms)
@@ -68,7 +69,7 @@ class FrameWatch:
         name, machine = view.manifest.name, self._node.directory.node_name(activity.node)
         text = (
             f"The job {name} ({short(view.job)}) of {view.manifest.submitter} may be stalled on {machine}: "
-            f"{stall_notice(view, activity)}"
+            f"{stall_notice(activity)}"
         )
         title = f"{name} shows no progress"
         return Alert(

@@ -45,7 +45,7 @@ from mesh.node.status.job_subject import subject_fields
 from mesh.node.status.offline import offline_candidates, offline_renderers
 from mesh.node.status.pools import pool_name
 from mesh.node.status.relations import with_relations
-from mesh.node.status.stalls import stall_notice
+from mesh.node.status.stalls import stall_warnings
 from mesh.node.status.stills import still_status
 from mesh.node.status.time_left import fraction_done, running_work, time_left
 from mesh.node.status.wait_reasons import WaitReasons, missing_paths
@@ -379,9 +379,8 @@ def job_status(
 
 def _warnings(node: Node, view: JobView) -> tuple[str, ...]:
     """Stalled frames come first, because the add-on shows only a few warnings."""
-    running = () if view.state in ENDED else view.activities
-    stalls = [(stall_notice(view, activity), activity.node) for activity in running if activity.stalled_for]
-    warnings = (*dict.fromkeys(stalls[:_SHOWN_STALLS]), *view.warnings)
+    stalls = list(dict.fromkeys(stall_warnings(node.core.scheduler.views, view)))
+    warnings = (*stalls[:_SHOWN_STALLS], *view.warnings)
     return tuple(f"{node.directory.node_name(author)}: {text}" for text, author in warnings)
 
 
