@@ -253,7 +253,7 @@ MUTANTS = (
     Mutant(
         "refused-speculation-kept",
         "sched/stealing/victim",
-        "self._speculation.on_returned(job, sender, spans)",
+        "self._speculation.on_returned(job, sender, spans, has_failed=returned.has_failed)",
         "pass",
         _SPECULATION,
     ),
