@@ -1,5 +1,7 @@
 """Runs in Blender: saves small scenes in which a Defocus node reads cameras that markers switch at frames 2 and 4.
 
+It also renders some of them without the farm.
+
 python blender_cuts.py FOLDER
 """
 
@@ -28,7 +30,16 @@ def save(name, first, last, playhead, step=1):
     shot.save(f"{name}.blend")
 
 
+def render_animation(name):
+    shot.scene.render.filepath = str(shot.folder / name / "####")
+    bpy.ops.render.render(animation=True)
+
+
 save("cuts", 1, 5, playhead=1)
+render_animation("cuts")
+save("trimmed_to_cut", 2, 5, playhead=2)
+render_animation("trimmed_to_cut")
+save("trimmed", 3, 5, playhead=3)
 save("steps", 1, 5, playhead=1, step=2)
 save("one_camera", 2, 3, playhead=3)
 save("playhead_outside", 2, 3, playhead=5)

@@ -136,12 +136,19 @@ class Blender(Engine[Options]):
         return inspecting()
 
     def result_options(self, options: Options) -> Mapping[str, object]:
+        from mesh.engines.blender.cuts import describe_cuts
+
         chosen = super().result_options(
             replace(options, reuse=None, play_simulations=False, no_persistent_data=False, no_split=False)
         )
-        if options.differs_at_cuts:  # the choice of frames has caused that
-            return {**chosen, "frames": f"with a camera lag of {options.camera_lag}"}
+        if cuts := describe_cuts(options):
+            return {**chosen, "the camera at a cut": cuts}
         return chosen
+
+    def for_frames(self, options: Options, frames: Sequence[int]) -> Options:
+        from mesh.engines.blender.cuts import fit_animation
+
+        return fit_animation(options, frames)
 
     def comparer(self, settings: Mapping[str, object], volumes: Sequence[Volume]) -> SceneComparer:
         from mesh.engines.blender.comparing.comparer import BlendComparer

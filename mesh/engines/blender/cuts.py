@@ -1,34 +1,67 @@
-"""Which results of a scene with camera cuts are not the frames of its animation (docs/design/libraries.md).
+"""Decides which camera a job's frames start with, and when two jobs differ in that (docs/blender.md).
 
-`facts["cuts"]` is the result of `cut_frames` in `inside/frame_start.py`.
+A job's frames belong to an animation: the scene's own, with an earlier start or a smaller step if the requested frames need that.
+Each frame starts with the camera of the previous frame of that animation. Its first frame and a still start with their own.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import pairwise
 from typing import Any
 
-from mesh.engines.blender.settings import Options
+from mesh.engines.blender.settings import MAX_CUTS, CameraCuts, Options
 from mesh.engines.earlier_faults import FaultCondition
 from mesh.scenes.pack import listed
 
 
-def compare_with_animation(options: Options, facts: Any, frames: Sequence[int]) -> Options:
-    """Set `differs_at_cuts` if a frame sees another camera than in the scene's animation, as a still on a cut does.
-
-    Otherwise the job gets the animation's lag, so that it can be resubmitted with other frames.
-    """
-    first, _, step = facts["frames"]
-    lag = options.camera_lag
-    if lag is None or lag == step or options.sampling:
+def plan_cuts(options: Options, facts: Any, frames: Sequence[int]) -> Options:
+    """`facts["cuts"]` is the result of `cut_frames` in `inside/frame_start.py`."""
+    if options.camera_lag is None or options.sampling:
         return options
-    for frame in frames:
-        # No frame sees the camera of a frame before the scene's first.
-        seen = [frame - distance if frame - distance >= first else frame for distance in (lag, step)]
-        if _has_cut_among(facts["cuts"], seen):
-            return replace(options, differs_at_cuts=True)
-    return replace(options, camera_lag=step)
+    first, _, step = facts["frames"]
+    found = facts["cuts"]
+    cuts = CameraCuts(first, step, None if found is None or len(found) > MAX_CUTS else tuple(found))
+    return fit_animation(replace(options, cuts=cuts), frames)
+
+
+def fit_animation(options: Options, frames: Sequence[int]) -> Options:
+    """Widen the job's animation so that it has these frames. Fewer frames never narrow it, so they keep their look."""
+    if options.cuts is None or options.camera_lag is None:
+        return options
+    cuts = replace(options.cuts, first=min(options.cuts.first, *frames))
+    lag = options.camera_lag
+    if len(frames) > 1:
+        gaps = (later - earlier for earlier, later in pairwise(sorted(frames)))
+        lag = min(lag or cuts.scene_step, *gaps)
+    # If the lag changes none of these frames, as for a still between two cuts, they count as frames of the scene's animation.
+    seen = ((_frame_seen(cuts, frame, lag), _frame_seen(cuts, frame, cuts.scene_step)) for frame in frames)
+    if not any(_has_cut_among(cuts.frames, pair) for pair in seen):
+        lag = cuts.scene_step
+    return replace(options, cuts=cuts, camera_lag=lag)
+
+
+def describe_cuts(options: Options) -> str:
+    """Return a text that is the same for two jobs only if their frames start with the same cameras.
+
+    It is empty if each frame gets the camera from one step of the scene earlier. A range can then change freely.
+    """
+    cuts, lag = options.cuts, options.camera_lag
+    if cuts is None:
+        return ""
+    if lag == 0:
+        return "still"
+    # Only the frames of the first step have no previous frame.
+    first_step = (cuts.first - cuts.scene_step, cuts.first + cuts.scene_step - 1)
+    if lag == cuts.scene_step and not _has_cut_among(cuts.frames, first_step):
+        return ""
+    return f"step {lag} from frame {cuts.first}"
+
+
+def _frame_seen(cuts: CameraCuts, frame: int, lag: int) -> int:
+    """Return the frame whose camera `frame` starts with, as `FrameStart` in `inside/frame_start.py` does."""
+    return frame - lag if frame - lag >= cuts.first else frame
 
 
 def missed_cuts(facts: Any, frames: Sequence[int]) -> dict[str, str]:

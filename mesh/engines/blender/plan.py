@@ -22,7 +22,7 @@ from mesh.engines.blender.builds import BuildLocation, find
 from mesh.engines.blender.cards import piece_side
 from mesh.engines.blender.carried_state import plan_carried_state
 from mesh.engines.blender.colors import color_config
-from mesh.engines.blender.cuts import compare_with_animation, missed_cuts
+from mesh.engines.blender.cuts import missed_cuts, plan_cuts
 from mesh.engines.blender.header import saved_by
 from mesh.engines.blender.inside.piece_versions import CUTS_SINCE, SUMS_SINCE
 from mesh.engines.blender.inspection import Inspection, inspecting
@@ -128,7 +128,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         options, carried_notes = plan_carried_state(
             facts["carried"], inspection.printed, options, frames, step, facts["frame"]
         )
-        options = compare_with_animation(options, facts, frames)
+        options = plan_cuts(options, facts, frames)
         faults = missed_cuts(facts, frames) | faults
     options, reuse_notes = plan_reuse(wish, options, facts, frames)
     if options.reuses:  # every machine then needs that frame's files

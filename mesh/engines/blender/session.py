@@ -218,6 +218,7 @@ class BlenderSession(Session):
             "folder": str(self._scene.work / _FRAME),
             "own_names": options.scripted_output,
             "camera_lag": options.camera_lag,
+            "first_frame": options.cuts.first if options.cuts else None,
             "persistent_data": False if options.no_persistent_data else forced,
         }
 

@@ -86,6 +86,8 @@ class SamplingMode(Enum):
     LIVE = "live"
 
 
+MAX_CUTS = 500
+"""So many camera cuts fit into a job's options. With more, every frame counts as a cut."""
 MAX_SIMULATIONS = 1000
 """In one bake. Their keys must fit into a job's options."""
 
@@ -106,6 +108,17 @@ class BakeOptions:
     """The job's resolution, if the simulations can read the scene's settings. The bake then has all of the job's options."""
     extended_to: int | None = added(None, Feature.SIMULATIONS)
     """For a bake job: the last rendered frame, if that is after `last`. Particles and zones stop at the scene's end."""
+
+
+@dataclass(frozen=True, slots=True)
+class CameraCuts:
+    """The animation that a job's frames belong to. With `Options.camera_lag`, it decides which camera each frame starts with."""
+
+    first: int
+    """The scene's first frame, or an earlier one that was requested. No frame starts with the camera of a frame before it."""
+    scene_step: Annotated[int, Range(1, 1 << 21)]
+    frames: Annotated[tuple[int, ...], AtMost(MAX_CUTS)] | None
+    """Those that have another camera than the frame before. None if any frame may."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -255,10 +268,10 @@ class Options:
     corrected_scene: bool = added(False, Feature.SCENE_CORRECTIONS)
     """Nodes up to release 0.5.0 would render the scene wrongly, so they must not take part."""
     camera_lag: Annotated[int, Range(0, 1 << 21)] | None = added(None, Feature.SCENE_CORRECTIONS)
-    """A frame starts with the camera of the frame that is so many frames earlier (`inside/frame_start.py`). None if nothing reads
-    that camera, because setting it has Blender evaluate the scene again in spite of Persistent Data."""
-    differs_at_cuts: bool = added(False, Feature.SCENE_CORRECTIONS)
-    """Because of `camera_lag`, some frame may not be that of the scene's own animation."""
+    """A frame starts with the camera from this many frames earlier (`inside/frame_start.py`). It is 0 for a still. None if nothing
+    reads that camera, because setting it has Blender evaluate the scene again in spite of Persistent Data."""
+    cuts: CameraCuts | None = added(None, Feature.SCENE_CORRECTIONS)
+    """It is set if `camera_lag` is, except for a progressive still."""
 
     def in_folder(self, name: str) -> str:
         """Return the name that a file of a frame gets, as in `File.name`."""

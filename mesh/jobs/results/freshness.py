@@ -101,7 +101,7 @@ def _all_differences(records: Records, old: JobRecipe, new: JobRecipe) -> Iterat
     yield from changed_inputs(records, late_inputs(old, new))
     for option in dict.fromkeys((*new.options, *old.options)):  # last, because a scene sets some of them
         if new.options.get(option) != old.options.get(option):
-            yield f"--{option} changed"
+            yield f"{option} changed" if " " in option else f"--{option} changed"
 
 
 def _other_files(records: Records, old: JobRecipe, new: JobRecipe) -> Iterator[str]:

@@ -94,7 +94,10 @@ class JobRecipe:
     name: str
     """That of the shot, or the file name of a movie or a package."""
     options: dict[str, Json] = field(default_factory=dict)
-    """Those that affect the result, by their flags. Options that have their default are left out."""
+    """Those that affect the result, by their flags. Options that have their default are left out.
+
+    A key with spaces describes something that follows from the scene and the request, and has no flag.
+    """
     inputs: tuple[Input, ...] = ()
     folder: str = ""
     """The real path of its output folder, if it has one."""
@@ -295,6 +298,15 @@ class Records:
             if recipe := self.recipe(job, reread=True):
                 self._read[job] = changed = replace(recipe, controls=controls)
                 self._file(job).write(changed)
+
+    def change_options(self, job: str, old: Mapping[str, Json], new: Mapping[str, Json]) -> None:
+        """Record that a job has the `new` options in place of the `old` ones, so that its scan no longer describes it. Raises OSError."""
+        with _CHANGING:
+            if recipe := self.recipe(job, reread=True):
+                kept = {key: value for key, value in recipe.options.items() if key not in old}
+                changed = replace(recipe, options={**kept, **new}, scan=recipe.scan | {"key": ""})
+                self._file(job).write(changed)
+                self._read[job] = changed
 
     def confirm(self, job: str, today: JobRecipe) -> None:
         """Record that a scan has found no `earlier_fault` in a job. If this fails, the next update scans again."""

@@ -3,15 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
+from functools import partial
+
+import trio
 
 from mesh.api.bodies.core import SubmitRequest
 from mesh.api.bodies.jobs import Resubmission, ResubmitRequest
 from mesh.engines.contract import NoBuild
 from mesh.errors import MeshError
+from mesh.jobs.results.recipes import Records
 from mesh.model.frames import covers, parse_frames
 from mesh.model.ids import JobId, short
 from mesh.model.kinds import Kind, Succession, kind_of, rules_of
+from mesh.model.manifest import Manifest
 from mesh.model.status import ENDED
 from mesh.node.errors import NotYourJob
 from mesh.node.runtime import Node
@@ -22,7 +28,7 @@ from mesh.services.farm import Farm
 from mesh.services.jobs.actions import check_right
 from mesh.services.jobs.outdating import Dependents, label
 from mesh.services.jobs.steering import BadTerms
-from mesh.services.jobs.successor import current_terms, joining, reading, successor_request
+from mesh.services.jobs.successor import current_terms, joining, reading, result_options_of, successor_request
 from mesh.wire.jobs import EditName, Participation
 
 
@@ -87,10 +93,20 @@ class Resubmitter:
         if new == old.job:
             raise BakeIsReused(name=old.manifest.name, job=short(old.job))
         await self._farm.deliveries.inherit(new, old.job)
+        if is_partial and request.options != old.manifest.options:
+            await self._correct_recipe(new, old.manifest, request)
         for node in old.excluded:
             self._node.feed(sched.ActOnJob(new, EditName.EXCLUDED, node, Participation.EXCLUDED.value))
         self._successors[old.job] = new
         return new
+
+    async def _correct_recipe(self, job: JobId, old: Manifest, request: SubmitRequest) -> None:
+        """A job inherits its recipe, but other frames can need options that give other pixels."""
+        before, now = result_options_of(old), result_options_of(request)
+        if before != now:
+            change = partial(Records(self._node.paths).change_options, job.hex(), before, now)
+            with suppress(OSError):  # the job could not inherit a recipe on that disk either
+                await trio.to_thread.run_sync(change)
 
     def _has_inputs(self, segments: JobView) -> bool:
         inputs = segments.manifest.inputs

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from typing import Any, Protocol, runtime_checkable
 
 from mesh.api.bodies.core import JobPlan, SubmitRequest
 from mesh.api.bodies.jobs import ResubmitRequest
+from mesh.api.convert import Json, to_json
 from mesh.api.terms import JobTerms
 from mesh.engines.contract import NoBuild
 from mesh.engines.earlier_faults import ExcludesEarlierNodes
@@ -30,6 +32,15 @@ from mesh.sched.view_types import JobView
 (_CORRECTIONS,) = feature_names(Feature.SCENE_CORRECTIONS)
 
 
+@runtime_checkable
+class DependsOnFrames(Protocol):
+    """An engine has this method if its planned options depend on the requested frames."""
+
+    def for_frames(self, options: Any, frames: Sequence[int]) -> Any:
+        """Return the options for these frames of a job. Some of the job's own frames must still look as they did."""
+        ...
+
+
 class FramesNotReplaced(MeshError):
     """{name} reads frames {wanted} of {source}, but the job that replaces it has only frames {frames}. Encode the folder
     that has all frames instead."""
@@ -51,10 +62,12 @@ def successor_request(
     frames = tuple(old.frames) if request.frames is None else parse_frames(request.frames)
     renderer = engine(old.engine)
     options = saved = unpack(renderer.options, old.options, old.engine)
+    if request.frames is not None and isinstance(renderer, DependsOnFrames):
+        options = renderer.for_frames(options, frames)
     # Other options can mean another bake, so a farm without older nodes keeps them as they are.
     has_older_nodes = any(_CORRECTIONS not in node.features for node in mesh.nodes)
     if has_older_nodes and isinstance(renderer, ExcludesEarlierNodes):
-        options = renderer.excluding_earlier_nodes(saved, [file.path for file in plan.files])
+        options = renderer.excluding_earlier_nodes(options, [file.path for file in plan.files])
     if request.mix_builds:
         shares = shares_its_frame(old.picture, len(frames))
         if why := why_unmixable(old.engine, old.build, old.traits, shares_frames=shares):
@@ -79,6 +92,13 @@ def successor_request(
         terms=terms,
         inputs=old.inputs,
     )
+
+
+def result_options_of(job: Manifest | SubmitRequest) -> dict[str, Json]:
+    """Return the engine's part of `JobRecipe.options`. Raises NoEngine and BadOptions."""
+    renderer = engine(job.engine)
+    options = unpack(renderer.options, job.options, job.engine)
+    return dict(to_json(dict(renderer.result_options(options))))
 
 
 def _of_same_series(old: Manifest, wanted: str, mesh: MeshStatus) -> str:

@@ -22,9 +22,14 @@ from .outputs import compositing_nodes, shown_in
 
 
 class FrameStart:
-    def __init__(self, scene: Any, camera_lag: int | None) -> None:
-        """Create it while the scene is as it was opened. `camera_lag` is as in the job's options."""
-        self._scene, self._camera_lag, self._first_frame = scene, camera_lag, scene.frame_start
+    def __init__(self, scene: Any, camera_lag: int | None, first_frame: int | None = None) -> None:
+        """Create it while the scene is as it was opened. `camera_lag` is as in the job's options.
+
+        `first_frame` is where the job's animation starts, by default at the scene's start.
+        """
+        self._scene = scene
+        self._camera_lag = camera_lag
+        self._first_frame = scene.frame_start if first_frame is None else first_frame
         self._valid_drivers = {key for key, driver in _drivers_by_key() if driver.is_valid}
         self.has_failed_driver = False
         """Whether a driver failed in the last render. Blender then disables it for as long as it keeps that render's data."""
