@@ -18,9 +18,12 @@ class FaultCondition(StrEnum):
 
 
 @runtime_checkable
-class ExcludesEarlierNodes(Protocol):
-    """An engine may have this method too, for archives and resubmissions, which get no new scan."""
+class HasEarlierFaults(Protocol):
+    """An engine whose plans can have `earlier_faults`. Only its shots are scanned again after an upgrade."""
 
     def excluding_earlier_nodes(self, options: Any, files: Sequence[str]) -> Any:
-        """Return options that keep those releases off a job that they may get wrong. `files` are the names in its scene."""
+        """Return options that keep those releases off a job that they may get wrong. `files` are the names in its scene.
+
+        Archives and resubmissions need this, because they get no new scan.
+        """
         ...

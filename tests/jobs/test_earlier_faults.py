@@ -1,14 +1,18 @@
-"""Which results of the releases up to 0.5.0 are stale, because a library's path has needed a repair."""
+"""Which results of the releases up to 0.5.0 are stale, and when an update scans a scene to find out."""
 
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
 from mesh.config.paths import Paths
 from mesh.control.client import Client
+from mesh.engines.blender.plan import NoBlenderHere
 from mesh.engines.blender.repairs import earlier_faults
-from mesh.errors import Mistakes
+from mesh.engines.earlier_faults import HasEarlierFaults
+from mesh.engines.registry import engine
+from mesh.errors import MeshError, Mistakes
 from mesh.jobs import submission
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.file_states import Comparison
@@ -81,12 +85,18 @@ def old_shot(home, monkeypatch):
     return SimpleNamespace(job=job, faults=faults, scans=scans)
 
 
-def planned(**keys):
+@pytest.fixture
+def engine_with_faults(monkeypatch):
+    monkeypatch.setattr("mesh.jobs.planning.inspecting.HasEarlierFaults", type(engine("builtin")))
+
+
+def planned(notes=None, **keys):
     spec, mistakes = (
         spec_from_json({"file": "triangle.gltf", "output": "out", "format": "png"} | keys),
         Mistakes(),
     )
-    with Planner(Caller(Paths.locate(), lambda _spec: Client.connect(Paths.locate()))) as planner:
+    caller = Caller(Paths.locate(), lambda _spec: Client.connect(Paths.locate()))
+    with Planner(caller if notes is None else replace(caller, note=notes.append)) as planner:
         jobs = planner.together(planner.plan(spec, mistakes), mistakes)
     mistakes.tell()
     return jobs[0]
@@ -103,7 +113,7 @@ def planned(**keys):
     ],
 )
 def test_updates_notes_and_warnings_agree_on_the_farms_systems(
-    old_shot, node, home, monkeypatch, kind, own, other, is_stale
+    old_shot, engine_with_faults, node, home, monkeypatch, kind, own, other, is_stale
 ):
     monkeypatch.setattr("mesh.jobs.planning.resources.locations", SimpleNamespace(SYSTEM=own))
     node.shown = replace(node.shown, nodes=tuple(replace(one, system=other) for one in node.shown.nodes))
@@ -122,13 +132,31 @@ def test_updates_notes_and_warnings_agree_on_the_farms_systems(
         assert planned(frames=frames, update=True).update.is_stale == is_stale
 
 
-def test_each_shot_of_an_earlier_release_is_scanned_once(old_shot, node):
+def test_only_blender_shots_are_scanned_again(old_shot, node):
+    assert (planned(frames="1", update=True).update.is_stale, old_shot.scans) == (False, [])
+    assert isinstance(engine("blender"), HasEarlierFaults)
+
+
+def test_a_shot_whose_scan_fails_is_not_current_and_the_user_learns_why_it_was_scanned(
+    old_shot, engine_with_faults, node, home, monkeypatch
+):
+    notes, failure = [], NoBlenderHere(file="triangle.gltf", hint="")
+    monkeypatch.setattr("mesh.jobs.planning.inspecting.prepare", Mock(side_effect=failure))
+
+    with pytest.raises(MeshError, match="Blender is needed"):
+        planned(notes, frames="1", update=True)
+
+    assert ["is scanned once" in note.text for note in notes] == [True]
+    assert Records(home).recipe(old_shot.job).earlier_faults is None
+
+
+def test_each_shot_of_an_earlier_release_is_scanned_once(old_shot, engine_with_faults, node):
     updates = [planned(frames="1", update=True).update for _ in range(3)]
 
     assert ([shot.is_stale for shot in updates], len(old_shot.scans)) == ([False] * 3, 1)
 
 
-def test_a_shot_without_libraries_can_have_an_earlier_fault(old_shot, node):
+def test_a_shot_without_libraries_can_have_an_earlier_fault(old_shot, engine_with_faults, node):
     old_shot.faults["always"] = "it has cuts"
     assert planned(frames="1", update=True).update.reason == "it has cuts"
 

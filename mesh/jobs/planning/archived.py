@@ -9,7 +9,7 @@ from typing import Any
 
 from mesh.api.convert import to_json
 from mesh.engines.contract import Engine, Needed, Plan, Wish
-from mesh.engines.earlier_faults import ExcludesEarlierNodes
+from mesh.engines.earlier_faults import HasEarlierFaults
 from mesh.engines.options import how_of, is_for_people, unpack
 from mesh.engines.registry import engine
 from mesh.errors import ExitCode, MeshError
@@ -62,7 +62,7 @@ def prepare_archived(scene: InspectedScene, folder: Path) -> Prepared:
         if scene.chosen_frames is not None:
             frames = tuple(select_frames(name, frames, format_frames(scene.chosen_frames)))
         files = archive.extract_scene(folder)
-    if isinstance(renderer, ExcludesEarlierNodes):
+    if isinstance(renderer, HasEarlierFaults):
         options = renderer.excluding_earlier_nodes(options, [file.tree_path for file in files])
     plan = Plan(
         tuple(Needed(one.tree_path, one.local) for one in files),

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from mesh.api.bodies.plans import NoteKind, PlanNote
 from mesh.engines.contract import Engine, Plan, SceneContents
-from mesh.engines.earlier_faults import FaultCondition
+from mesh.engines.earlier_faults import FaultCondition, HasEarlierFaults
 from mesh.engines.protocol import Existing
 from mesh.engines.support.job_names import scene_job_name
 from mesh.errors import MeshError, Mistakes
@@ -24,6 +24,7 @@ from mesh.jobs.planning.resources import PlanResources
 from mesh.jobs.planning.shot_recipes import unchanged_scan
 from mesh.jobs.planning.targets import PLACEHOLDER, SceneTarget, scene_targets
 from mesh.jobs.planning.wishes import check_snapshot, job_wish, renderer_of
+from mesh.jobs.results.recipes import JobRecipe
 from mesh.jobs.results.shots import paths_of_file
 from mesh.jobs.results.versions import existing_versions, versions_folder
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
@@ -120,11 +121,7 @@ class SceneInspector:
             if spec.update and scene.target.scene and not (wish.name or spec.scene_output):
                 wish = self._named_as_before(scene, wish)
             scene = replace(scene, wish=wish)
-            # A scene that is opened in a sandbox is checked there too.
-            may_skip_scan = spec.update and not self._caller.is_foreign
-            if may_skip_scan and (
-                known := unchanged_scan(scene, self._resources.records, self._resources.resaves(spec))
-            ):
+            if known := self._unchanged(scene):
                 return self._with_systems(replace(scene, known=known), known.earlier_faults or ())
             if not spec.wait_for_files:
                 return self.scan(scene, may_prepare=not mistakes)
@@ -140,6 +137,19 @@ class SceneInspector:
             originals = plans[-1].originals if plans else ()
             return replace(scene, is_late=True, late_movie=movie, late_originals=originals)
         return replace(scene, refused=plans[-1] if plans else None)
+
+    def _unchanged(self, scene: InspectedScene) -> JobRecipe | None:
+        """Return the recipe that takes the place of a scan, if there is one."""
+        # A scene that is opened in a sandbox is checked there too.
+        if not scene.spec.update or self._caller.is_foreign:
+            return None
+        known = unchanged_scan(scene, self._resources.records, self._resources.resaves(scene.spec))
+        if known and known.earlier_faults is None and isinstance(scene.engine, HasEarlierFaults):
+            # If that scan fails, its error alone would not explain why an unchanged shot needs one.
+            text = f"{scene.target.file.name} is unchanged, but is scanned once to check the frames of an earlier release"
+            self._caller.note(PlanNote(NoteKind.SCENE, text))
+            return None
+        return known
 
     def _named_as_before(self, scene: InspectedScene, job: JobWish) -> JobWish:
         """`--deliver` adds a chosen scene to the job's name. An update keeps the name that the scene's files have."""

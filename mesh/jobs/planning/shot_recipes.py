@@ -197,10 +197,6 @@ def unchanged_scan(scene: InspectedScene, records: Records, resaves: Resaves) ->
     recipe = records.recipe(job := records.latest(key)) if key else None
     if recipe is None or recipe.scan.get("key") != key:
         return None
-    if (
-        recipe.earlier_faults is None
-    ):  # only a scan can tell whether an earlier release has rendered it wrongly
-        return None
     if any(changed_inputs(records, recipe.inputs)):
         recipe = None if scene.spec.compare_bytes else _only_saved(job, recipe, records, resaves)
     return recipe and replace(recipe, name=recipe.scan["name"])

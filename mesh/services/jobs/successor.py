@@ -11,7 +11,7 @@ from mesh.api.bodies.jobs import ResubmitRequest
 from mesh.api.convert import Json, to_json
 from mesh.api.terms import JobTerms
 from mesh.engines.contract import NoBuild
-from mesh.engines.earlier_faults import ExcludesEarlierNodes
+from mesh.engines.earlier_faults import HasEarlierFaults
 from mesh.engines.jpeg2000_options import Jpeg2000Options, group_size
 from mesh.engines.movie_options import MovieOptions
 from mesh.engines.options import pack, unpack
@@ -66,7 +66,7 @@ def successor_request(
         options = renderer.for_frames(options, frames)
     # Other options can mean another bake, so a farm without older nodes keeps them as they are.
     has_older_nodes = any(_CORRECTIONS not in node.features for node in mesh.nodes)
-    if has_older_nodes and isinstance(renderer, ExcludesEarlierNodes):
+    if has_older_nodes and isinstance(renderer, HasEarlierFaults):
         options = renderer.excluding_earlier_nodes(options, [file.path for file in plan.files])
     if request.mix_builds:
         shares = shares_its_frame(old.picture, len(frames))
