@@ -33,7 +33,7 @@ from mesh.engines.contract import CardFull, Control, FailedHere, File, Files, Gi
 from mesh.engines.payloads.complete import is_broken_image
 from mesh.engines.reuse import FindsEarlier
 from mesh.engines.sandbox.gpu_cache import JOB_CACHE
-from mesh.engines.support.scene_view import SceneView
+from mesh.engines.support.scene_view import NoRoomForView, SceneView
 from mesh.model.needs import CARD_KINDS
 from mesh.model.previews import UnitPhases
 from mesh.model.units import Unit
@@ -63,6 +63,9 @@ _DATA_FREED = (
 )
 _NO_MEMORY = re.compile(r"out of [\w ]*memory|alloc\w* returns null|bad_alloc", re.IGNORECASE)
 """How Cycles, Blender's allocator, C++ and `describe_exit` report it."""
+_NO_DISK_SPACE = re.compile(
+    r"no space left on device|quota exceeded|not enough space on the disk", re.IGNORECASE
+)
 _NO_CARD_MEMORY = re.compile(
     r"""
       out.of.(GPU|device).[\w ]*memory                   # Cycles, Eevee, OptiX, oneAPI and Vulkan
@@ -89,6 +92,10 @@ class FrameTooLargeForCard(FrameFailed, CardFull):
     """The graphics card ran out of memory: {reason}"""
 
 
+class NoRoomToOpen(NoRoomForView):
+    """This machine has too little disk space to open the scene. {reason}"""
+
+
 class NotInPieces(FailedHere):
     """Blender {version} does not produce the {planes} planes that this job's frames are assembled from, or cannot render them in pieces."""
 
@@ -100,7 +107,7 @@ class BlenderSession(Session):
     """Whether Persistent Data is turned on for a file that has it off."""
 
     def __init__(self, scene: Scene[Options], early: EarlyBlender | None = None) -> None:
-        """Raises NotOfScene, NoDevice, Hanging, FrameFailed, and BlenderFailed for what is wrong with the file."""
+        """Raises NotOfScene, NoDevice, NoRoomToOpen, Hanging, FrameFailed, and BlenderFailed for what is wrong with the file."""
         self._scene = scene
         self._place = BuildLocation.read(scene.build.place)
         self._blender = early.program if early else None
@@ -246,8 +253,9 @@ class BlenderSession(Session):
             is_moved = self._needs_cpu_compositor() and blender.ask("machine.composite_on_cpu")
         except BlenderDied as error:
             raise FrameFailed(reason=error) from error
-        except BlenderFailed:
+        except BlenderFailed as error:
             blender.close()
+            check_disk_space(error)
             raise
         if "lacks" in opened:
             blender.close()
@@ -503,6 +511,12 @@ class BlenderSession(Session):
 def failure_of(error: BlenderDied | BlenderFailed) -> FrameFailed:
     kind = FrameTooLargeForCard if _NO_CARD_MEMORY.search(str(error)) else FrameFailed
     return kind(reason=error)
+
+
+def check_disk_space(error: BlenderDied | BlenderFailed) -> None:
+    """Raise NoRoomToOpen if Blender could not write a copy that it needs to open the scene. That says nothing about the file."""
+    if isinstance(error, BlenderFailed) and _NO_DISK_SPACE.search(str(error)):
+        raise NoRoomToOpen(reason=error) from error
 
 
 def start_blender(scene: Scene[Options], module: str, log: LogSplitter, monitor: FileMonitor) -> Program:

@@ -12,7 +12,7 @@ from mesh.engines.blender.baking import archive
 from mesh.engines.blender.file_monitor import FileMonitor
 from mesh.engines.blender.frame_log import LogSplitter
 from mesh.engines.blender.program import BlenderDied, BlenderFailed
-from mesh.engines.blender.session import FrameFailed, start_blender
+from mesh.engines.blender.session import FrameFailed, check_disk_space, start_blender
 from mesh.engines.blender.settings import BakeOptions, Options, cache_folder
 from mesh.engines.blender.sleep_watch import SleepWatch
 from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Scene, Session
@@ -125,4 +125,6 @@ class _Run:
         try:
             return self.blender.ask(function, hear, look, **arguments)
         except (BlenderDied, BlenderFailed) as error:
+            if function == "load":
+                check_disk_space(error)
             raise FrameFailed(reason=error) from error

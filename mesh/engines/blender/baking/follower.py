@@ -12,7 +12,7 @@ from pathlib import Path
 from mesh.engines.bakes import CACHE_FILE
 from mesh.engines.blender.baking import archive
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
-from mesh.engines.blender.session import BlenderSession, FrameFailed
+from mesh.engines.blender.session import BlenderSession, FrameFailed, check_disk_space
 from mesh.engines.blender.settings import BakeOptions, Options, cache_folder
 from mesh.engines.blender.sleep_watch import SleepWatch
 from mesh.engines.contract import Control, FailedHere, Files, InputFrame, Scene
@@ -73,6 +73,7 @@ class FollowerSession(BlenderSession):
             )
         except (BlenderDied, BlenderFailed) as error:
             blender.close()
+            check_disk_space(error)
             raise FrameFailed(reason=error) from error
         self._blender = blender
         return blender

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ctypes
 import ctypes.util
 import gzip
+import os
 import struct
 from bisect import bisect_right
 from collections.abc import Callable, Iterator
@@ -44,6 +45,16 @@ def content_of(path: str) -> Iterator[PlainBytes]:
             yield file
 
 
+def plain_size(path: str) -> int:
+    """Return the number of uncompressed bytes. Raises OSError and ValueError."""
+    with content_of(path) as content:
+        if isinstance(content, _ZstdFrames):
+            return content.size
+        if isinstance(content, gzip.GzipFile):
+            return content.seek(0, os.SEEK_END)
+        return os.path.getsize(path)
+
+
 class _ZstdFrames:
     """Blender compresses in frames of about 1 MB, and lists them in a seek table. So large data can be skipped."""
 
@@ -52,6 +63,7 @@ class _ZstdFrames:
         sizes = _seek_table(file)
         self._packed_starts = list(accumulate((packed for packed, _ in sizes), initial=0))
         self._starts = list(accumulate((plain for _, plain in sizes), initial=0))
+        self.size = self._starts[-1]
         self._start, self._frame = 0, b""
 
     def seek(self, offset: int, /) -> None:
@@ -59,7 +71,7 @@ class _ZstdFrames:
 
     def read(self, size: int, /) -> bytes:
         parts = []
-        while size and self._position < self._starts[-1]:
+        while size and self._position < self.size:
             if not self._start <= self._position < self._start + len(self._frame):
                 self._load(bisect_right(self._starts, self._position) - 1)
             offset = self._position - self._start

@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+import errno
 import json
 import os
 import shutil
 import tempfile
 from collections import defaultdict
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from functools import partial
 from itertools import filterfalse, takewhile
 
 import bpy
 
 from . import addons
+from .blend_bytes import plain_size
 from .datablocks import node_trees
 from .handlers import before_evaluating, without_handlers
 from .library_links import check_loaded, copying, follow_links
@@ -23,6 +25,10 @@ from .opening import open_file
 from .stored_paths import PathField, copy_with_paths
 from .volumes import MAPPED_SUFFIX, WINDOWS, map_prefixes
 from .watching import begin_watching
+
+_SPARE_BYTES = 1 << 30
+_SPARE_PART = 25
+"""Copies leave this many bytes free, or this fraction of a small disk."""
 
 _copies: dict[str, str] = {}
 """The writable copy of each path, which is made once however often the file is reopened."""
@@ -94,12 +100,36 @@ def repair_links(file: str, root: str, *, absolute: bool) -> None:
         if link.is_repaired:
             relative = os.path.relpath(link.found, os.path.dirname(link.linked_by))
             repairs[link.linked_by][link.holder] = f"//{relative}"
-    for blend, paths in repairs.items():
-        with copying(blend):
-            expand_folder(os.path.dirname(blend), root)
-            copy_with_paths(blend, f"{blend}@", paths)
-            os.replace(f"{blend}@", blend)
+    if repairs:
+        _replace_by_copies(repairs, root)
     _repaired.add(file)
+
+
+def _replace_by_copies(repairs: dict[str, dict[PathField, str]], root: str) -> None:
+    """If one copy cannot be written, none stays on the disk. Raises RuntimeError."""
+    with copying(next(iter(repairs))):
+        _check_room(root, sum(map(plain_size, repairs)))
+    try:
+        for blend, paths in repairs.items():
+            with copying(blend):
+                expand_folder(os.path.dirname(blend), root)
+                copy_with_paths(blend, f"{blend}@", paths)
+        for blend in repairs:
+            with copying(blend):
+                os.replace(f"{blend}@", blend)
+    finally:
+        for blend in repairs:
+            with suppress(OSError):
+                os.unlink(f"{blend}@")
+
+
+def _check_room(folder: str, size: int) -> None:
+    """A node stops all its jobs if its disk is nearly full (`free_floor`), so twice that limit must stay free. Raises OSError."""
+    total, _, free = shutil.disk_usage(folder)
+    needed = size + min(_SPARE_BYTES, total // _SPARE_PART)
+    if needed > free:
+        sizes = f"{needed / 1e6:.0f} MB are needed, and {free / 1e6:.0f} MB are free"
+        raise OSError(f"{os.strerror(errno.ENOSPC)} ({sizes})")
 
 
 def _locate(name: Name, root: str, absolute: bool) -> str:
