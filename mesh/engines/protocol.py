@@ -144,6 +144,8 @@ class OpenRefused(Message):
     """Bytes of memory that it takes at least, where this machine has not so many."""
     retryable: bool = False
     """Another machine may well open it."""
+    no_room: bool = False
+    """This machine has too little disk space to open it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -177,6 +179,8 @@ class Failed(Message):
     missing: Annotated[tuple[MissingPath, ...], AtMost(1024)] = ()
     """Files that the scene needs and that were not uploaded, if that is why."""
     card_full: bool = False
+    no_room: bool = False
+    """As in `OpenRefused`. A bake opens its scene only for its first unit."""
 
 
 @dataclass(frozen=True, slots=True)

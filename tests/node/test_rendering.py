@@ -146,6 +146,16 @@ def test_a_scene_that_does_not_fit_onto_the_disk_is_no_fault_of_its_units(
     assert (failed.no_room, failed.unstored, failed.reason) == (no_room, unstored, str(wrong))
 
 
+@pytest.mark.parametrize(
+    "said", [OpenRefused("no space", retryable=True, no_room=True), Failed(1, "no space", no_room=True)]
+)
+def test_the_node_leaves_a_job_whose_renderer_has_no_disk_space_to_open_it(
+    said: OpenRefused | Failed, tmp_path: Path
+) -> None:
+    (failed,) = [event for event in heard(tmp_path, said) if isinstance(event, RenderFailed)]
+    assert (failed.no_room, failed.retryable, failed.reason) == (True, True, "no space")
+
+
 def test_of_a_unit_that_nobody_wants_any_more_nothing_is_said(tmp_path: Path) -> None:
     gone = EngineFailed(Attempt(9), "it broke", "", retryable=True)
     assert heard(tmp_path, gone, EngineWorking(Attempt(9))) == heard(tmp_path)

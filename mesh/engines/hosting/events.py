@@ -62,6 +62,8 @@ class EngineFailed:
     """It ran out of memory on a graphics card, on which no idle renderer and no earlier unit had left anything."""
     card: int = 0
     """As in `EngineDone`."""
+    no_room: bool = False
+    """This machine has too little disk space to open the scene."""
 
 
 @dataclass(frozen=True, slots=True)

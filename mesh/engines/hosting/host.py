@@ -410,7 +410,12 @@ class EngineHost:
                 task = self._tasks.get(Attempt(number))
                 if task is not None:
                     self._fail(
-                        task, message.reason, message.retryable, unit_needs=needs, missing=message.missing
+                        task,
+                        message.reason,
+                        message.retryable,
+                        unit_needs=needs,
+                        missing=message.missing,
+                        no_room=message.no_room,
                     )
             case Stopped(attempt=number):
                 task = self._tasks.get(Attempt(number))
@@ -442,7 +447,9 @@ class EngineHost:
                 if needs and self._again_alone(job):
                     return
                 for task in self._given(job.renderer):
-                    self._fail(task, reason, retryable or needs > 0, scene_needs=needs)
+                    self._fail(
+                        task, reason, retryable or needs > 0, scene_needs=needs, no_room=message.no_room
+                    )
                 self._open.end(job)
             case Opened(warnings=warnings):
                 job.opened, job.load_seconds = True, time.monotonic() - job.began
@@ -529,6 +536,7 @@ class EngineHost:
         unit_needs: int = 0,
         missing: tuple[str, ...] = (),
         card_full: bool = False,
+        no_room: bool = False,
     ) -> None:
         self._close(task)
         if not task.stopping:
@@ -544,6 +552,7 @@ class EngineHost:
                     unit_needs=unit_needs,
                     missing=missing,
                     card_full=card_full,
+                    no_room=no_room,
                     card=card or 0,
                 )
             )

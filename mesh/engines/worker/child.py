@@ -53,6 +53,7 @@ from mesh.engines.registry import engine
 from mesh.engines.reuse import Earlier, FindEarlier
 from mesh.engines.sandbox.launch import confine_to
 from mesh.engines.support.memory import SceneTooLarge
+from mesh.engines.support.scene_view import NoRoomForView
 from mesh.engines.worker.scene import scene_of
 from mesh.errors import MeshError
 from mesh.model.reuse import is_copy
@@ -239,6 +240,8 @@ class RendererChild:
                 session.turn_to(scene)
         except SceneTooLarge as error:
             self.say(OpenRefused(str(error), error.least))
+        except NoRoomForView as error:
+            self.say(OpenRefused(str(error), retryable=True, no_room=True))
         except MeshError as error:
             self.say(OpenRefused(str(error), retryable=isinstance(error, FailedHere)))
         except MemoryError:
@@ -320,6 +323,8 @@ class RendererChild:
                 return Failed(number, str(error), retryable=False, missing=error.paths)
             case CardFull():
                 return Failed(number, str(error), card_full=True)
+            case NoRoomForView():
+                return Failed(number, str(error), no_room=True)
             case MeshError():
                 return Failed(number, str(error), retryable=isinstance(error, FailedHere))
         found = SceneTooLarge.found(f"Frame {request.unit.frame} of {self._job.manifest.entry}")

@@ -506,5 +506,6 @@ class RenderExecutor:
                     missing=news.missing,
                     scene=running.scene,
                     card_full=news.card_full,
+                    no_room=news.no_room,
                 )
             )
