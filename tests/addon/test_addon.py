@@ -228,6 +228,13 @@ def test_what_the_program_proposes_is_called_as_in_the_panel(tmp_path: Path) -> 
     assert all(option in helped for option in SETTINGS)
 
 
+def test_an_option_is_renamed_only_outside_a_command() -> None:
+    command = "`mesh submit a.blend --frame-timeout 12h --allow-missing`"
+    assert for_blender(f"Set --frame-timeout, or run {command}, or use --allow-missing") == (
+        f"Set “Frame Timeout”, or run {command}, or use “Allow Missing Files”"
+    )
+
+
 def test_commands_that_the_program_proposes_can_be_copied() -> None:
     said = "`mesh engines` lists them. Install it with `mesh engines install blender 4.2`."
     assert with_commands(said) == (said, ["mesh engines", "mesh engines install blender 4.2"])

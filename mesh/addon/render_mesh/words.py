@@ -73,10 +73,15 @@ def for_blender(text):
         rf"To allow them for every scene, add \1 under “{LIBRARIES}” in this add-on's preferences.", text
     )
     for advice, button in _BUTTONS.items():
-        text = text.replace(advice, button)
+        text = _replace_outside_commands(text, advice, button)
     for option, name in _CHECKBOXES.items():
-        text = text.replace(option, f"“{name}”")
+        text = _replace_outside_commands(text, option, f"“{name}”")
     return text
+
+
+def _replace_outside_commands(text: str, old: str, new: str) -> str:
+    """A command in backticks is meant for a terminal, so it keeps its options."""
+    return re.sub(rf"({re.escape(old)})|`mesh [^`]*`", lambda found: new if found[1] else found[0], text)
 
 
 def options_in(text):

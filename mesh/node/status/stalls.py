@@ -15,7 +15,7 @@ def stall_notice(activity: ActivityView) -> str:
     """The text stays the same while the frame is stalled, because a command that follows the job prints each new warning."""
     return (
         f"frame {activity.unit.frame} has shown no progress for over {NOTICE_SECONDS / 60:.0f} minutes, and is still running. "
-        f"To set how long a frame may take, run: mesh edit {short(activity.job)} --frame-timeout 12h"
+        f"To set how long a frame may take, run `mesh edit {short(activity.job)} --frame-timeout 12h`"
     )
 
 
