@@ -116,6 +116,32 @@ def test_a_frame_that_was_cut_comes_denoised_and_composited_with_the_passes_of_f
     assert [name for name in alone | meshed if alone.get(name) != meshed.get(name)] == []
 
 
+def test_a_shot_that_was_opened_without_its_library_keeps_its_pose(tmp_path, blender, ada):
+    said = press([blender, HERE / "addon_missing_links.py", addon(ada.home, tmp_path)], tmp_path, {})
+
+    # The file on disk is sent, and nothing writes it.
+    alone = channels(tmp_path / "alone.png")
+    assert alone != channels(tmp_path / "rest.png")
+    assert channels(tmp_path / "farm.png") == alone
+    assert said["written"] == []
+    assert "Library “Rig.blend” did not load" in said["panel"]
+    assert said["unchanged"] == {"live": "file", "bake": "refused"}
+    assert set(said["changed"].values()) == {"refused"}
+    # A copy from memory is sent only if the farm cannot find more than Blender did.
+    assert said["copies"] == {
+        "on a network share": "refused",
+        "reloaded": "refused",
+        "relocated": "refused",
+        "gone": "copy",
+        "block is gone": "copy",
+        "block is back": "refused",
+        "only brushes": "copy",
+    }
+    assert said["allowed"] == "your changes were sent but not saved. Library “rig.blend” did not load"
+    assert channels(tmp_path / "allowed.png") == channels(tmp_path / "without.png")
+    assert said["saves_again"] == {"reloaded": True, "block is gone": True}
+
+
 def with_files(case: str, folder: Path, blender: Path, node: NodeProcess) -> Any:
     return press([blender, HERE / "addon_files.py", case, addon(node.home, folder)], folder, {})
 

@@ -37,6 +37,7 @@ def _parts():
         local_render,
         machines,
         missing_files,
+        missing_links,
         operators,
         panel,
         progressive,
@@ -53,6 +54,7 @@ def _parts():
     return (
         writes,
         edits,
+        missing_links,
         libraries,
         settings,
         window,

@@ -10,7 +10,7 @@ import shutil
 
 import bpy
 
-from . import attach, edits, session, widgets
+from . import attach, edits, missing_links, session, widgets
 from .errands import Errand
 from .operators import Sender, file_name
 from .words import for_blender, unsaved_words
@@ -112,6 +112,7 @@ def _attach(bake):
         raise RuntimeError(unsaved_words(painted))
     if edits.is_replaced():
         raise RuntimeError("The file on disk has changed. Save or revert it before you attach the bake")
+    missing_links.check_bake()
     if bpy.app.is_job_running("RENDER"):
         raise RuntimeError("Attach the bake when the render has finished")
     with open(os.path.join(bake.folder, "simulations.json"), encoding="utf-8") as record:

@@ -8,7 +8,7 @@ import time
 
 import bpy
 
-from . import addons, edits, joining, session, system, widgets
+from . import addons, edits, joining, missing_links, session, system, widgets
 from .identity import scene_name
 from .window import LOOK, frame_format, hand_back, skips_file_outputs
 from .words import unsaved_words
@@ -122,7 +122,11 @@ class Sender:
                 raise RuntimeError(unsaved_words(images))
             self.prepare(scene)
             save = bool(bpy.data.filepath) and (self.always_saves or scene.render_mesh.save_first)
-            is_unchanged = self.is_unchanged(scene)
+            if self.always_saves:
+                missing_links.check_bake()
+            obstacle = missing_links.save_obstacle() if save else ""
+            save = save and not obstacle
+            is_unchanged = missing_links.must_send_file(scene) or self.is_unchanged(scene)
             # Saving now would stop that job.
             is_in_use = save and session.session.is_reading(bpy.data.filepath) and not is_unchanged
             if is_in_use and self.always_saves:
@@ -142,6 +146,8 @@ class Sender:
             errand.notes += addons.notes(scene)
             if is_in_use:
                 errand.notes.append(f"your changes were sent but not saved, because {_STILL_SENDING}")
+            if obstacle and not is_saved:
+                errand.notes.append(f"your changes were sent but not saved. {obstacle}")
         except (RuntimeError, OSError) as error:
             self.report({"ERROR"}, str(error))
             return {"CANCELLED"}

@@ -17,6 +17,7 @@ from . import (
     encoder,
     job_list,
     joining,
+    missing_links,
     session,
     ticks,
 )
@@ -50,6 +51,8 @@ class RENDER_PT_mesh(bpy.types.Panel):
         buttons.operator("render_mesh.animation", text="Render Animation", icon="RENDER_ANIMATION")
         buttons.operator("render_mesh.update", text=UPDATE, icon="FILE_REFRESH")
         _draw_animation_settings(context.scene, layout)
+        if warning := missing_links.warning():
+            write(context, layout, warning, icon="ERROR")
         if images := edits.unsaved_images():
             write(context, layout, unsaved_words(images), icon="ERROR")
             layout.operator("image.save_all_modified", text="Save All Images", icon="FILE_TICK")

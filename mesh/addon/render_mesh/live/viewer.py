@@ -2,12 +2,13 @@
 """The live session of one viewport, on Blender's thread."""
 
 import os
+import shutil
 import tempfile
 import time
 
 import bpy
 
-from .. import addons, caption, edits, libraries
+from .. import addons, caption, edits, libraries, missing_links
 from ..identity import scene_name
 from ..operators import file_name
 from ..words import for_blender, unsaved_words
@@ -190,6 +191,9 @@ def _limitation(shading):
 
 
 def _save_copy(path, scene):
+    if missing_links.must_send_file(scene):
+        shutil.copyfile(bpy.data.filepath, path)
+        return
     if bpy.app.version >= (4, 3):
         edits.save_copy(path)
         return
