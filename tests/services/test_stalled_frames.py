@@ -90,7 +90,7 @@ def test_a_frame_without_progress_is_reported_until(farm, end):
     if end == "the frame finishes":
         farm.may_finish = True
     elif end == "the advice is followed":
-        farm.mesh(*re.search(r"run: mesh (.+)", job.warnings[0])[1].split())
+        farm.mesh(*re.search(r"run `mesh (.+)`", job.warnings[0])[1].split())
     else:
         farm.nodes["ada"].kill()
 
