@@ -163,7 +163,7 @@ class Inbox:
                 self._components.thief.on_timeout(message.request)
             case StealGrant() if job is not None:
                 self._components.victim.on_grant_failed(job, to, message.request)
-            case WorkReturned() if job is not None:
+            case WorkReturned(is_second_try=False) if job is not None:
                 self._components.adoption.adopt(job, from_numbers(message.spans, job.layout.total))
             case FinishFrame() if job is not None:
                 self._components.last_steps.on_returned(job, to, (message.position, message.position + 1))

@@ -69,8 +69,10 @@ class Settling:
             self._components.scenes.let_go(job)
             return
         self._components.runner.prune(job)
-        if job.trade.speculative and any(map(job.original_renderer, job.work.begun())):
-            self._components.replication.watch(job)  # a helper must see the claims of other helpers
+        if any(run.is_overdue or job.original_renderer(run) for run in job.work.begun()):
+            self._components.replication.watch(
+                job
+            )  # each node that renders an overdue unit must see the others' claims
         self._components.runner.release_last_steps(job)
         self._components.last_steps.see_to(job)
         self._components.dispatch.assign(job)

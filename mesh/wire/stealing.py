@@ -95,8 +95,11 @@ class WorkReturned(Message):
 
     job: JobId
     spans: Spans
+    is_second_try: bool = added(False)
+    """The sender was only asked to render them beside the receiver. Nothing is handed over, so neither side owns them because
+    of this message, even if it is lost."""
     has_failed: bool = added(False)
-    """The sender was rendering them beside the receiver, and has failed. The ledger has no entry for that."""
+    """That second try has failed at the unit. The ledger has no entry for it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -175,7 +175,7 @@ def test_a_node_returns_a_unit_to_start_again_that_it_already_has():
     bench.hear(A, JobSummary(job, 19, 0, complete=False, done_spans=(1, 20)))
     asked = sent(bench.effects + render_frame(bench), StealRequest)[-1]
     effects = bench.hear(A, StealGrant(job, asked.request, Boot(1), (0, 1), 1.0, speculative=True))
-    assert sent(effects, WorkReturned) == [WorkReturned(job, (0, 1))]
+    assert sent(effects, WorkReturned) == [WorkReturned(job, (0, 1), is_second_try=True)]
 
 
 def test_a_node_that_has_found_work_returns_a_unit_that_it_was_to_start_again():
@@ -184,7 +184,7 @@ def test_a_node_that_has_found_work_returns_a_unit_that_it_was_to_start_again():
     waiting = [asked for asked in sent(bench.effects, StealRequest) if asked.wait][-1]
     bench.hear(A, StealGrant(job, waiting.request, Boot(1), (0, 4), 1.0))
     effects = bench.hear(A, StealGrant(job, waiting.request, Boot(1), (4, 8), 1.0, speculative=True))
-    assert sent(effects, WorkReturned) == [WorkReturned(job, (4, 8))]
+    assert sent(effects, WorkReturned) == [WorkReturned(job, (4, 8), is_second_try=True)]
 
 
 # --- second copies -----------------------------------------------------------------------------------

@@ -18,9 +18,9 @@ from mesh.model.traits import Picture
 from mesh.node.status.stalls import stall_warnings
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import Woke
-from mesh.wire.effects import RenderDone, RenderProgress, RenderWorking, Send, StopRender
+from mesh.wire.effects import Render, RenderDone, RenderProgress, RenderWorking, Send, SendFailed, StopRender
 from mesh.wire.ledger import JobSummary
-from mesh.wire.stealing import StealGrant
+from mesh.wire.stealing import StealGrant, WorkReturned
 from tests.support.sched_bench import A, Bench
 from tests.support.soak import few
 from tools.sim.farm import LIMIT, farm, manifest
@@ -145,6 +145,20 @@ def test_a_node_without_the_ledger_learns_the_longest_frame_from_a_keeper():
     assert compute(bench, render, 6 * HOUR + MINUTE)
 
 
+@pytest.mark.parametrize("is_unconfirmed", [True, False], ids=["unconfirmed", "received"])
+def test_the_end_of_a_second_try_gives_the_unit_to_neither_side(is_unconfirmed):
+    bench = Bench(config=FEW_TIMERS)
+    bench.peer(A)
+    job = bench.offered(manifest(frames=2, buckets=1), by=A)
+
+    def starts_after(message):
+        effects = bench.tell(SendFailed(A, message)) if is_unconfirmed else bench.hear(A, message)
+        return any(isinstance(effect, Render) for effect in effects)
+
+    assert not starts_after(WorkReturned(job, (0, 1), is_second_try=True, has_failed=True))
+    assert starts_after(WorkReturned(job, (0, 1)))
+
+
 def test_the_time_in_which_the_machine_stood_still_does_not_count():
     bench = Bench(config=FEW_TIMERS)
     bench.submit(manifest(frames=1, buckets=4))
@@ -171,6 +185,31 @@ def test_a_frame_that_got_two_helpers_before_it_was_overdue_keeps_one(seed, node
 @pytest.mark.parametrize("seed", few(range(30), 3))
 def test_a_second_try_that_fails_does_not_end_the_first(seed):
     play("farm-failing-helper", seed, check_every=50)
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_machines_that_are_too_small_do_not_keep_a_large_one_from_the_second_try(seed):
+    small, starts = range(1, 6), []
+    made = farm(
+        seed,
+        7,
+        config=SchedConfig(progress_seconds=8.0),
+        check_every=500,
+        memory=lambda host: (1 << 30) + host if host in small else 1 << 36,
+    )
+
+    def stuck(host, _render):
+        starts.append(host)
+        return Stuck(math.inf) if host == starts[0] else None
+
+    made.world.stuck = stuck
+    made.world.scene_too_large = lambda host: (1 << 30) + host + 1 if host in small else 0
+    made.start_all()
+    made.simulation.run(1.0)
+
+    made.run_until_done(made.submit(0, manifest(frames=1, buckets=1)), MINUTE)
+
+    assert {0, 6} <= set(starts)
 
 
 @pytest.mark.parametrize("seed", few(range(30), 4))

@@ -304,9 +304,16 @@ MUTANTS = (
     Mutant(
         "failed-helper-is-asked-again",
         "sched/running/failing",
-        "has_failed=True",
+        "has_failed=not is_too_small",
         "has_failed=False",
         f"{_STALLS} -k second_try_that_fails",
+    ),
+    Mutant(
+        "lost-second-try-is-adopted",
+        "sched/inbox",
+        "case WorkReturned(is_second_try=False) if",
+        "case WorkReturned() if",
+        f"{_STALLS} -k unconfirmed",
     ),
     Mutant(
         "keeper-trusts-a-failed-helper",

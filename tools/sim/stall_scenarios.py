@@ -121,20 +121,21 @@ def long_frame(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
 
 
 def failing_helper(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Only the first node can render the long frame, as if the others had too little memory for it."""
+    """The first helper of a long frame fails, or all do, as if only the first node had enough memory for it."""
     rng = random.Random(f"{seed}/failing helper")
     config = replace(_CONFIG, keepers=rng.choice((1, 2, 6)), attempts=rng.choice((1, 3)))
     made = farm(
         seed, nodes, config=config, log=log, check_every=check_every, bucket_seconds=lambda *_: _FRAME_SECONDS
     )
     story = LongFrame(made, Kind.QUIET, 1, 0.8 * COMPUTING)
+    do_all_fail, doubt = rng.random() < 0.6, rng.choice((0.0, 0.05))
     helpers: list[int] = []
 
     def fails(host: int, unit: Unit) -> str | None:
         if unit.frame != 1 or not story.tries or host == story.tries[0][1]:
             return None
         helpers.append(host)
-        return "the renderer was killed"
+        return "the renderer was killed" if do_all_fail or len(helpers) == 1 else None
 
     made.world.stuck, made.world.fails = story.stuck, fails
     made.start_all()
@@ -142,14 +143,18 @@ def failing_helper(seed: int, nodes: int, log: Log | None, check_every: int) -> 
     # Other frames give the job a pace, so the long one gets a helper before it is overdue.
     of = manifest(frames=(1, 4, 12)[seed % 3], buckets=1)
     story.job = made.submit(0, of)
+    story.run_until(0.5)
+    made.simulation.network.doubt = doubt
     made.run_until_done(story.job, LIMIT)
     assert not story.failures(), "a second try used up an attempt of a healthy frame"
     made.check_results(story.job, of)
-    assert len(helpers) == len(set(helpers)), f"a host tried the frame again after it had failed: {helpers}"
-    # A helper of unknown pace can begin beside the last one that is allowed.
-    assert min(3, nodes - 1) <= len(helpers) <= 4, f"hosts {helpers} tried the frame too"
+    fewest = min(3 if do_all_fail else 2, nodes - 1)
+    if doubt:  # the report of a failure may be lost with its connection
+        fewest = 1
+    # A helper of another helper, or one that gives way to a stale claim, can be asked again.
+    assert fewest <= len(helpers) <= 2 * nodes, f"hosts {helpers} tried the frame too"
     settle(made, story.job)
-    return {"tries": len(story.tries)}
+    return {"helpers": len(helpers)}
 
 
 def slow_with_failing_helpers(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:

@@ -58,8 +58,9 @@ class Failing:
         """
         job.work.release([span])
         job.trade.end_second_try(*span)
-        self._core.send(helped, WorkReturned(job.id, span, has_failed=True))
-        if event.scene_needs > self._core.capacity.memory_bytes or event.no_room:  # these use up no attempt
+        is_too_small = event.scene_needs > self._core.capacity.memory_bytes or event.no_room
+        self._core.send(helped, WorkReturned(job.id, span, is_second_try=True, has_failed=not is_too_small))
+        if is_too_small:  # that says nothing about the unit, and uses up no attempt
             self._tell(job, job.layout.unit(*span), event, retryable=True)
 
     def _judge_card(self, job: Job, span: Interval, event: RenderFailed) -> RenderFailed:

@@ -151,7 +151,7 @@ class Runner:
         for job, run, node in tries:
             self._stop(job, run, keep=False)
             job.trade.end_second_try(run.start, run.stop)
-            self._core.send(node, WorkReturned(job.id, (run.start, run.stop)))
+            self._core.send(node, WorkReturned(job.id, (run.start, run.stop), is_second_try=True))
         return bool(tries)
 
     def _earlier_tries(self, job: Job, run: Run) -> int:

@@ -303,10 +303,14 @@ class Speculation:
         """Return whether an overdue unit can be rendered elsewhere, and no other node is rendering it."""
         if job.layout.is_gathered(unit.span[0]) or not _is_repeatable(job, unit.span):
             return False
+        # Only the claims show a helper that another helper has asked.
+        if any(
+            claim.spans.meets(*unit.span) for node, claim in job.replica.claims.items() if node != unit.node
+        ):
+            return False
         if unit.node == self._core.me:
             return not self._helped(job, unit.span, trials=True)
-        others = (claim for node, claim in job.replica.claims.items() if node != unit.node)
-        return not (job.work.holds(unit.span[0]) or any(claim.spans.meets(*unit.span) for claim in others))
+        return not job.work.holds(unit.span[0])
 
     def _is_within_budget(self, job: Job, unit: Undelivered) -> bool:
         """Any number of nodes may turn out to be slow at their first units, so the allowance for those grows with the farm."""
@@ -340,7 +344,7 @@ class Speculation:
         helper = core.myself() if fact.helper == core.me else core.peers.get(fact.helper)
         if helper is None or 0 < fact.helper_boot < helper.boot or fact in self._returned.get(job.id, ()):
             return False
-        # A keeper learns only from the claims that a helper has given up. If they are merely late, its hint is refused.
+        # A keeper learns only from the claims that a helper has given up. A late claim causes a needless hint.
         if helped != core.me and not self._is_claimed_by(job, fact.helper, span):
             return False
         return core.can_render(job, helper) and fact.helper not in job.facts.failures.tried_by(*span)

@@ -162,10 +162,10 @@ class Thief:
         expected = asking is not None and (asking.victim, asking.request) == (sender, grant.request)
         waited = grant.request in self._waiting
         if grant.boot != core.boot or not (expected or waited) or job is None or job.ended or core.leaving:
-            core.send(sender, WorkReturned(grant.job, grant.spans))
+            core.send(sender, WorkReturned(grant.job, grant.spans, is_second_try=grant.speculative))
             return
         if grant.speculative and not self._can_help(job, grant, is_expected=expected):
-            core.send(sender, WorkReturned(grant.job, grant.spans))
+            core.send(sender, WorkReturned(grant.job, grant.spans, is_second_try=grant.speculative))
             if expected and asking is not None:
                 self._refused(asking)
             else:  # the grant has used up the request that waited there

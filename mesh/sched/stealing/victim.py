@@ -59,6 +59,8 @@ class Victim:
         """Work comes back, or is handed over."""
         spans = from_numbers(returned.spans, job.layout.total)
         self._speculation.on_returned(job, sender, spans, has_failed=returned.has_failed)
+        if returned.is_second_try:
+            return
         self._take_back(job, lambda grant: grant.thief == sender and bool(grant.spans.common(spans)))
         for theirs in (job.trade.granted_to, job.trade.speculative):
             if sender in theirs:
