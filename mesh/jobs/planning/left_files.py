@@ -20,6 +20,8 @@ from mesh.model.words import harmless, listed
 from mesh.system import commands
 from mesh.system.real_paths import real_path
 
+OR_OVERWRITE = ", or use --overwrite in place of --update to render everything again"
+"""It ends a note, unless `in_update_order` finds that such a request would be refused."""
 _NAMED_FILES = 3
 _MAX_HOST = 64
 
@@ -93,10 +95,9 @@ def left_notes(
 def _remedy(job: PlannedJob, files: Sequence[FileState], mesh: MeshStatus | None, records: Records) -> str:
     """`files` have the same reason. Those of unknown origin may be a colleague's, so it does not propose deleting them."""
     them = _them(files)
-    overwrite = "or use --overwrite in place of --update to render everything again"
     if files[0].reason == UNKNOWN_ORIGIN:
         writer = listed(likely_writers(job.name, mesh)) or "another machine"
-        return f"If {writer} has written {them}, run the update there. Otherwise move {them} away and update again, {overwrite}"
+        return f"If {writer} has written {them}, run the update there. Otherwise move {them} away and update again{OR_OVERWRITE}"
     if files[0].reason.endswith(STILL_COMING):
         return "Choose another output for one of the two shots"
     if name := _former_name(job, files[0], records):
@@ -104,7 +105,7 @@ def _remedy(job: PlannedJob, files: Sequence[FileState], mesh: MeshStatus | None
             f"--name {commands.quote(name)} (in a job file, name = {json.dumps(name, ensure_ascii=False)})"
         )
         return f"If this is the same shot under a new name, update it alone with {option}. Otherwise choose another output"
-    return f"Move or delete {them} and update again, {overwrite}"
+    return f"Move or delete {them} and update again{OR_OVERWRITE}"
 
 
 def _former_name(job: PlannedJob, file: FileState, records: Records) -> str:
