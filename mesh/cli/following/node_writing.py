@@ -11,7 +11,7 @@ import click
 from mesh.api.convert import to_json
 from mesh.api.errors import RefusedByNode
 from mesh.cli.following.brief_progress import BriefProgress, JobProgress
-from mesh.cli.following.stuck import has_stopped_writing, newest, stopped_by, why_stopped
+from mesh.cli.following.stuck import has_stopped_writing, is_held, newest, stopped_by, why_stopped
 from mesh.control.client import Client
 from mesh.errors import ExitCode
 from mesh.model.delivery import DeliveryState
@@ -121,7 +121,7 @@ class NodeWriting:
         return progress
 
     def _frames_outcome(self, job: JobStatus) -> tuple[str, str] | None:
-        if not (has_stopped_writing(job) or stopped_by(self._client, job)):
+        if not (has_stopped_writing(job) or stopped_by(self._client, job) or is_held(self._client, job)):
             return None
         for warning in job.warnings:
             if warning not in self._warnings:
@@ -137,6 +137,8 @@ class NodeWriting:
         if self._brief:
             return "written", text
         problem = f"It is {job.verdict}: {job.verdict_reason}" if job.verdict is Verdict.OUTDATED else ""
+        if job.verdict is Verdict.HELD:
+            problem = f"It is held: {job.delivery_waiting}"
         return "written", f"{text} {problem or why_stopped(self._client, job)}".strip()
 
     def _part_outcome(self, job: JobStatus) -> tuple[str, str] | None:
@@ -150,6 +152,8 @@ class NodeWriting:
             )
         if is_old:
             reason = f"The {job.kind} {job.destination} is outdated: {job.outdated}"
+        elif is_held(self._client, job):
+            reason = f"The {job.kind} was not written: {job.delivery_waiting}"
         elif job.delivery is DeliveryState.REPLACED:
             reason = f"The {job.kind} was not written, because another job took over {job.destination}."
             reason += f" Fetch it with: mesh collect {job.short} -o FOLDER" * bool(job.movie)

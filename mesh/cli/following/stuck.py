@@ -1,4 +1,4 @@
-"""Finds out whether a job can no longer start, because one that it waits for has failed or was cancelled."""
+"""Finds out whether a job can no longer start, because one that it waits for has failed, was cancelled or is held."""
 
 from __future__ import annotations
 
@@ -6,8 +6,9 @@ import re
 from collections.abc import Iterator
 
 from mesh.api.errors import RefusedByNode
+from mesh.cli.following.delivering import remembered
 from mesh.control.client import Client
-from mesh.model.delivery import UNDER_WAY
+from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.status import ENDED, JobState, JobStatus
 
 _SHORT_ID = re.compile(r"([0-9a-f]{4}-[0-9a-f]{4})\)?$")
@@ -25,6 +26,25 @@ def jobs_before(client: Client, job: JobStatus) -> Iterator[JobStatus]:
 
 def stopped_by(client: Client, job: JobStatus) -> JobStatus | None:
     """Return the failed or cancelled job that `job` waits for, directly or through others."""
+    stopped = (JobState.FAILED, JobState.CANCELLED)
+    return next(
+        (one for one in _awaited_jobs(client, job) if one.state in stopped and not one.successor), None
+    )
+
+
+def is_held(client: Client, job: JobStatus) -> bool:
+    """Whether the job has ended, and the user must decide about its files. Other holds, as for a drive, end by themselves."""
+    return (
+        job.state in ENDED and job.delivery is DeliveryState.HELD and bool(remembered(client, job.job).held)
+    )
+
+
+def held_before(client: Client, job: JobStatus) -> JobStatus | None:
+    """Return a job that `is_held`, and that `job` waits for, directly or through others."""
+    return next((one for one in _awaited_jobs(client, job) if is_held(client, one)), None)
+
+
+def _awaited_jobs(client: Client, job: JobStatus) -> Iterator[JobStatus]:
     waiting = [job]
     seen: set[str] = set()
     while waiting:
@@ -33,10 +53,8 @@ def stopped_by(client: Client, job: JobStatus) -> JobStatus | None:
             continue
         seen.add(one.job)
         for before in jobs_before(client, one):
-            if before.state in (JobState.FAILED, JobState.CANCELLED) and not before.successor:
-                return before
+            yield before
             waiting.append(before)
-    return None
 
 
 def has_stopped_writing(job: JobStatus) -> bool:

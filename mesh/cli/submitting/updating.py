@@ -13,7 +13,7 @@ from mesh.api.convert import to_json
 from mesh.cli.following.delivering import remembered
 from mesh.cli.following.node_writing import NodeWriting
 from mesh.cli.following.report import some_names
-from mesh.cli.following.stuck import why_stopped
+from mesh.cli.following.stuck import held_before, why_stopped
 from mesh.cli.submitting.outcomes import PARTS_MISSING, UpdatedShot
 from mesh.control.client import Client
 from mesh.errors import ExitCode
@@ -101,7 +101,7 @@ class AwaitedFilm:
                     del self._deferred[update]
                     self._report_again(job, shot)
                     self._add(job, shot)
-            elif reason := why_stopped(self._client, status):
+            elif reason := self._why_stuck(status):
                 del self._deferred[update]
                 self._code = ExitCode.FRAMES_FAILED
                 self._tell_script(f"{job.name} is not updated yet: {reason}")
@@ -109,6 +109,11 @@ class AwaitedFilm:
                 self._told[update] = status.waiting
                 click.echo(harmless(f"Note: {job.name}: {status.waiting}"), err=True)
         return bool(self._deferred)
+
+    def _why_stuck(self, update: JobStatus) -> str:
+        if held := held_before(self._client, update):
+            return f"{held.name} is held: {held.delivery_waiting}"
+        return why_stopped(self._client, update)
 
     def _report_again(self, job: PlannedJob, shot: ShotPlan) -> None:
         """Report on a shot that has finished waiting."""
