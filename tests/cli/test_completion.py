@@ -74,7 +74,7 @@ def complete(mesh: Mesh, monkeypatch: pytest.MonkeyPatch) -> Complete:
         ("inv", ["invite", "invites"]),
         ("--deb", ["--debug"]),
         ("sites ch", ["check"]),
-        ("collect beach --ov", ["--overwrite"]),
+        ("collect beach --ov", ["--overwrite-older", "--overwrite"]),
         ("invite --role a", ["artist", "admin"]),
         ("collect beach --view f", ["filmic"]),
         ("collect beach --format exr,", ["exr,png"]),

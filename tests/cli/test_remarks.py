@@ -37,7 +37,7 @@ def test_an_exposure_that_nobody_asked_for_is_told_with_the_way_back() -> None:
 
 
 def test_a_picture_without_tones_comes_with_the_command_that_gives_it_some() -> None:
-    command = "mesh collect 7f3a-91c2 -o out --format png --view filmic --exposure auto --overwrite"
+    command = "mesh collect 7f3a-91c2 -o out --format png --view filmic --exposure auto --overwrite-older"
     assert sentence(Remark.WHITE).startswith("frame 3 is white")
     assert sentence(Remark.WHITE).endswith(f": {command}")
     # where the node ends with the command there is nothing to collect

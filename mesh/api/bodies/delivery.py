@@ -38,6 +38,8 @@ class DeliveryDetail:
     """The frames whose files another job has taken over, as a frame set."""
     held: str = ""
     """The frames that are held because their files were written while the node was off, as a frame set."""
+    is_lost: bool = False
+    """Whether this machine had a destination for the job and no longer knows it, as after a restore of its data folder."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -27,4 +27,6 @@ def where_frames_go(job: JobStatus, collect: str) -> str:
         return f"This machine's node has written {what} to {job.destination}."
     if job.delivery in UNDER_WAY:
         return f"The machine that submitted it writes {what} to the destination."
+    if job.delivery_waiting and not job.destination:
+        return f"No node writes {what}: {job.delivery_waiting}."
     return f"Fetch {what} with: {collect}"

@@ -150,7 +150,8 @@ class _Run:
         place = destination_of(
             following.output, following.formats, following.look, following.existing, following.selection
         )
-        self.jobs.append(_Job(following, ClientDelivery(collector, place, following.present)))
+        delivery = ClientDelivery(collector, place, following.present, is_copy=following.is_copy)
+        self.jobs.append(_Job(following, delivery))
         if following.receipt is not None:
             if following.own_node and len(self.jobs) == 1:
                 report.note(_company(following))

@@ -85,10 +85,12 @@ class Following:
     """The job's name, if the command waits for several."""
     has_summary: bool = False
     """Whether the command ends with a summary, which has the advice for unfinished jobs."""
+    is_copy: bool = False
+    """Whether the frames must not count as delivered."""
 
     @property
     def resuming(self) -> Existing:
-        """What a later command does about existing files. It repeats --overwrite, since they may be from an earlier job."""
+        """What a later command does about existing files. After --overwrite it replaces them, since they may be from an earlier job."""
         return Existing.OVERWRITE if self.existing is Existing.OVERWRITE else Existing.SKIP
 
     @property

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from mesh.cli.shared.printed import collect_command
+from mesh.engines.protocol import Existing
 from mesh.jobs.results.collection import FrameWritten, Looked
 from mesh.jobs.results.outputs import Format
 from mesh.model.look import Look, Metering, Remark
@@ -41,7 +42,7 @@ def remark_sentence(
     again = "--exposure auto"
     if job:
         suited = replace(look, exposure=0.0, metering=Metering.ALWAYS)
-        again = f"{collect_command(job, output, formats, suited)} --overwrite"
+        again = collect_command(job, output, formats, suited, Existing.OVERWRITE)
     return f"{frame} is {shade} at this exposure; choose the exposure automatically with: {again}"
 
 

@@ -18,17 +18,25 @@ from mesh.cli.shared.misuse import MeshCommand, slips
 from mesh.cli.shared.printed import collect_command, note_if_stale
 from mesh.config.paths import Paths
 from mesh.engines.protocol import Existing
-from mesh.errors import ExitCode
-from mesh.jobs.results.destination import check_spares_originals, destination_of
+from mesh.errors import ExitCode, MeshError
+from mesh.jobs.results.destination import check_spares_originals, delivered_pattern, destination_of
 from mesh.jobs.results.outputs import Format, OutputPattern, frames_to_write, parse_output
 from mesh.jobs.results.shortfall import ObsoleteFiles, absence_notes
 from mesh.jobs.spec.parts import check_look, existing_of, look_of
-from mesh.model.delivery import UNDER_WAY, Destination
+from mesh.model.delivery import UNDER_WAY, DeliveryState, Destination
 from mesh.model.frames import format_frames, frames_in_words, parse_frames
 from mesh.model.kinds import Kind
 from mesh.model.look import Look
 from mesh.model.status import JobStatus
+from mesh.model.verdict import Verdict
 from mesh.node.storage.folder_lock import using
+
+
+class ReplacedAndLost(MeshError):
+    """Another job has replaced the files of {name}, and this machine no longer knows their folder. Name it, or another one,
+    with: mesh collect {job} --deliver -o FOLDER"""
+
+    exit_code = ExitCode.USAGE
 
 
 def nothing_to_write(job: JobStatus | None, pattern: OutputPattern, as_json: bool) -> None:
@@ -49,11 +57,17 @@ def nothing_to_write(job: JobStatus | None, pattern: OutputPattern, as_json: boo
     is_flag=True,
     help="Have this machine's node write the missing frames, and exit. Without -o, they go to the job's destination.",
 )
+@click.option(
+    "--overwrite-older",
+    is_flag=True,
+    help="Like --overwrite, but refuse if an existing file may be newer than the job.",
+)
 @spec_options(*OUTPUT_FIELDS)
 def collect(
     job: str,
     frames: str | None,
     deliver: bool,
+    overwrite_older: bool,
     output: str | None,
     formats: tuple[Format, ...],
     as_json: bool,
@@ -85,7 +99,7 @@ def collect(
     mistakes = slips()
     policy, look = Existing.SKIP, Look()
     with mistakes:
-        policy = existing_of(typed_spec())
+        policy = _policy(overwrite_older=overwrite_older)
     with mistakes:
         look = look_of(typed_spec())
     with mistakes, connect() as client:
@@ -99,10 +113,21 @@ def collect(
         destination = destination_of(
             output, formats, look, policy, "" if frames is None else format_frames(chosen)
         )
-        if not deliver:
+        known = remembered(client, status.job)
+        if deliver and output is None and known.destination:
+            pattern = delivered_pattern(known)
+        else:
             pattern = parse_output(output, status.name, formats, len(chosen), status.files)
-            if status.destination and (known := remembered(client, status.job).destination):
-                pattern = replace(pattern, others=known.beside)
+            pattern = replace(pattern, others=known.destination.beside if known.destination else ())
+        # The user has not chosen the default folder, and the job's real one may have other frames.
+        is_copy = known.is_lost and output is None
+        if is_copy:
+            _note_lost_destination(status, pattern, deliver=deliver)
+        if overwrite_older:
+            from mesh.cli.jobs.older_files import check_files_are_older
+
+            check_files_are_older(status, pattern, chosen)
+        if not deliver:
             if output is None:
                 _name_destination(status, pattern, destination.frames)
             check_spares_originals(Records(Paths.locate()).recipe(status.job), pattern, chosen)
@@ -118,10 +143,9 @@ def collect(
             raise ObsoleteFiles(frames=frames_in_words(old), pattern=pattern, command=command)
 
     if deliver:
-        if policy is Existing.SKIP and (output or not status.destination):
-            pattern = parse_output(output, status.name, formats, len(chosen), status.files)
-            if not is_destination(status, pattern):  # there the node replaces its own files
-                check_kept(pattern)
+        is_new_place = (output or not status.destination) and not is_destination(status, pattern)
+        if policy is Existing.SKIP and is_new_place:  # in the old one, the node replaces its own files
+            check_kept(pattern)
         note_if_stale(status)
         _deliver(status, destination, is_new_place=output is not None, as_json=as_json)
         return
@@ -130,7 +154,7 @@ def collect(
     with using(Paths.locate().home), connect() as client:
         if present:
             present -= own_obsolete(client, status.job, pattern, present)
-        if foreign := report_present(client, status.job, pattern, destination, present):
+        if foreign := report_present(client, status.job, pattern, destination, present, is_copy=is_copy):
             click.echo(
                 f"Note: the existing files of {frames_in_words(foreign)} belong to another job, and are kept. "
                 "Use --overwrite to replace them.",
@@ -151,11 +175,33 @@ def collect(
                 present=tuple(present - foreign),
                 selection=destination.frames,
                 encodes=not status.files,
+                is_copy=is_copy,
             )
         )
         if code is ExitCode.DONE and policy is Existing.SKIP:
             check_kept(pattern)
     sys.exit(code)
+
+
+def _policy(*, overwrite_older: bool) -> Existing:
+    policy = existing_of(typed_spec())
+    if overwrite_older and policy is not Existing.REFUSE:
+        raise click.UsageError("--overwrite-older cannot be used with --overwrite or --skip-existing.")
+    return Existing.OVERWRITE if overwrite_older else policy
+
+
+def _note_lost_destination(job: JobStatus, pattern: OutputPattern, *, deliver: bool) -> None:
+    """Raises ReplacedAndLost, because a delivery to the default folder would hide that the job's real files are gone."""
+    if deliver and job.verdict is Verdict.REPLACED:
+        raise ReplacedAndLost(name=job.name, job=job.short)
+    result = (
+        f"{pattern} becomes its destination" if deliver else f"this command only writes a copy to {pattern}"
+    )
+    click.echo(
+        f"Note: this machine no longer knows the output folder of {job.name}, so {result}. "
+        f"To choose the folder, run: mesh collect {job.short} --deliver -o FOLDER",
+        err=True,
+    )
 
 
 def _name_destination(job: JobStatus, pattern: OutputPattern, frames: str) -> None:
@@ -187,42 +233,66 @@ def _deliver(job: JobStatus, destination: Destination, *, is_new_place: bool, as
             )
         job = client.deliver(job.job, destination)
         after = remembered(client, job.job)
+        movies = client.job(job.job).movies
     if as_json:
         JsonReport().delivering(job)
     elif job.delivery in UNDER_WAY:
         click.echo(_what_the_node_does(job, before, after))
     else:
         click.echo(f"No rendered frame of {job.name} that you asked for is missing in {job.destination}.")
+    for movie in movies:
+        if movie.delivery is DeliveryState.HELD and movie.delivery_waiting:
+            click.echo(f"Note: the movie {movie.name} is still held: {movie.delivery_waiting}", err=True)
 
 
 def _what_the_node_does(job: JobStatus, before: DeliveryDetail, after: DeliveryDetail) -> str:
     """`before` and `after` describe the delivery on either side of the user's request."""
-    is_one_file = job.movie or job.kind is Kind.PACKAGE
     held = _frame_set(after.held)
-    keeps_files = after.destination is not None and after.destination.skip_existing
-    kept = _frame_set(before.held) - held if keeps_files else set()
+    kept = _frame_set(before.held) - held if _skips_existing(after) else set()
+    if not (held or kept):
+        return _what_it_writes(job, before, after)
     lines = []
     if kept:
-        what = "file" if is_one_file else f"files of {frames_in_words(kept)}"
-        lines.append(f"This machine's node keeps the existing {what} at {job.destination}.")
+        lines.append(_what_it_keeps(job, kept))
     if held:
-        what = job.name if is_one_file else frames_in_words(held)
-        lines.append(
-            f"This machine's node still holds {what}, because {job.destination} may have a newer job's work. "
-            f"For the commands that replace or keep it, run: mesh show {job.short}"
-        )
-    if lines:
-        if len(held | kept | _frame_set(after.written) | _frame_set(after.ceded)) < job.frames_total:
-            lines.append("It writes any missing frames that you have asked for.")
-        return "\n".join(lines)
+        lines.append(_what_it_holds(job, held))
+    accounted_for = held | kept | _frame_set(after.written) | _frame_set(after.ceded)
+    if len(accounted_for) < job.frames_total:
+        lines.append("It writes any missing frames that you have asked for.")
+    return "\n".join(lines)
+
+
+def _what_it_keeps(job: JobStatus, frames: set[int]) -> str:
+    what = "file" if _is_one_file(job) else f"files of {frames_in_words(frames)}"
+    return f"This machine's node keeps the existing {what} at {job.destination}."
+
+
+def _what_it_holds(job: JobStatus, frames: set[int]) -> str:
+    what = job.name if _is_one_file(job) else frames_in_words(frames)
+    return (
+        f"This machine's node still holds {what}, because {job.destination} may have a newer job's work. "
+        f"For the commands that replace or keep it, run: mesh show {job.short}"
+    )
+
+
+def _what_it_writes(job: JobStatus, before: DeliveryDetail, after: DeliveryDetail) -> str:
     # An earlier --overwrite still covers the frames that were due.
-    if keeps_files and not (before.destination and before.destination.overwrite):
-        what = f"{job.name}, if it is missing," if is_one_file else f"the missing frames of {job.name}"
+    was_overwriting = before.destination is not None and before.destination.overwrite
+    if _skips_existing(after) and not was_overwriting:
+        what = f"{job.name}, if it is missing," if _is_one_file(job) else f"the missing frames of {job.name}"
         return (
             f"This machine's node writes {what} to {job.destination}. It keeps files that are not this job's."
         )
-    what = job.name if is_one_file else f"the frames of {job.name}"
+    what = job.name if _is_one_file(job) else f"the frames of {job.name}"
     return f"This machine's node writes {what} to {job.destination}."
+
+
+def _skips_existing(delivery: DeliveryDetail) -> bool:
+    return delivery.destination is not None and delivery.destination.skip_existing
+
+
+def _is_one_file(job: JobStatus) -> bool:
+    return job.movie is not None or job.kind is Kind.PACKAGE
 
 
 def _frame_set(text: str) -> set[int]:

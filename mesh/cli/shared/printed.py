@@ -14,7 +14,12 @@ from mesh.model.look import Look
 from mesh.model.status import JobStatus
 from mesh.system import commands
 
-_FLAGS = {Existing.REFUSE: (), Existing.SKIP: ("--skip-existing",), Existing.OVERWRITE: ("--overwrite",)}
+_FLAGS = {
+    Existing.REFUSE: (),
+    Existing.SKIP: ("--skip-existing",),
+    Existing.OVERWRITE: ("--overwrite-older",),
+}
+"""The user may run a command long after it was printed, so none has a plain --overwrite."""
 
 
 def collect_command(

@@ -202,21 +202,20 @@ def _finish(request: SentRequest, jobs: Sequence[SubmittedJob], waiting: Command
 
 
 def _check_parts_exist(job: SubmittedJob) -> None:
-    """Raises MovieNotSubmitted and PackageNotSubmitted."""
+    """Raises MovieNotSubmitted and PackageNotSubmitted. Their commands lack --overwrite, because a newer file may be there by then."""
     planned, spec, name = job.planned, job.planned.spec, short(job.receipt.job)
     if planned.movies and not job.movies:
         words = [f"--{flag}={text}" for flag, text in given_options(spec, ("preset", *SHARED))]
         words += ["--burn-in"] * spec.burn_in
-        words += ["--overwrite"] * spec.overwrite + look_words(planned.scene.look)
+        words += look_words(planned.scene.look)
         raise MovieNotSubmitted(
             command=commands.join(("mesh", "encode", name, "-o", str(planned.movies[0].output), *words))
         )
     if job.package is None and planned.package is not None:
         from mesh.jobs.spec.package_values import command_words
 
-        raise PackageNotSubmitted(
-            command=commands.join(("mesh", "package", name, *command_words(planned.package.request)))
-        )
+        words = [word for word in command_words(planned.package.request) if word != "--overwrite"]
+        raise PackageNotSubmitted(command=commands.join(("mesh", "package", name, *words)))
 
 
 def _join_farm(client: Client, jobs: Sequence[PlannedJob]) -> None:

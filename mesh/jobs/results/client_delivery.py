@@ -60,14 +60,22 @@ def is_destination(job: JobStatus, pattern: OutputPattern) -> bool:
 
 
 def report_present(
-    client: ApiClient, job: str, pattern: OutputPattern, destination: Destination, present: Iterable[int]
+    client: ApiClient,
+    job: str,
+    pattern: OutputPattern,
+    destination: Destination,
+    present: Iterable[int],
+    *,
+    is_copy: bool = False,
 ) -> set[int]:
     """Report the frames that --skip-existing found on the disk. Returns those that are left out because they are another job's."""
     with _disk_errors(pattern):
         taken = _owners(client).of(job, pattern, present, strict=False).taken
     if frames := format_frames(set(present) - taken):
         with suppress(RefusedByNode, NodeGone):
-            client.report_written(job, WrittenFrames(destination, frames, kept=frames, claimed=True))
+            client.report_written(
+                job, WrittenFrames(destination, frames, kept=frames, claimed=True, copy=is_copy)
+            )
     return taken
 
 

@@ -397,7 +397,7 @@ class Collector:
 
     def _give_up(self, job: JobStatus) -> MeshError:
         if in_use := self.outstanding.file_in_use():
-            advice = f"Then run `mesh collect {job.short}` with --overwrite. Finished frames are not rendered twice."
+            advice = f"Then run `mesh collect {job.short}` with --overwrite-older. Finished frames are not rendered twice."
             return FileInUse(reason=f"{in_use} {advice}", code=in_use.exit_code)
         count = "A frame" if len(self._results.ready) == 1 else f"{len(self._results.ready)} frames"
         reason = next(iter(self.outstanding.held.values()))

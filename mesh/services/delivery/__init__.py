@@ -17,6 +17,7 @@
     confirming.py checks that files hold their results, so that the farm may evict those
     takeover.py   has jobs notice that their files were replaced
     forgotten.py  the same for jobs that a restored data folder knows only from the farm
+    lost_destinations.py ends the deliveries of such jobs, and explains why
     verdicts.py   traces the inputs of this machine's jobs, and publishes what it finds
     place.py      the destination on the disk: its file names, its mount and its work folder
     sharing.py    invites rendering nodes to write to a destination on a shared volume

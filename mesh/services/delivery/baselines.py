@@ -14,6 +14,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from mesh.blocks.record_file import RecordFile
+from mesh.config.paths import Paths
 from mesh.errors import MeshError
 from mesh.jobs.results.digests import mark_at, read_digest, stamp_at
 from mesh.jobs.results.outputs import OutputPattern, work_folder
@@ -28,6 +29,7 @@ from mesh.system import files
 from mesh.system.real_paths import real_path
 from mesh.system.volume_clock import VolumeClock, read_clock
 
+_FOLDER = "baselines"
 _MAX_SINGLE_LOOKUPS = 256
 """For more frames, listing their folder is faster than asking for each file."""
 _MAX_READ_BYTES, _COST_OF_OPENING = 16 << 20, 64 << 10
@@ -71,9 +73,8 @@ class _StoredBaselines:
 
 
 class Baselines:
-    def __init__(self, folder: Path, owners: Path, uptime: Uptime) -> None:
-        """`owners` is the folder that has this machine's receipts."""
-        self._folder, self._owners, self._uptime = folder, owners, uptime
+    def __init__(self, paths: Paths, uptime: Uptime) -> None:
+        self._paths, self._uptime = paths, uptime
         self._changing = threading.Lock()
 
     def of(self, job: JobId, frames: Sequence[int], submitted_ms: int) -> tuple[Baseline, ...]:
@@ -98,7 +99,7 @@ class Baselines:
 
     def receipts(self) -> Receipts:
         """Those in the data folder, without the copies on shared volumes."""
-        return Receipts(self._owners)
+        return Receipts(self._paths.owners)
 
     def forget(self, job: JobId) -> None:
         """Raises OSError."""
@@ -108,7 +109,7 @@ class Baselines:
         """A delivery's record may have been damaged, or never saved. Call this before the node accepts requests."""
         used = {self._file(job).path for job in jobs}
         with suppress(OSError):
-            for path in set(self._folder.iterdir()) - used:
+            for path in set((self._paths.home / _FOLDER).iterdir()) - used:
                 files.remove(path)
 
     def _inspected(self, baseline: Baseline, record: DeliveryRecord, frames: Sequence[int]) -> Baseline:
@@ -139,10 +140,19 @@ class Baselines:
                         yield status, file
 
     def _read(self, job: JobId) -> tuple[Baseline, ...]:
-        return (self._file(job).read_if_intact() or _StoredBaselines()).newest_first
+        return stored_baselines(self._paths, job)
 
     def _file(self, job: JobId) -> RecordFile[_StoredBaselines]:
-        return checked_json_file(self._folder / f"{job.hex()}.json", _StoredBaselines)
+        return _file_of(self._paths, job)
+
+
+def stored_baselines(paths: Paths, job: JobId) -> tuple[Baseline, ...]:
+    """The newest comes first. A command may call this while the node runs."""
+    return (_file_of(paths, job).read_if_intact() or _StoredBaselines()).newest_first
+
+
+def _file_of(paths: Paths, job: JobId) -> RecordFile[_StoredBaselines]:
+    return checked_json_file(paths.home / _FOLDER / f"{job.hex()}.json", _StoredBaselines)
 
 
 def name_in(pattern: OutputPattern, file: Path) -> str:

@@ -19,6 +19,7 @@ from mesh.model.verdict import Verdict
 from mesh.services.delivery.deliverer import Deliverer, Depot
 from mesh.services.delivery.forgotten import ForgottenJobs
 from mesh.services.delivery.hook import run_hook
+from mesh.services.delivery.lost_destinations import LostDestinations
 from mesh.services.delivery.succession import Successions
 from mesh.services.delivery.takeover import Takeovers
 from mesh.services.delivery.threads import in_own_thread
@@ -43,6 +44,8 @@ class Dispatcher:
         takeovers: Takeovers,
         verdicts: VerdictTracker,
         describe: Callable[[JobStatus], JobStatus],
+        *,
+        lost: LostDestinations,
     ) -> None:
         self._host = depot.host
         self._depot = depot
@@ -51,6 +54,7 @@ class Dispatcher:
         self._takeovers = takeovers
         self._verdicts = verdicts
         self._describe = describe
+        self._lost = lost
         self._forgotten = ForgottenJobs(
             depot.host, deliverers, depot.baselines.receipts, takeovers.mark_forgotten_overwritten
         )
@@ -93,6 +97,7 @@ class Dispatcher:
         now = trio.current_time()
         wake_at = min(self._takeovers.review_shares(now), self._verdicts.dispatch(nursery, now))
         self._forgotten.dispatch(nursery)
+        self._lost.publish()
         for job, deliverer in list(self._deliverers.items()):
             place, mark = deliverer.record.place, self._host.views.change_mark(job)
             folder = str(place.whole) if deliverer.record.package else place.real_folder

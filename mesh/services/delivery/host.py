@@ -50,6 +50,8 @@ class DeliveryHost:
     """Whether any member cannot read the VERDICT register."""
     confirm: Confirm | None = None
     store: BlockStore | None = None
+    listen: Callable[[Callable[[object], None]], None] = lambda _listener: None
+    """Registers a function that gets the scheduler's notifications."""
 
     @classmethod
     def of(cls, node: Node, view: Callable[[JobId], JobView], write_package: PackageWriter) -> DeliveryHost:
@@ -69,6 +71,7 @@ class DeliveryHost:
             steers=node.rights.steers,
             confirm=Confirmer(node).confirm,
             store=node.disk.store,
+            listen=node.listeners.append,
             has_older_nodes=lambda: any(
                 not (one.meta.features & Feature.VERDICTS or node.directory.is_removed(one.node))
                 for one in node.members.members()

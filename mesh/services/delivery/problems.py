@@ -1,4 +1,4 @@
-"""The messages of a delivery that is held, each with its remedy."""
+"""The messages of a delivery that is held or has stopped, each with its remedy."""
 
 from __future__ import annotations
 
@@ -8,6 +8,8 @@ from mesh.engines.output.writer_client import NameTaken
 from mesh.jobs.results.drives import forget_command
 from mesh.model.frames import format_frames, frames_in_words
 from mesh.model.ids import short
+from mesh.model.kinds import Kind
+from mesh.model.status import JobStatus
 from mesh.services.delivery.record import DeliveryRecord, frames_in
 
 
@@ -49,9 +51,21 @@ def written_while_off(record: DeliveryRecord, frames: Sequence[int], held: Colle
     return f"{what} {cause}. Replace {them} with `{command} --overwrite`, or keep {them} with `{command} --skip-existing`"
 
 
+def destination_is_lost(job: JobStatus) -> str:
+    cause = "this machine no longer knows its output folder, because its data folder was restored or damaged"
+    if job.kind is Kind.PACKAGE:
+        return f"{cause}. Make the package again with `mesh package`"
+    return f"{cause}. Choose the folder with `mesh collect {job.short} --deliver -o FOLDER`"
+
+
 def spared(record: DeliveryRecord, frames: Sequence[int]) -> str:
     kept = frames_in(record.spared)
     command = _collect_command(record, frames, kept)
+    if len(frames) == 1 and "#" not in record.place.stem:  # a movie counts as one frame
+        return (
+            f"--update has kept {record.place.pattern}, which was changed or is not from this shot. "
+            f"It may be newer than this job's file. If you no longer need it, replace it with `{command} --overwrite`"
+        )
     return (
         f"--update has kept the files of {frames_in_words(kept)}, which were changed or are not from this shot. "
         f"They may be newer than this job's frames. If you no longer need them, replace them with `{command} --overwrite`"

@@ -38,6 +38,7 @@ from mesh.services.delivery.deliverer import Deliverer, Depot
 from mesh.services.delivery.dispatcher import Dispatcher
 from mesh.services.delivery.former_packages import former_packages
 from mesh.services.delivery.host import DeliveryHost
+from mesh.services.delivery.lost_destinations import LostDestinations
 from mesh.services.delivery.place import Place, existing_of, locate
 from mesh.services.delivery.record import DeliveryRecord, PackageOrder, frames_in
 from mesh.services.delivery.succession import Successions
@@ -84,7 +85,7 @@ class Deliveries:
             self._drives,
             records,
             uptime,
-            Baselines(folder.with_name("baselines"), paths.owners, uptime),
+            Baselines(paths, uptime),
             self._takeovers.review_rivals,
             self._takeovers.mark_overwritten,
         )
@@ -101,17 +102,25 @@ class Deliveries:
         for mount in {record.place.mount for record in stored.values()}:  # 0.4.0 has them only there
             self._drives.remember_unless_forgotten(mount)
         self._successions = Successions(self._depot, self._deliverers, self._install, self.verdicts.inherit)
+        self._lost = LostDestinations(host, self._deliverers)
         self._dispatcher = Dispatcher(
-            self._depot, self._deliverers, self._successions, self._takeovers, self.verdicts, self.describe
+            self._depot,
+            self._deliverers,
+            self._successions,
+            self._takeovers,
+            self.verdicts,
+            self.describe,
+            lost=self._lost,
         )
 
     # --- reading --------------------------------------------------------------------------------------
 
     def describe(self, status: JobStatus, mounts: Container[str] = ()) -> JobStatus:
         """Adds what only this machine knows to a job's status. Planners need it to know the current `mounts`."""
-        deliverer = self._deliverers.get(JobId(bytes.fromhex(status.job)))
+        job = JobId(bytes.fromhex(status.job))
+        deliverer = self._deliverers.get(job)
         if deliverer is None:
-            return status
+            return self._lost.describe(status) if job in self._lost else status
         written = len(frames_in(deliverer.record.written))
         if status.submitter_node not in ("", self._host.me.hex()) and deliverer.is_foreign:
             status = without_review(replace(status, delivery=deliverer.state()))
@@ -133,7 +142,7 @@ class Deliveries:
     def detail(self, job: JobId, after: int) -> DeliveryDetail:
         deliverer = self._deliverers.get(job)
         if deliverer is None:
-            return DeliveryDetail()
+            return DeliveryDetail(is_lost=job in self._lost)
         record, place = deliverer.record, deliverer.record.place
         return DeliveryDetail(
             record.destination,

@@ -1,0 +1,65 @@
+"""The check of `mesh collect --overwrite-older`, which messages propose in place of --overwrite (docs/design/restores.md).
+
+A user may run a proposed command days later. A restored data folder then has no claim or receipt of the newer frames.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from mesh.config.paths import Paths
+from mesh.jobs.results.outputs import OutputExists, OutputPattern, disk_error
+from mesh.jobs.results.receipts import real_file
+from mesh.jobs.results.recipes import Records
+from mesh.model.frames import frames_in_words
+from mesh.model.ids import JobId
+from mesh.model.status import JobStatus
+from mesh.services.delivery.baselines import name_in, status_of, stored_baselines
+
+
+class MayBeNewer(OutputExists):
+    """The files of {frames}, such as {file}, may be newer than {name}, so nothing was written. To replace them anyway, use
+    --overwrite in place of --overwrite-older. To keep them, choose another folder with -o."""
+
+    kind = "OutputExists"
+
+
+def check_files_are_older(job: JobStatus, pattern: OutputPattern, frames: Sequence[int]) -> None:
+    """Raises MayBeNewer unless each existing file is known to be the job's own, or older than the job."""
+    paths = Paths.locate()
+    records = Records.of(paths)
+    baselines = stored_baselines(paths, JobId(bytes.fromhex(job.job)))
+    found = {file.name: file for baseline in reversed(baselines) for file in baseline.files}
+
+    def may_be_newer(file: Path) -> bool:
+        status = status_of(file)
+        if status is None or not status.st_size:
+            return False
+        path = real_file(file)
+        before = found.get(name_in(pattern, file))
+        return not ((before and before.is_at(path)) or _is_from_this_or_older_job(records, path, job))
+
+    try:
+        newer = [
+            (frame, file)
+            for part in pattern.with_others()
+            for frame in part.listed(frames)
+            for file in part.files(frame)
+            if may_be_newer(file)
+        ]
+    except OSError as error:
+        raise disk_error(error, pattern.folder) from error
+    if newer:
+        numbers = frames_in_words({frame for frame, _ in newer})
+        raise MayBeNewer(frames=numbers, file=newer[0][1], name=job.name)
+
+
+def _is_from_this_or_older_job(records: Records, path: str, job: JobStatus) -> bool:
+    receipt = records.holder(path)
+    if receipt is None:
+        return False
+    if receipt.job == job.job or receipt.unix_ms <= job.submitted_ms:
+        return True
+    recipe = records.recipe(receipt.job)  # an older job may have written it after this one was submitted
+    return recipe is not None and 0 < recipe.unix_ms <= job.submitted_ms

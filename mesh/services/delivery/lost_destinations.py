@@ -1,0 +1,63 @@
+"""Ends the deliveries whose records this machine has lost, by a restore or by damage (docs/design/restores.md).
+
+The farm keeps the last report of such a delivery. If that says that frames are being written, it would say so for ever.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container
+from dataclasses import replace
+
+from mesh.model.delivery import UNDER_WAY, DeliveryState
+from mesh.model.ids import JobId
+from mesh.model.status import ENDED, JobStatus
+from mesh.sched.events import ActOnJob
+from mesh.sched.ledger.delivery import delivery_words
+from mesh.sched.notifications import JobChanged, JobEdited, JobKnown
+from mesh.services.delivery import problems
+from mesh.services.delivery.host import DeliveryHost
+from mesh.wire.jobs import EditName
+
+
+class LostDestinations:
+    def __init__(self, host: DeliveryHost, deliverers: Container[JobId]) -> None:
+        self._host, self._deliverers = host, deliverers
+        self._unchecked = set(host.views.jobs())
+        host.listen(self._notice)
+
+    def __contains__(self, job: JobId) -> bool:
+        """Only a deliverer reports, and it stays as long as its job. So a job whose record is still being created has no
+        report, and neither has a request that is not a job yet."""
+        views, me = self._host.views, self._host.me
+        if job in self._deliverers or views.manifest(job) is None or views.submitter(job) != me:
+            return False
+        return any(edit.name == EditName.DELIVERED and edit.author == me for edit in views.edits(job))
+
+    def describe(self, status: JobStatus) -> JobStatus:
+        """For one of these jobs. It does not wait for `publish`, so that the answer to a rerender is right too."""
+        if status.delivery in UNDER_WAY:
+            status = replace(status, delivery=_final_state(status.frames_delivered))
+        has_frames_to_write = status.state not in ENDED or status.frames_delivered < status.frames_done
+        is_replaced = status.successor or status.lost_files or status.delivery is DeliveryState.REPLACED
+        if has_frames_to_write and not is_replaced:
+            return replace(status, delivery_waiting=problems.destination_is_lost(status))
+        return status
+
+    def publish(self) -> None:
+        """Check the jobs that have changed since the last call, and correct their reports."""
+        jobs, self._unchecked = self._unchecked, set()
+        for job in filter(self.__contains__, jobs):
+            view = self._host.views.job(job, shares=False)
+            if view is not None and view.delivery.state in UNDER_WAY:
+                count = view.delivery.frames
+                # It names no frames, so the farm keeps them all for the next destination.
+                words = delivery_words(_final_state(count), ())
+                self._host.feed(ActOnJob(job, EditName.DELIVERED, number=count, words=words))
+
+    def _notice(self, news: object) -> None:
+        if isinstance(news, JobKnown | JobChanged | JobEdited):
+            self._unchecked.add(news.job)
+
+
+def _final_state(frames_written: int) -> DeliveryState:
+    return DeliveryState.PARTIAL if frames_written else DeliveryState.NONE
