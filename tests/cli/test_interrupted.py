@@ -21,7 +21,9 @@ from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.engines.output.writer_client import WriterDied
 from mesh.errors import ExitCode
+from mesh.jobs.results.digests import stamp_at
 from mesh.jobs.results.outputs import parse_output
+from mesh.services.delivery.baselines import Baseline, FoundFile
 from tests.support.command_line import Mesh, files, one_sentence
 from tests.support.fake_service import FakeService
 from tests.support.joining_writer import JoiningWriter
@@ -64,6 +66,9 @@ def test_what_is_proposed_after_overwrite_leaves_no_frame_of_an_earlier_render(
 ) -> None:
     old = Path("old.png")
     old.write_text("earlier")
+    # A real node records this at the submission.
+    baseline = Baseline("1", 0, files=(FoundFile(old.name, stamp_at(str(old))),))
+    monkeypatch.setattr("mesh.cli.jobs.older_files.stored_baselines", lambda *_: (baseline,))
     writer = JoiningWriter(error=None if isinstance(end, str) else end)
     monkeypatch.setattr("mesh.cli.following.follow.WriterClient", lambda **_: writer)
 

@@ -74,14 +74,18 @@ def forget_a_job(film, **keys):
     return job
 
 
-def test_the_command_of_a_stopped_submit_replaces_the_files_that_were_there_before(film):
+@pytest.mark.parametrize("route", ["stopped submit", "detached submit"])
+def test_a_proposed_command_replaces_the_files_that_were_there_before(film, route):
     submit(film, ["hall"], "--overwrite")
     film.retouch("out/hall/hall.0001.png")
     older = film.files()
     edit(film, "hall")
-    job, output = stop_a_waiting_submit(film)
+    if route == "stopped submit":
+        job, output = stop_a_waiting_submit(film)
+        succeed(film, "resume", job.job)
+    else:
+        output = submit(film, ["hall"], "--overwrite", "--detach")[1]
 
-    succeed(film, "resume", job.job)
     succeed(film, *proposed(output))
 
     assert are_all_replaced(film, older)
