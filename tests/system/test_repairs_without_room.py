@@ -78,7 +78,7 @@ def test_copies_are_made_only_if_all_fit_and_the_node_can_still_work(
 ):
     view = SceneView(project, FileMap(str(project), f"{project}/shot.blend", str(project)), tmp_path)
     copies = plain_size(project / "shot.blend") + plain_size(project / "set.blend")
-    free = copies + 2 * free_floor(DISK_BYTES) - lacking
+    free = 2 * copies + free_floor(DISK_BYTES) - lacking  # as much again is left for frames
     arguments = (
         *mesh.engines.blender.__path__,
         view.place(view.map.scene),

@@ -26,9 +26,9 @@ from .stored_paths import PathField, copy_with_paths
 from .volumes import MAPPED_SUFFIX, WINDOWS, map_prefixes
 from .watching import begin_watching
 
-_SPARE_BYTES = 1 << 30
-_SPARE_PART = 25
-"""Copies leave this many bytes free, or this fraction of a small disk."""
+_FLOOR_BYTES = 512 << 20
+_FLOOR_PART = 50
+"""A node stops all its jobs if only this many bytes are free, or this fraction of a small disk (`free_floor`)."""
 
 _copies: dict[str, str] = {}
 """The writable copy of each path, which is made once however often the file is reopened."""
@@ -124,9 +124,10 @@ def _replace_by_copies(repairs: dict[str, dict[PathField, str]], root: str) -> N
 
 
 def _check_room(folder: str, size: int) -> None:
-    """A node stops all its jobs if its disk is nearly full (`free_floor`), so twice that limit must stay free. Raises OSError."""
+    """A large copy must also leave space for frames above the node's floor. Raises OSError."""
     total, _, free = shutil.disk_usage(folder)
-    needed = size + min(_SPARE_BYTES, total // _SPARE_PART)
+    floor = min(_FLOOR_BYTES, total // _FLOOR_PART)
+    needed = floor + size + min(size, floor)
     if needed > free:
         sizes = f"{needed / 1e6:.0f} MB are needed, and {free / 1e6:.0f} MB are free"
         raise OSError(f"{os.strerror(errno.ENOSPC)} ({sizes})")
