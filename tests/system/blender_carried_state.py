@@ -60,6 +60,38 @@ def exposure(shot):
     apply(carried_state.exposure_of_camera, shot)
 
 
+def exposure_through_object(shot):
+    """The compositor's driver reads an object, whose own driver reads the camera."""
+    add()
+    for frame, name in ((1, "Front"), (2, "Side"), (4, "Front")):
+        shot.scene.timeline_markers.new(name, frame=frame).camera = bpy.data.objects[name]
+    relay = bpy.data.objects.new("Relay", None)
+    shot.scene.collection.objects.link(relay)
+    drive(relay, "location", 0, shot.scene, "camera.location[0]")
+    tree, layers, result = compositor(shot.scene)
+    node = tree.nodes.new("CompositorNodeExposure")
+    tree.links.new(layers.outputs["Image"], node.inputs[0])
+    tree.links.new(node.outputs[0], result)
+    drive(node.inputs[1], "default_value", -1, relay, "location[0]", "value / 3")
+
+
+def wheel(_shot):
+    """Its place in the world turns it. With Persistent Data, that is its place in the frame that was rendered before."""
+    cube = add()
+    key(cube, "location", {1: (-1, 0, 0), 4: (1, 0, 0)})
+    driver = cube.driver_add("rotation_euler", 1).driver
+    variable = driver.variables.new()
+    variable.type, driver.type = "TRANSFORMS", "SUM"
+    variable.targets[0].id = cube
+
+
+def accumulating_object(shot):
+    wheel(shot)
+    bpy.data.objects["Subject"].animation_data.drivers[0].driver.variables[0].targets[
+        0
+    ].transform_type = "ROT_Y"
+
+
 def failing_driver(shot):
     apply(carried_state.failing_driver, shot)
 
@@ -208,8 +240,8 @@ def save(build):
 
 
 for rendered in (
-    *(defocus, defocus_with_steps, defocus_of_other_scene, exposure),
-    *(failing_driver, failing_driver_in_bake, squash),
+    *(defocus, defocus_with_steps, defocus_of_other_scene, exposure, exposure_through_object),
+    *(failing_driver, failing_driver_in_bake, squash, wheel),
 ):
     saved = save(rendered)
     saved.scene.frame_set(3)
@@ -223,6 +255,7 @@ for inspected in (
     *(itasc, itasc_with_kept_data, cycle, cycle_in_other_scene, accumulating_bone, drivers_out_of_order),
     *(failing_scene_driver, random_strokes, feedback, handler, ordinary, infallible_drivers, cloth_with_cuts),
     *(
+        accumulating_object,
         broken_driver,
         focus_pull,
         defocus_without_depth,

@@ -251,6 +251,13 @@ def cycle_outside_the_viewport():
     hidden.hide_viewport = True
 
 
+def modifiers_in_a_cycle():
+    pair = [bpy.data.objects.new(name, thing().data) for name in ("Left", "Right")]
+    for wrapped, target in (pair, reversed(pair)):
+        scene().collection.objects.link(wrapped)
+        wrapped.modifiers.new("Wrap", "SHRINKWRAP").target, wrapped.hide_viewport = target, True
+
+
 def keyed_without_a_subject():
     key(scene(), "gravity", {1: (0, 0, -1), 4: (0, 0, -9)})
 
@@ -293,6 +300,150 @@ def exposure_follows_camera():
     target.id_type = "SCENE"
     target.id, target.data_path, found.expression = scene(), "camera.location[0]", "var / 3"
     scene().frame_set(1)
+
+
+def bone_reads_own_matrix():
+    bone_reads(
+        "SINGLE_PROP", lambda bone: bone.driver_add("scale", 1), data_path='pose.bones["Bone"].matrix[3][0]'
+    )()
+
+
+def moving(name, data=None):
+    added = bpy.data.objects.new(name, data)
+    scene().collection.objects.link(added)
+    key(added, "location", {1: (0, 0, 0), 4: (2, 0, 1)})
+    return added
+
+
+def follow(holder, name, index, source, path):
+    found = holder.driver_add(name, index).driver
+    target = found.variables.new().targets[0]
+    target.id_type, target.id, target.data_path, found.expression = source.id_type, source, path, "var"
+
+
+def path_through_scene_objects():
+    moving("Guide")
+    follow(thing(), "delta_location", 2, scene(), 'objects["Guide"].location[0]')
+
+
+def one_camera_has_the_property():
+    camera_cut(Shot(Path()))
+    bpy.data.objects["Side"]["lift"] = 1.0
+    follow(thing(), "delta_location", 2, scene(), 'camera["lift"]')
+
+
+def hidden_grandchild():
+    hidden_instance()
+    between = bpy.data.objects.new("Between", None)
+    scene().collection.objects.link(between)
+    between.parent, thing().parent = thing().parent, between
+
+
+def keyed_rotation_mode(later):
+    def prepare():
+        thing().animation_data_clear()
+        key(thing(), "rotation_mode", {1: "XYZ", FRAME: later})
+        key(thing(), "rotation_euler", {1: (0, 0, 0), 2: (0, 1, 0.5), 4: (1, 1, 0)})
+
+    return prepare
+
+
+def switched_shrinkwrap():
+    """Only a graph that is built for Target Normal Project has the target's boundary."""
+    bpy.ops.mesh.primitive_plane_add(rotation=(1, 0, 0), location=(0.5, -3, 0.5))
+    wrap = thing().modifiers.new("Wrap", "SHRINKWRAP")
+    wrap.target, wrap.offset = bpy.context.view_layer.objects.active, 0.3
+    wrap.target.hide_render = True
+    key(wrap, "wrap_method", {1: "NEAREST_SURFACEPOINT", FRAME: "TARGET_PROJECT"})
+
+
+def hidden_guide():
+    guide = moving("Guide")
+    guide.hide_render = True
+    return guide
+
+
+def lines_follow_hidden_object():
+    scene().render.use_freestyle = True
+    style = scene().view_layers[0].freestyle_settings.linesets.new("Lines").linestyle
+    colour = style.color_modifiers.new("Distance", "DISTANCE_FROM_OBJECT")
+    colour.target, colour.range_max = hidden_guide(), 4
+
+
+def shader_follows_hidden_object():
+    hidden_guide()
+    shaded("ShaderNodeAttribute", attribute_type="VIEW_LAYER", attribute_name='objects["Guide"].location')()
+
+
+def hidden_wind():
+    switched_wind(Shot(Path()))
+    wind, effectors = bpy.data.objects["Wind"], bpy.data.collections.new("Effectors")
+    wind.animation_data_clear()
+    wind.hide_render = True
+    key(wind, "rotation_euler", {1: (0, 1.5, 0), 4: (0, -1.5, 0)})
+    effectors.objects.link(wind)
+    for settings in bpy.data.particles:
+        settings.effector_weights.collection = effectors
+
+
+def hidden_camera_with(use):
+    def prepare():
+        side = bpy.data.objects["Side"]
+        key(side, "location", {1: (5, -6, 2), 4: (30, -36, 9)})
+        side.hide_render = True
+        use(side)
+
+    return prepare
+
+
+def as_dicing_camera(camera):
+    scene().cycles.dicing_camera = camera
+
+
+def as_right_view(camera):
+    render = scene().render
+    render.use_multiview, render.views_format = True, "MULTIVIEW"
+    render.image_settings.views_format = "STEREO_3D"
+    scene().camera.name, camera.name = "Eye_L", "Eye_R"
+
+
+def exposure_follows_camera_through_object():
+    exposure_follows_camera()
+    relay = bpy.data.objects.new("Relay", None)
+    scene().collection.objects.link(relay)
+    follow(relay, "location", 0, scene(), "camera.location[0]")
+    nodes = getattr(scene(), "compositing_node_group", None) or scene().node_tree
+    target = nodes.animation_data.drivers[0].driver.variables[0].targets[0]
+    target.id_type, target.id, target.data_path = "OBJECT", relay, "location[0]"
+
+
+def driven_spline_ik():
+    bpy.ops.curve.primitive_bezier_curve_add()
+    spline = bpy.data.objects["Rig"].pose.bones[0].constraints.new("SPLINE_IK")
+    spline.target = bpy.context.view_layer.objects.active
+    follow(spline, "influence", -1, moving("Guide"), "location[0]")
+
+
+def driver_reads_driven_modifier():
+    modifier = bpy.data.objects["Skin"].modifiers.new("Displace", "DISPLACE")
+    follow(modifier, "strength", -1, moving("Guide"), "location[0]")
+    follow(thing(), "delta_location", 2, modifier.id_data, modifier.path_from_id("strength"))
+
+
+def zooming_projector():
+    thing().modifiers.new("Project", "UV_PROJECT").projectors[0].object = bpy.data.objects["Side"]
+    key(bpy.data.cameras["Side"], "lens", {1: 20, 4: 60})
+
+
+def ordinary_readers():
+    """A hidden control and paths through other data-blocks, as in any rig."""
+    camera, guide = scene().camera, hidden_guide()
+    camera.data.dof.use_dof, camera.data.dof.focus_object = True, guide
+    key(camera.data, "lens", {1: 50, 4: 40})
+    shaded("ShaderNodeTexCoord", object=guide)()
+    thing().shape_key_add()
+    follow(thing().shape_key_add(), "value", -1, guide, "location[0]")
+    follow(bpy.data.lights["Sun"], "energy", -1, camera, "data.lens")
 
 
 def ordinary_animation():
@@ -479,6 +630,40 @@ PLAYHEAD_READERS = {
     ),
     "a moving instance is hidden by a key": (hidden_instance, scrub(4), "the keyed hide_render of Actor"),
     "a moving camera is hidden by a key": (hidden_camera, scrub(4), "the keyed hide_render of Front"),
+    "a bone reads its own matrix": (bone_reads_own_matrix, scrub(4), "Variable of Armature"),
+    "a driver's path leads through the scene's objects": (
+        path_through_scene_objects,
+        scrub(4),
+        "Variable of Actor",
+    ),
+    "the child of an instance is hidden by a key": (
+        hidden_grandchild,
+        scrub(4),
+        "the keyed hide_render of Actor",
+    ),
+    "the rotation mode is switched": (
+        keyed_rotation_mode("QUATERNION"),
+        scrub(2),
+        "the keyed rotation_mode of Actor",
+    ),
+    "a Shrinkwrap method is switched": (switched_shrinkwrap, scrub(4), "the keyed wrap_method of Actor"),
+    "Freestyle reads a hidden object": (lines_follow_hidden_object, scrub(4), "the hidden object Guide"),
+    "a shader's path leads to a hidden object": (
+        shader_follows_hidden_object,
+        scrub(4),
+        "the Attribute of Actor",
+    ),
+    "a hidden force field is in an effector collection": (hidden_wind, scrub(4), "the hidden object Wind"),
+    "the camera of a view is hidden": (
+        hidden_camera_with(as_right_view),
+        scrub(4),
+        "the hidden object Eye_R",
+    ),
+    "a driver fails with the playhead's camera": (
+        both(one_camera_has_the_property, scrub(1)),
+        scrub(4),
+        "the failing driver of Actor",
+    ),
     "a driver fails at the playhead": (
         both(division_by_zero, scrub(1)),
         scrub(4),
@@ -494,12 +679,26 @@ UNKNOWN = {
     "a property that no subject shows": (keyed_without_a_subject, scrub(4), "the keyed gravity of Shot"),
     "a keyed object collides with a simulation": (collider_beside_cloth, scrub(4), "Cloth Modifier of Sheet"),
     "a simulation follows a keyed object": (cloth_on("Actor"), scrub(4), "the Cloth Modifier of Actor"),
+    "a solver that does not wait for its driver": (driven_spline_ik, scrub(4), "the driven influence of Rig"),
+    "a driver that does not wait for another": (
+        driver_reads_driven_modifier,
+        scrub(4),
+        "of Actor that reads strength",
+    ),
+    "a projection that does not wait for its lens": (
+        zooming_projector,
+        scrub(4),
+        "the UV Project Modifier of Actor",
+    ),
+    "the dicing camera is hidden": (hidden_camera_with(as_dicing_camera), scrub(4), "the hidden object Side"),
+    "a cycle of modifiers outside the viewport": (modifiers_in_a_cycle, scrub(4), "the dependency cycle of "),
     "a cycle outside the viewport": (cycle_outside_the_viewport, scrub(4), "the dependency cycle of Wheel"),
 }
 """The saves may render alike, but nothing has shown that they must."""
 CUTS = {
     "a Defocus node": (defocused_cut, scrub(4)),
     "a driver in the compositor": (exposure_follows_camera, scrub(4)),
+    "an object that such a driver reads": (exposure_follows_camera_through_object, scrub(4)),
 }
 """Blender 4 takes their camera from the playhead. Some later versions do not."""
 UNBAKED = {
@@ -509,6 +708,8 @@ UNBAKED = {
 HARMLESS = {
     "an animated camera, light, material and modifier": (ordinary_animation, scrub(4)),
     "an object reads its own keyed channel": (wheel_reads_itself("TRANSFORM_SPACE"), scrub(4)),
+    "hidden controls, and paths through other data": (ordinary_readers, scrub(4)),
+    "a keyed rotation mode that never changes": (keyed_rotation_mode("XYZ"), scrub(4)),
     "a rig in an NLA strip": (push_down("Rig"), scrub(4)),
     "a driver for a modifier that is gone": (driver_without_a_property, scrub(4)),
     "a force field that nothing animates": (

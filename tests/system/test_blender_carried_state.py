@@ -54,7 +54,14 @@ def picture(session, frame):
 
 @pytest.mark.parametrize(
     "name",
-    ["defocus", "defocus_with_steps", "defocus_of_other_scene", "exposure", "failing_driver"],
+    [
+        "defocus",
+        "defocus_with_steps",
+        "defocus_of_other_scene",
+        "exposure",
+        "exposure_through_object",
+        "failing_driver",
+    ],
 )
 def test_frames_are_those_of_blenders_animation_in_any_order_and_from_any_playhead(
     blender, folder, tmp_path, name
@@ -80,14 +87,15 @@ def test_a_driver_that_fails_during_a_bake_still_works_in_the_other_frames(blend
     assert any("2 / (frame - 2)" in warning for warning in watcher.warnings)
 
 
-def test_a_bone_whose_width_follows_its_length_gives_blenders_frames(blender, folder, tmp_path):
-    scene = folder / "squash.blend"
+@pytest.mark.parametrize("name", ["squash", "wheel"])
+def test_a_driver_that_reads_its_own_bone_or_object_gives_blenders_frames(blender, folder, tmp_path, name):
+    scene = folder / f"{name}.blend"
     plan = planned(blender, scene)
 
     assert plan.notes == ()
     with closing(opened(blender, scene, plan, tmp_path)) as session:
         for frame in (4, 2, 3):
-            assert same(picture(session, frame), folder / f"squash/{frame:04}.png"), frame
+            assert same(picture(session, frame), folder / f"{name}/{frame:04}.png"), frame
 
 
 def test_a_driver_that_always_fails_does_not_cost_the_kept_data(blender, folder):
@@ -146,6 +154,7 @@ def test_frames_that_see_the_previous_camera_get_no_key_for_reuse(blender, folde
         ("cycle_in_other_scene", f"{MAY_DIFFER}a dependency cycle", True),
         ("cycle_in_hidden_instance", f"{MAY_DIFFER}a dependency cycle", True),
         ("accumulating_bone", f"{MAY_DIFFER}a driver in 'Rig' that reads its own bone", True),
+        ("accumulating_object", f"{MAY_DIFFER}a driver in 'Subject' that reads its own object", True),
         ("drivers_out_of_order", "which reads a value of the previous frame", False),
         ("failing_scene_driver", "which Blender disables for the following frames", False),
         ("random_strokes", f"{MAY_DIFFER}the random noise of the line style", False),

@@ -22,13 +22,14 @@ from .identity import active_cameras
 from .names import names
 from .outputs import compositing_nodes, file_outputs, files_of, frame_path, shown_in
 from .pieces import scenes_of
-from .sim_graph import with_render_graph
-from .sim_viewport import layer_objects
+from .playhead.cycles import build_missing_graphs
+from .playhead.reach import early_blocks, read_by_early_drivers
 from .usage import RenderUsage
 
 _BONE_PATH = re.compile(r'pose\.bones\["(?:[^"\\]|\\.)*"\]')
-_EVALUATED_POSE = re.compile(r"\.(matrix(?!_basis)|head|tail)")
-_CHANNELS = {"LOC": ".location", "ROT": ".rotation", "SCA": ".scale"}
+_EVALUATED_POSE = re.compile(r"matrix(?!_basis)|head|tail")
+_EVALUATED_SELF = re.compile(rf"\bself\b.*\.({_EVALUATED_POSE.pattern}|dimensions)")
+_CHANNELS = {"LOC": "location", "ROT": "rotation", "SCA": "scale"}
 _FRAME_HANDLER = re.compile(r"\b(frame_change_(pre|post)|render_(pre|post|write))\b")
 _FRAME_NUMBER = re.compile(r"[\d#]*(\.\w+)?$")
 
@@ -37,6 +38,16 @@ class _PoseMemory(NamedTuple):
     name: str
     accumulates: bool = False
     """Whether it builds on its own result. It then changes with every render, even without Persistent Data."""
+
+
+class _OwnRead(NamedTuple):
+    bone: str
+    """The start of the paths of the bone's properties. It is empty for the object."""
+    channel: str
+    """The start of the names of the properties that the value follows from."""
+    axis: int | None
+    is_evaluated: bool
+    """Whether it comes from the evaluated transform, and not from the properties themselves."""
 
 
 def written_sequences(scene: Any) -> set[str]:
@@ -50,7 +61,8 @@ def written_sequences(scene: Any) -> set[str]:
 def carried_state(scene: Any, usage: RenderUsage, written: set[str]) -> dict[str, object]:
     """Return the `CarriedState` of `../carried_state.py`."""
     shown = scenes_of(scene)
-    _build_missing_graphs(shown)
+    with suppress(RuntimeError):  # the job reports why it cannot be rendered
+        build_missing_graphs(scene)  # `../carried_state.py` looks for their cycles in the log
     with_cuts = [shot for shot in shown_in(scene) if _has_cuts(shot, in_strip=shot != scene)]
     readers = dict(reader for shot in with_cuts for reader in _camera_readers(shot))
     switched = switched_late(scene, in_strip=False)
@@ -98,36 +110,6 @@ def _has_frame_handlers() -> bool:
     )
 
 
-def _build_missing_graphs(shown: list[Any]) -> None:
-    """Blender prints dependency cycles as it builds a graph. Opening the file has built only that of one viewport.
-
-    Another graph costs an evaluation of the scene, so it is built only for drivers and constraints that the first lacks.
-    """
-    opened = bpy.context.view_layer.depsgraph
-    driven = {owner for owner, curve in _drivers() if curve.driver.variables}
-    instanced: dict[Any, bool] = {}
-
-    def has_relations(thing: Any) -> bool:
-        if (collection := thing.instance_collection) and collection not in instanced:
-            instanced[collection] = False  # in case it contains an instance of itself
-            instanced[collection] = any(map(has_relations, collection.all_objects))
-        return bool(thing in driven or thing.constraints or thing.pose or instanced.get(collection))
-
-    for scene in shown:
-        related = (thing for thing in scene.objects if has_relations(thing))
-        unseen = {thing for thing in related if not (thing.hide_render or _is_in(opened, thing))}
-        if scene in driven and not _is_in(opened, scene):
-            unseen.add(scene)
-        for layer in rendered_layers(scene) if unseen else ():
-            if scene in unseen or not unseen.isdisjoint(layer_objects(layer.layer_collection, "hide_render")):
-                with suppress(RuntimeError):  # the job reports why it cannot be rendered
-                    with_render_graph(scene, layer, lambda _graph: None)
-
-
-def _is_in(graph: Any, block: Any) -> bool:
-    return bool(graph and block.evaluated_get(graph).is_evaluated)
-
-
 def _drivers() -> Iterator[tuple[Any, Any]]:
     """Yield the F-curve of each driver, after the data-block that owns it."""
     for owner, block in animated_blocks():
@@ -140,14 +122,16 @@ def _targets(curve: Any) -> Iterator[tuple[Any, Any]]:
 
 def _camera_readers(scene: Any) -> Iterator[tuple[str, bool]]:
     """Yield what reads the active camera before some version of Blender has switched it, and whether this version does."""
-    nodes = list(compositing_nodes(scene))
-    for node in nodes:
+    for node in compositing_nodes(scene):
         if node_reads_camera(node) and any(socket.is_linked for socket in node.outputs):
             yield f"the compositor node {node_label(node)}", bpy.app.version < (5, 1)
-    early = {scene, *(node.id_data for node in nodes)}
-    for _, curve in _drivers():
-        if curve.id_data in early and reads_camera(curve.driver):
+    early, read = early_blocks(scene), read_by_early_drivers(scene)
+    for owner, curve in _drivers():
+        if (curve.id_data in early or owner in read) and reads_camera(curve.driver):
             yield _driver_label(curve), curve.id_data == scene or bpy.app.version < (5, 2)
+    for tree in (block for block in read if isinstance(block, bpy.types.GeometryNodeTree)):
+        if any(node.bl_idname == "GeometryNodeInputActiveCamera" for node in tree.nodes):
+            yield f"the Active Camera node in {tree.name!r}", bpy.app.version < (5, 2)
 
 
 def _driver_label(curve: Any) -> str:
@@ -155,42 +139,57 @@ def _driver_label(curve: Any) -> str:
 
 
 def _poses_with_memory() -> Iterator[tuple[Any, _PoseMemory]]:
-    """Yield the rigs that start from their last pose, although Blender reports no dependency cycle."""
-    for rig in (thing for thing in bpy.data.objects if thing.pose):
-        has_ik = any(constraint.type == "IK" for bone in rig.pose.bones for constraint in bone.constraints)
-        if has_ik and rig.pose.ik_solver == "ITASC" and rig.pose.ik_param.mode == "SIMULATION":
-            yield rig, _PoseMemory(f"the iTaSC simulation of {rig.name!r}")
-        curves = [curve for curve in getattr(rig.animation_data, "drivers", ()) if not curve.mute]
-        driven = [(curve.data_path, curve.array_index) for curve in curves]
+    """Yield the objects that start from their last pose or transform, although Blender reports no dependency cycle."""
+    for thing in bpy.data.objects:
+        if thing.pose and _simulates_ik(thing.pose):
+            yield thing, _PoseMemory(f"the iTaSC simulation of {thing.name!r}")
+        curves = [curve for curve in getattr(thing.animation_data, "drivers", ()) if not curve.mute]
+        driven = [(curve.data_path.removeprefix("delta_"), curve.array_index) for curve in curves]
         for curve in curves:
-            for channel, axis, is_evaluated in _reads_of_own_bone(rig, curve):
+            for read in _own_reads(thing, curve):
                 accumulates = any(
-                    path.startswith(channel) and axis in (None, index) for path, index in driven
+                    path.startswith(read.bone + read.channel) and read.axis in (None, index)
+                    for path, index in driven
                 )
-                if is_evaluated or accumulates:
-                    yield rig, _PoseMemory(f"a driver in {rig.name!r} that reads its own bone", accumulates)
+                if read.is_evaluated or accumulates:
+                    name = (
+                        f"a driver in {thing.name!r} that reads its own {'bone' if read.bone else 'object'}"
+                    )
+                    yield thing, _PoseMemory(name, accumulates)
 
 
-def _reads_of_own_bone(rig: Any, curve: Any) -> Iterator[tuple[str, int | None, bool]]:
-    """Yield the start of each path that a bone's driver reads of that bone, its axis, and whether it comes from the evaluated pose.
+def _simulates_ik(pose: Any) -> bool:
+    has_ik = any(constraint.type == "IK" for bone in pose.bones for constraint in bone.constraints)
+    return bool(has_ik and pose.ik_solver == "ITASC" and pose.ik_param.mode == "SIMULATION")
 
-    Blender runs the driver before it evaluates the bone, so that pose is the previous one.
+
+def _own_reads(thing: Any, curve: Any) -> Iterator[_OwnRead]:
+    """Yield what a driver reads of the transform of its own object or bone.
+
+    Blender runs the driver before it evaluates that transform, so the result is the previous one.
     """
-    if not (match := _BONE_PATH.match(curve.data_path)):
-        return
-    bone = match[0]
+    own_bone = f"{match[0]}." if (match := _BONE_PATH.match(curve.data_path)) else ""
+    if curve.driver.use_self and _EVALUATED_SELF.search(curve.driver.expression):
+        yield _OwnRead(own_bone, "matrix", None, is_evaluated=True)
     for variable, target in _targets(curve):
-        if target.id != rig:
+        if target.id != thing or variable.type == "CONTEXT_PROP":
             continue
-        if variable.type == "SINGLE_PROP":
-            if target.data_path.startswith(bone) and _EVALUATED_POSE.match(target.data_path, len(bone)):
-                yield bone, None, True
-        elif f'pose.bones["{bpy.utils.escape_identifier(target.bone_target)}"]' == bone:
+        if variable.type == "SINGLE_PROP":  # for the matrix of an object, Blender does report a cycle
+            path = target.data_path
+            if own_bone and path.startswith(own_bone) and _EVALUATED_POSE.match(path, len(own_bone)):
+                yield _OwnRead(own_bone, "", None, is_evaluated=True)
+        elif (bone := _bone_path(target)) in ("", own_bone):
             if variable.type == "TRANSFORMS":
                 is_evaluated = target.transform_space != "TRANSFORM_SPACE"
-                yield bone + _CHANNELS[target.transform_type[:3]], _axis_of(target), is_evaluated
+                yield _OwnRead(bone, _CHANNELS[target.transform_type[:3]], _axis_of(target), is_evaluated)
             else:
-                yield bone + _CHANNELS[variable.type[:3]], None, True
+                yield _OwnRead(bone, _CHANNELS[variable.type[:3]], None, is_evaluated=True)
+
+
+def _bone_path(target: Any) -> str:
+    """Blender reads the object itself if it has no bone of that name."""
+    bone = target.id.pose.bones.get(target.bone_target) if target.id.pose else None
+    return f"{bone.path_from_id()}." if bone else ""
 
 
 def _axis_of(target: Any) -> int | None:

@@ -7,32 +7,31 @@ import os
 import re
 import sys
 import tempfile
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from typing import IO, Any
 
 import bpy
 
-from ..overrides import is_animated, override
+from ..datablocks import drivers, reachable, rendered_layers
+from ..pieces import scenes_of
+from ..sim_graph import with_render_graph
+from ..sim_viewport import layer_objects
+from .kinds import is_force_field
+from .reach import dependencies, with_backgrounds
 
 _CYCLE = re.compile(r"Dependency cycle detected:?[\s|]*(?:OB(?P<object>[^/\n]+)/)?")
 
 
-def find_cycle(scenes: Sequence[Any], reach: Collection[Any]) -> str:
-    """Describe a cycle, or return an empty string. This changes the open file, which must not be saved afterwards.
-
-    Python cannot build a render's dependency graph without rendering. So the viewport is made to show all that a
-    render may show, and its graph is built again.
-    """
+def find_cycle(scene: Any) -> str:
+    """Describe a cycle, or return an empty string. Raises RuntimeError if Blender cannot render the scene."""
     with tempfile.TemporaryFile(dir=bpy.app.tempdir) as log:
-        with _output_in(log):
-            for block in reach:
-                _reveal(block)
-            for layer in (layer for scene in scenes for layer in scene.view_layers):
-                _reveal_layer(layer.layer_collection)
-                layer.update()  # which creates its graph
-                layer.depsgraph.debug_tag_update()
-                layer.update()
+        with output_in(log):
+            opened = bpy.context.view_layer
+            opened.update()  # which creates its graph
+            opened.depsgraph.debug_tag_update()
+            opened.update()
+            build_missing_graphs(scene)
         log.seek(0)
         found = _CYCLE.search(log.read().decode(errors="replace"))
     if found is None:
@@ -40,21 +39,57 @@ def find_cycle(scenes: Sequence[Any], reach: Collection[Any]) -> str:
     return f"the dependency cycle of {found['object']}" if found["object"] else "a dependency cycle"
 
 
-def _reveal(block: Any) -> None:
-    if isinstance(block, (bpy.types.Object, bpy.types.Collection)):
-        is_rendered = not block.hide_render or is_animated(block, "hide_render")
-        if block.hide_viewport and is_rendered:
-            override(block, "hide_viewport", False)
+def build_missing_graphs(scene: Any) -> None:
+    """Make Blender print the cycles of a render that the viewport's graph lacks. Raises RuntimeError.
+
+    Blender prints cycles as it builds a graph. That costs an evaluation of the scene, so a view layer gets one only if
+    it needs something that the viewport does not have, and that can be part of a cycle.
+    """
+    opened = bpy.context.view_layer.depsgraph
+    for shown in scenes_of(scene):
+        for layer in rendered_layers(shown):
+            if _may_hide_cycle(opened, _members(shown, layer)):
+                with_render_graph(shown, layer, lambda _graph: None)
 
 
-def _reveal_layer(collection: Any) -> None:
-    collection.hide_viewport = False
-    for child in collection.children:
-        _reveal_layer(child)
+def _members(scene: Any, layer: Any) -> list[Any]:
+    """Return the data-blocks from which Blender builds the graph of a view layer."""
+    _, *backgrounds = scenes = with_backgrounds(scene)
+    return [
+        *scenes,
+        *layer_objects(layer.layer_collection, "hide_render"),
+        *(thing for background in backgrounds for thing in background.objects),
+    ]
+
+
+def _may_hide_cycle(graph: Any, members: list[Any]) -> bool:
+    missing = [block for block in members if not _is_in(graph, block)]
+    if not missing:
+        return False
+    needs = dependencies()
+    driven = {block for block, driver in drivers() if driver.variables}
+    return any(
+        not driven.isdisjoint((block, getattr(block, "node_tree", None))) or _may_close_cycle(block, needs)
+        for block in reachable(missing, needs)
+        if not _is_in(graph, block)
+    )
+
+
+def _may_close_cycle(block: Any, needs: dict[Any, list[Any]]) -> bool:
+    """Bones, force fields and colliders need no pointer to what they affect."""
+    if not isinstance(block, bpy.types.Object):
+        return False
+    if block.pose or is_force_field(block) or any(each.type == "COLLISION" for each in block.modifiers):
+        return True
+    return bool(block.modifiers or block.constraints) and block in reachable(needs.get(block, ()), needs)
+
+
+def _is_in(graph: Any, block: Any) -> bool:
+    return bool(graph and block.evaluated_get(graph).is_evaluated)
 
 
 @contextmanager
-def _output_in(log: IO[bytes]) -> Iterator[None]:
+def output_in(log: IO[bytes]) -> Iterator[None]:
     """Blender reports a cycle only by printing it. Its versions differ in which stream they use."""
     flush = ctypes.CDLL("ucrtbase" if sys.platform == "win32" else None).fflush
     flush(None)

@@ -11,7 +11,7 @@ import bpy
 from .afresh import read_table, safe_in
 from .cycles import find_cycle
 from .kinds import Way, property_at
-from .uses import KindInUse, SceneAnimation, property_read_by
+from .uses import KindInUse, SceneAnimation, path_of, property_read_by
 
 
 class Dependence(TypedDict):
@@ -21,10 +21,10 @@ class Dependence(TypedDict):
 
 
 def find_dependence(scene: Any) -> Dependence:
-    """This changes the open file, which must not be saved afterwards."""
+    """Raises RuntimeError."""
     animation = SceneAnimation(scene)
     cause = next(_untried_kinds(animation), "") or next(_failed_drivers(animation), "")
-    cycle = find_cycle(animation.scenes, animation.reach)
+    cycle = find_cycle(scene)
     return {"cause": cycle or cause, "has_cycle": bool(cycle)}
 
 
@@ -60,10 +60,12 @@ def _untried_kinds(animation: SceneAnimation) -> Iterator[str]:
 
 def _describe(use: KindInUse) -> str:
     owner, way = use.owner.name, use.kind.way
-    if way is Way.READ:
+    if way.is_reading:
         return f"the driver of {owner} that reads {use.name}"
     if use.name:
         return f"the {'keyed' if way is Way.KEYED else 'driven'} {use.name} of {owner}"
+    if isinstance(use.struct, bpy.types.Object):
+        return f"the hidden object {owner}"
     if isinstance(use.struct, bpy.types.RenderSettings):
         return f"the burnt-in text of {owner}"
     return f"the {use.struct.bl_rna.name} of {owner}"
@@ -72,15 +74,29 @@ def _describe(use: KindInUse) -> str:
 def _failed_drivers(animation: SceneAnimation) -> Iterator[str]:
     """A driver that fails at the playhead, as in a division by zero, is turned off for all frames.
 
-    One that lacks its property or a target fails everywhere, so it does not matter.
+    One that lacks its property or a target fails everywhere, so it does not matter, unless that depends on the camera.
     """
     for owner, block in animation.animated:
         for curve in block.animation_data.drivers:
-            has_failed = not curve.driver.is_valid and property_at(block, curve.data_path)
-            if has_failed and all(
-                _has_target(variable, animation.scene) for variable in curve.driver.variables
-            ):
+            variables = curve.driver.variables
+            has_failed = not curve.driver.is_valid and all(
+                _has_target(variable, animation.scene) for variable in variables
+            )
+            may_fail = any(_only_some_cameras_have(variable, animation) for variable in variables)
+            if (has_failed or may_fail) and property_at(block, curve.data_path):
                 yield f"the failing driver of {owner.name}"
+
+
+def _only_some_cameras_have(variable: Any, animation: SceneAnimation) -> bool:
+    """Whether a variable reads a property of the active camera that the camera of some marker lacks."""
+    start, path = path_of(variable, animation.scene)
+    if not isinstance(start, bpy.types.Scene) or variable.targets[0].use_fallback_value:
+        return False
+    if not path.startswith(("camera.", "camera[")):
+        return False
+    cameras = {start.camera, *(marker.camera for marker in start.timeline_markers)} - {None}
+    in_camera = path.removeprefix("camera").removeprefix(".")
+    return len({property_at(camera, in_camera) is None for camera in cameras}) > 1
 
 
 def _has_target(variable: Any, scene: Any) -> bool:

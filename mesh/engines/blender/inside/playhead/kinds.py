@@ -19,6 +19,7 @@ FEATURE = "[itself]"
 
 _MODIFIER_INPUT = re.compile(r"(Socket|Input)_\d+")
 """Each input of a modifier is a struct of its own since Blender 5.2, and was a custom property before."""
+_SUBSCRIPT = re.compile(r'\[(?:"(?:[^"\\]|\\.)*"|\d+)\]')
 _CHANNELS = {"LOC": "location", "ROT": "rotation", "SCA": "scale"}
 
 
@@ -29,10 +30,16 @@ class Way(Enum):
     DRIVEN = "driven"
     READ = "read"
     """Read by a driver's variable."""
+    RELAYED = "relayed"
+    """Read by a driver's variable, and set by another driver. Blender does not always run that one first."""
     USED = "used"
     """A feature in an animated scene."""
     USED_WITH_CUTS = "cuts"
     """A feature in a scene whose markers switch cameras."""
+
+    @property
+    def is_reading(self) -> bool:
+        return self in (Way.READ, Way.RELAYED)
 
 
 class AnimationKind(NamedTuple):
@@ -53,11 +60,11 @@ class ResolvedProperty(NamedTuple):
 
     @property
     def is_stored(self) -> bool:
-        """Blender lets nobody key a value that it computes, such as `dimensions`."""
+        """Blender lets nobody key a value that it computes, such as `dimensions`. The exceptions are some matrices."""
         if self.is_custom:
             return True
         about = self.holder.bl_rna.properties[self.name]
-        return bool(about.is_animatable and not about.is_readonly)
+        return bool(about.is_animatable and not about.is_readonly and about.subtype != "MATRIX")
 
 
 def property_at(block: Any, path: str) -> ResolvedProperty | None:
@@ -71,6 +78,13 @@ def property_at(block: Any, path: str) -> ResolvedProperty | None:
         if isinstance(holder := _resolved(block, path[:at]), bpy.types.bpy_struct):
             return ResolvedProperty(holder, _without_index(path[at:].removeprefix(".")))
     return ResolvedProperty(block, _without_index(path))
+
+
+def pointers_along(block: Any, path: str) -> Iterator[str]:
+    """Yield the names of the properties by which a path enters a data-block, such as `data` for `data.lens`."""
+    for at in (at for at in range(1, len(path)) if path[at] in ".["):
+        if isinstance(_resolved(block, path[:at]), bpy.types.ID):
+            yield _SUBSCRIPT.sub("[]", path[:at]).rpartition(".")[2]
 
 
 def _resolved(block: Any, path: str) -> Any:
@@ -100,7 +114,7 @@ class KindNames:
         if found.name == "hide_render" and _is_instanced_by_parent(found.holder):
             holder += " in its parent's instances"
         # Blender orders a driver after what it reads, but a curve is evaluated with the data-block that has it.
-        if way is not Way.READ and found.holder.id_data != start:
+        if not way.is_reading and found.holder.id_data != start:
             holder += f" from {start.id_type}"
         return AnimationKind(holder, CUSTOM_PROPERTY if found.is_custom else found.name, way)
 
@@ -141,8 +155,11 @@ def _custom_holder(struct: Any) -> str:
 
 
 def _is_instanced_by_parent(struct: Any) -> bool:
+    """A parent instances the children of its children too."""
     parent = struct.parent if isinstance(struct, bpy.types.Object) else None
-    return parent is not None and parent.instance_type in ("VERTS", "FACES")
+    if parent is None:
+        return False
+    return parent.instance_type in ("VERTS", "FACES") or _is_instanced_by_parent(parent)
 
 
 def _is_plain_object(block: Any) -> bool:
@@ -169,7 +186,13 @@ def feature_name(struct: Any) -> str:
         roles.append("baked" if _is_baked(struct) else "simulated")
     if isinstance(struct, bpy.types.Constraint) and struct not in struct.id_data.constraints.values():
         roles.append("bone")
+    if any(_is_animated_camera(projector.object) for projector in getattr(struct, "projectors", ())):
+        roles.append("animated camera")  # UV Project does not wait for its lens
     return _with_roles(struct.bl_rna.identifier, roles)
+
+
+def _is_animated_camera(thing: Any) -> bool:
+    return bool(thing and thing.type == "CAMERA" and thing.data.animation_data)
 
 
 def is_simulation(struct: Any) -> bool:
