@@ -19,6 +19,8 @@ SAFE = {
 STUCK = {
     "calm_ocean": ("Object/OceanModifier", "choppiness", "keyed"),
     "displace_modifier": ("Object/DisplaceModifier", "texture_coords", "keyed"),
+    "flattened_curve": ("Curve", "dimensions", "keyed"),
+    "hidden_from_line_style": ("HiddenObject(LINESTYLE)", "[itself]", "used"),
     "shutter": ("Scene/RenderSettings", "motion_blur_shutter", "keyed"),
     "own_bone_in_world_space": ("DriverVariable(TRANSFORMS, own bone in WORLD_SPACE)", "[itself]", "used"),
 }

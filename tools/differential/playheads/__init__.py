@@ -5,6 +5,7 @@ objects    subjects: every type of object, and its data                         
 stacks     subjects: every modifier and constraint                               (runs in Blender)
 nodes      subjects: materials, geometry nodes and the compositor                (runs in Blender)
 relations  subjects: custom properties, drivers, the NLA and simulations         (runs in Blender)
+hidden     subjects: the data that read a hidden object                          (runs in Blender)
 animator   animates a subject, saves it at two playheads, and renders both       (runs in Blender)
 trials     finds the properties that make the renders differ, and writes the list
 """

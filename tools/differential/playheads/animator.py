@@ -7,7 +7,8 @@ playhead none has its other value, and at the second all have.
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Mapping
+import tempfile
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from functools import cache
 from hashlib import sha256
@@ -15,17 +16,22 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
-from tools.differential.playheads import relations, stage
+from tools.differential.playheads import hidden, relations, stage
 from tools.differential.playheads.objects import shape_key
 from tools.differential.playheads.stacks import stack_subjects
 from tools.differential.playheads.stage import Subject, Trial, Varied, add_variable, scene
 from tools.differential.shot import Shot, bpy, key
 
-__all__ = ["relations"]  # importing it fills `stage.SUBJECTS`
+__all__ = ["hidden", "relations"]  # importing them fills `stage.SUBJECTS`
 
 _PLAYHEADS = (1, 2)
 PLAIN_FRAME = 3
 """No property has its other value here. The frames of the properties follow."""
+_LATE_FRAME = f"(frame == {PLAIN_FRAME} and __import__('time').sleep(0.05)) or frame"
+"""An expression for the frame number that takes its time, as a driver behind a heavy rig does.
+
+If Blender's graph does not make a reader wait for the driver, another thread then gives it the value from the playhead.
+"""
 _FEATURE_FRAMES = (1, 3)
 _FEATURE_PLAYHEADS = (1, 3, 5)
 _ENGINE = Path(__file__).parents[3] / "mesh" / "engines" / "blender"
@@ -33,7 +39,7 @@ _ENGINE = Path(__file__).parents[3] / "mesh" / "engines" / "blender"
 
 @cache
 def _product(module: str) -> Any:
-    """The product only names the kinds here. It has no part in what is rendered."""
+    """The product only names the kinds and reads the log here. It has no part in what is rendered."""
     sys.path.append(str(_ENGINE))
     try:
         return import_module(f"inside.{module}")
@@ -68,37 +74,70 @@ def describe(subject: str, folder: str) -> dict[str, object]:
     }
 
 
-def rewiring(subject: str, folder: str) -> dict[str, object]:
-    """Return the `indices` of the switches and menus in modifiers and constraints that change the dependency graph.
+def with_side_effects(subject: str, folder: str) -> dict[str, object]:
+    """Return the `indices` of the switches and menus that pictures cannot prove safe.
 
-    A render builds its graph from the values at the playhead. Whether a missing relation shows in the picture depends
-    on the order of evaluation, so pictures cannot prove these properties safe.
+    A render builds its dependency graph from the values at the playhead, and whether a missing relation shows depends on
+    the order of evaluation. A menu that converts other properties converts those that were saved at the playhead.
     """
-    indices = []
-    for index, varied in enumerate(_build(subject, folder).properties):
-        if isinstance(varied.holder, (bpy.types.Modifier, bpy.types.Constraint)) and _rewires(varied):
-            indices.append(index)
-    return {"indices": indices}
+    properties = _build(subject, folder).properties
+    choices = [(index, varied) for index, varied in enumerate(properties) if _choices(varied)]
+    return {"indices": [index for index, varied in choices if _converts(varied) or _rewires(varied)]}
+
+
+def _choices(varied: Varied) -> list[object]:
+    """Return the values of a switch or a menu. The list is empty for any other property."""
+    about = varied.holder.bl_rna.properties.get(varied.name)
+    if about is None or about.type not in ("ENUM", "BOOLEAN") or getattr(about, "is_array", False):
+        return []
+    return list(about.enum_items.keys()) if about.type == "ENUM" else [False, True]
+
+
+def _each_choice(varied: Varied) -> Iterator[object]:
+    """Give a property each of its values in turn, and then the one that it had."""
+    before = getattr(varied.holder, varied.name)
+    for value in (*_choices(varied), before):
+        with suppress(TypeError):  # the menu does not offer it here
+            setattr(varied.holder, varied.name, value)
+        yield value
+
+
+def _converts(varied: Varied) -> bool:
+    """Whether the other properties of its struct differ after it has had its other values."""
+
+    def numbers() -> list[list[float]]:
+        return [_values(other)[0] for other in stage.every(varied.holder)]
+
+    before = numbers()
+    after = [numbers() for _ in _each_choice(varied)]
+    return after[-1] != before
 
 
 def _rewires(varied: Varied) -> bool:
-    holder, name = varied.holder, varied.name
-    about = holder.bl_rna.properties.get(name)
-    if about is None or about.type not in ("ENUM", "BOOLEAN") or getattr(about, "is_array", False):
+    """Whether a setting of a modifier or a constraint changes the dependency graph."""
+    holder = varied.holder
+    if not isinstance(holder, (bpy.types.Modifier, bpy.types.Constraint)):
         return False
     _fill_pointers(holder)
-    before, graphs = getattr(holder, name), set()
-    for value in about.enum_items.keys() if about.type == "ENUM" else (False, True):
-        with suppress(TypeError):  # the menu does not offer it here
-            setattr(holder, name, value)
+    graphs = set()
+    for _ in _each_choice(varied):
         layer = scene().view_layers[0]
         layer.update()
         layer.depsgraph.debug_tag_update()
         layer.update()
         graphs.add(layer.depsgraph.debug_stats())
-    with suppress(TypeError):
-        setattr(holder, name, before)
-    return len(graphs) > 1
+    return len(graphs) > 1 or _asks_for_new_graph(varied)
+
+
+def _asks_for_new_graph(varied: Varied) -> bool:
+    """A graph also records which extra data each object must compute, and that does not change its size."""
+    with tempfile.TemporaryFile() as log:
+        with _product("playhead.cycles").output_in(log):
+            bpy.app.debug_depsgraph_tag = True
+            setattr(varied.holder, varied.name, getattr(varied.holder, varied.name))
+            bpy.app.debug_depsgraph_tag = False
+        log.seek(0)
+        return b"relations for update" in log.read()
 
 
 def _fill_pointers(holder: Any) -> None:
@@ -177,7 +216,8 @@ def _move_everything() -> None:
 
 def _animate(trial: Trial, indices: Iterable[int], way: str) -> None:
     clock = stage.place("Clock")
-    clock.driver_add("location", 0).driver.expression = "frame"
+    if way in ("driven", "relayed"):
+        clock.driver_add("location", 0).driver.expression = _LATE_FRAME
     gauge = bpy.data.objects["Gauge"].driver_add("rotation_euler", 2)
     gauge.driver.type, rest = "SUM", 0.0
     for index in indices:
@@ -187,7 +227,7 @@ def _animate(trial: Trial, indices: Iterable[int], way: str) -> None:
         for curve, before, after in zip(_curves(varied, way, clock), plain, other, strict=True):
             steps = {1: before, 2: after, PLAIN_FRAME: before, own_frame: after, own_frame + 1: before}
             _set_steps(curve, steps)
-        if way == "read":
+        if way in ("read", "relayed"):
             suffix = "[0]" if len(plain) > 1 else ""
             add_variable(gauge.driver, id=varied.holder.id_data, data_path=_path(varied) + suffix)
             rest += plain[0]
@@ -212,7 +252,7 @@ def _curves(varied: Varied, way: str, clock: Any) -> list[Any]:
     curves = added if isinstance(added, list) else [added]
     for driver in (curve.driver for curve in curves):
         if way == "timed":
-            driver.expression = "frame"
+            driver.expression = _LATE_FRAME
         else:
             driver.type = "SUM"
             add_variable(driver, id=clock, data_path="location[0]")
@@ -237,6 +277,8 @@ def _values(varied: Varied) -> tuple[list[float], list[float]]:
         at = items.find(value)
         return [items[at].value], [items[(at + 1) % len(items)].value]
     plain = list(value) if hasattr(value, "__len__") else [value]
+    if varied.other is not None:
+        return plain, [varied.other]
     low, high = getattr(about, "soft_min", -1e9), getattr(about, "soft_max", 1e9)
     return plain, [_other(part, index, low, high) for index, part in enumerate(plain)]
 

@@ -51,7 +51,7 @@ def in_world() -> Output:
     return tree, tree.nodes["Background"].inputs["Color"]
 
 
-def _in_light() -> Output:
+def in_light() -> Output:
     floor()
     tree = assign(bpy.data.lights["Sun"], use_nodes=True).node_tree
     return tree, tree.nodes["Emission"].inputs["Color"]
@@ -83,7 +83,7 @@ def _shader_sockets(where: Callable[[], Output]) -> Trial:
 _SHADER_TREES: dict[str, Callable[[], Output]] = {
     "material": in_material,
     "world": in_world,
-    "light": _in_light,
+    "light": in_light,
     "shader_group": partial(_in_group, in_material, "ShaderNodeGroup"),
 }
 for _name, _where in _SHADER_TREES.items():

@@ -192,6 +192,14 @@ def curve_data() -> Trial:
 
 
 @subject
+def flattened_curve() -> Trial:
+    """While a curve is 2D, Blender moves its points into the plane, and saves them there."""
+    curve = _curve().data
+    curve.splines[0].bezier_points[0].co.z = 2
+    return Trial(some(curve, "dimensions"))
+
+
+@subject
 def path_data() -> Trial:
     curve = path()
     monkey(size=2).constraints.new("FOLLOW_PATH").target = curve

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from tools.differential.playheads.nodes import in_material
+from tools.differential.playheads.nodes import in_material, in_world
 from tools.differential.playheads.objects import hair, shape_key
 from tools.differential.playheads.stage import (
     HALF,
@@ -133,9 +133,40 @@ for _name in ("fps", "fps_base", "resolution_x", "resolution_y", "resolution_per
 SUBJECTS["variable_matrix"] = partial(_reading, target, "matrix_world[3][0]")
 SUBJECTS["variable_dimensions"] = partial(_reading, partial(monkey, "Measured", 1), "dimensions[2]")
 SUBJECTS["variable_bone_head"] = partial(_reading, rig, 'pose.bones["Upper"].head[0]')
+SUBJECTS["variable_bone_matrix"] = partial(_reading, rig, 'pose.bones["Upper"].matrix[3][0]')
 SUBJECTS["variable_scene_camera"] = partial(_reading, scene, "camera.location[0]")
 SUBJECTS["variable_context"] = partial(_turned_by, "CONTEXT_PROP", data_path="frame_current")
 SUBJECTS["variable_context_camera"] = partial(_turned_by, "CONTEXT_PROP", data_path="camera.location[0]")
+
+
+def _with_parent() -> Any:
+    return assign(target(), parent=place("Parent"))
+
+
+def _with_keyed_material() -> Any:
+    thing = monkey("Painted", 1)
+    shader = thing.active_material.node_tree.nodes["Principled BSDF"]
+    key(shader.inputs["Roughness"], "default_value", {1: 0, 5: 1})
+    return thing
+
+
+def _with_keyed_world() -> Any:
+    key(in_world()[0].nodes["Background"].inputs["Strength"], "default_value", {1: 0.2, 5: 1})
+    return scene()
+
+
+_ROUGHNESS = 'node_tree.nodes["Principled BSDF"].inputs["Roughness"].default_value'
+_PATHS: dict[str, tuple[Callable[[], Any], str]] = {
+    "data": (lambda: scene().camera, "data.lens"),
+    "shape_keys": (partial(monkey, "Shaped", 1), "data.shape_keys.key_blocks[1].value"),
+    "parent": (_with_parent, "parent.location[0]"),
+    "active_material": (_with_keyed_material, f"active_material.{_ROUGHNESS}"),
+    "material": (_with_keyed_material, f"material_slots[0].material.{_ROUGHNESS}"),
+    "world": (_with_keyed_world, 'world.node_tree.nodes["Background"].inputs["Strength"].default_value'),
+}
+"""Paths that lead to another data-block. Some others lead to the saved data, and not to those of the frame."""
+for _name, (_start, _path) in _PATHS.items():
+    SUBJECTS[f"path_through_{_name}"] = partial(_reading, _start, _path)
 
 
 def _own_bone(space: str, *, on_constraint: bool) -> Trial:

@@ -12,6 +12,7 @@ from tools.differential.playheads.stage import (
     HALF,
     Subject,
     Trial,
+    Varied,
     assign,
     clouds,
     every,
@@ -214,8 +215,9 @@ def _constraint(kind: str, *, on_bone: bool) -> Trial:
 
 
 def _other_switch(kind: str) -> Trial:
-    """These constraints exist only on bones."""
-    return Trial(some(_constraint(kind, on_bone=True).feature, "mute"))
+    """These constraints exist only on bones. Blender leaves out their solver if they have no influence."""
+    constraint = _constraint(kind, on_bone=True).feature
+    return Trial([*some(constraint, "mute"), Varied(constraint, "influence", other=0)])
 
 
 def _timed(kind: str, **settings: object) -> Trial:

@@ -19,6 +19,8 @@ class Varied(NamedTuple):
     name: str
     is_inert: bool = False
     """No render shows it, although artists key it. It passes if it leaves the frames of its subject alone."""
+    other: float | None = None
+    """Its other value, if Blender treats that one specially."""
 
 
 @dataclass(slots=True)

@@ -15,7 +15,7 @@ from tools.differential.recipes import BadRecipe
 
 _ANIMATOR = "tools.differential.playheads.animator"
 _PLAIN = -1
-_PROPERTY_WAYS = ("keyed", "timed", "driven", "read")
+_PROPERTY_WAYS = ("keyed", "timed", "driven", "read", "relayed")
 Pictures = dict[int, str]
 """The digest of each property's own frame by the index of that property, and that of the plain frame as `_PLAIN`."""
 
@@ -70,14 +70,14 @@ class _SubjectTrial:
         about = self._ask("describe")
         if about["kinds"]:
             self._try_properties(about["kinds"], set(about["inert"]))
-            self._findings.stuck |= self._rewiring(about["kinds"])
+            self._findings.stuck |= self._with_side_effects(about["kinds"])
         if about["has_feature"]:
             self._try_feature(has_cuts=False)
             self._try_feature(has_cuts=True)
         return self._findings
 
-    def _rewiring(self, kinds: Sequence[Sequence[str]]) -> set[Entry]:
-        indices = self._ask("rewiring")["indices"]
+    def _with_side_effects(self, kinds: Sequence[Sequence[str]]) -> set[Entry]:
+        indices = self._ask("with_side_effects")["indices"]
         return {_entry([*kinds[index], way]) for index in indices for way in _PROPERTY_WAYS}
 
     def _ask(self, function: str, **arguments: object) -> Any:
@@ -118,6 +118,18 @@ class _SubjectTrial:
             try_way("timed", not_driven, control)
         if visible:
             try_way("read", sorted(visible), keyed)  # the gauge has to show what the driver reads
+        if relayed := sorted(visible & driven.keys()):
+            self._try_relaying(kinds, relayed, inert)
+
+    def _try_relaying(self, kinds: Sequence[Sequence[str]], animated: list[int], inert: set[int]) -> None:
+        """They pass or fail together. Blender orders the drivers of a struct alike, and halving would take long."""
+        pictures = self._same_frames("relayed", animated, set(animated))
+        for index in animated:
+            entry = _entry([*kinds[index], "relayed"])
+            if pictures is None:
+                self._findings.stuck.add(entry)
+            elif index in inert or pictures[index] != self._all_keyed[index]:
+                self._findings.shown.add(entry)
 
     def _control(self, everything: list[int]) -> Pictures:
         """Most subjects stand still without keys, so two frames are enough."""
