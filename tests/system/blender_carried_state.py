@@ -158,6 +158,12 @@ def cycle_in_hidden_instance(shot):
     shot.scene.collection.objects.link(instance)
 
 
+def cycle_of_hidden_modifiers(_shot):
+    pair = add(name="Left"), add(name="Right")
+    for wrapped, target in (pair, reversed(pair)):
+        wrapped.modifiers.new("Wrap", "SHRINKWRAP").target, wrapped.hide_viewport = target, True
+
+
 def itasc(_shot):
     bpy.ops.object.armature_add()
     rig, target = adopt("Rig"), add()
@@ -260,6 +266,7 @@ for inspected in (
         focus_pull,
         defocus_without_depth,
         cycle_in_hidden_instance,
+        cycle_of_hidden_modifiers,
     ),
 ):
     save(inspected)

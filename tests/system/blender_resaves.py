@@ -690,6 +690,11 @@ UNKNOWN = {
         scrub(4),
         "the UV Project Modifier of Actor",
     ),
+    "the compositor reads the camera through an object": (
+        exposure_follows_camera_through_object,
+        scrub(4),
+        "the Driver of Relay",
+    ),
     "the dicing camera is hidden": (hidden_camera_with(as_dicing_camera), scrub(4), "the hidden object Side"),
     "a cycle of modifiers outside the viewport": (modifiers_in_a_cycle, scrub(4), "the dependency cycle of "),
     "a cycle outside the viewport": (cycle_outside_the_viewport, scrub(4), "the dependency cycle of Wheel"),
@@ -698,7 +703,6 @@ UNKNOWN = {
 CUTS = {
     "a Defocus node": (defocused_cut, scrub(4)),
     "a driver in the compositor": (exposure_follows_camera, scrub(4)),
-    "an object that such a driver reads": (exposure_follows_camera_through_object, scrub(4)),
 }
 """Blender 4 takes their camera from the playhead. Some later versions do not."""
 UNBAKED = {
