@@ -301,7 +301,9 @@ def _filter(kind: str, **settings: Any) -> Any:
 
 def _filter_settings(kind: str, **settings: object) -> Trial:
     node = _filter(kind, **settings)
-    return Trial([*_sockets(*node.inputs), *some(node, "size_x size_y lift gamma gain mix threshold")])
+    # Blender 4.2 gives other pixels each time that it rotates an image.
+    inputs = [socket for socket in node.inputs if socket.name != "Angle"]
+    return Trial([*_sockets(*inputs), *some(node, "size_x size_y lift gamma gain mix threshold")])
 
 
 @subject

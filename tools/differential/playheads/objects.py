@@ -112,6 +112,7 @@ _RENDERED: dict[str, Callable[[], Any]] = {
     "hair_curves": _hair_curves,
     "grease_pencil": grease_pencil,
     "light": _light,
+    "area_light": partial(_light, "AREA"),  # a point light looks the same when it is turned
     "instance": lambda: place(
         "Subject", instance_type="COLLECTION", instance_collection=collection_of(monkey())
     ),
