@@ -4,6 +4,7 @@ from contextlib import closing
 
 import pytest
 
+from mesh.engines.blender.inside.playhead.afresh import read_table
 from tests.support.soak import scaled
 from tests.system.conftest import blender_or_skip
 from tools.differential.blenders import Blender
@@ -47,6 +48,13 @@ def test_what_stays_as_it_is_at_the_playhead_is_not_listed(judge, subject, kind,
 
     assert kind in found.stuck
     assert Findings(listed_for(judge), found.stuck).safe == listed_for(judge)
+
+
+def test_what_only_some_runs_or_versions_show_to_be_stuck_is_not_listed():
+    table = read_table()
+
+    assert not [entry for listed in table.values() for entry in listed if entry[0].endswith("material)")]
+    assert ("Stamp(lens)", "[itself]", "cuts") in (table["4.2"] & table["4.5"]) - table["4.3"]
 
 
 @pytest.mark.parametrize("culprits", [[0], [6], [1, 5], [2, 3, 6]])

@@ -143,25 +143,15 @@ def _with_parent() -> Any:
     return assign(target(), parent=place("Parent"))
 
 
-def _with_keyed_material() -> Any:
-    thing = monkey("Painted", 1)
-    shader = thing.active_material.node_tree.nodes["Principled BSDF"]
-    key(shader.inputs["Roughness"], "default_value", {1: 0, 5: 1})
-    return thing
-
-
 def _with_keyed_world() -> Any:
     key(in_world()[0].nodes["Background"].inputs["Strength"], "default_value", {1: 0.2, 5: 1})
     return scene()
 
 
-_ROUGHNESS = 'node_tree.nodes["Principled BSDF"].inputs["Roughness"].default_value'
 _PATHS: dict[str, tuple[Callable[[], Any], str]] = {
     "data": (lambda: scene().camera, "data.lens"),
     "shape_keys": (partial(monkey, "Shaped", 1), "data.shape_keys.key_blocks[1].value"),
     "parent": (_with_parent, "parent.location[0]"),
-    "active_material": (_with_keyed_material, f"active_material.{_ROUGHNESS}"),
-    "material": (_with_keyed_material, f"material_slots[0].material.{_ROUGHNESS}"),
     "world": (_with_keyed_world, 'world.node_tree.nodes["Background"].inputs["Strength"].default_value'),
 }
 """Paths that lead to another data-block. Some others lead to the saved data, and not to those of the frame."""

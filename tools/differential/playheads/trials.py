@@ -16,6 +16,12 @@ from tools.differential.recipes import BadRecipe
 _ANIMATOR = "tools.differential.playheads.animator"
 _PLAIN = -1
 _PROPERTY_WAYS = ("keyed", "timed", "driven", "read", "relayed")
+_STUCK_IN_SOME_RUNS = {
+    (f"DriverPath({pointer})", "[itself]", way)
+    for pointer in ("active_material", "material")
+    for way in ("used", "cuts")
+}
+"""A driver that reads through a material slot sometimes gets the playhead's value, or crashes Blender. Most trials pass."""
 Pictures = dict[int, str]
 """The digest of each property's own frame by the index of that property, and that of the plain frame as `_PLAIN`."""
 
@@ -204,7 +210,7 @@ def try_subjects(blender: Blender, names: Sequence[str], folder: Path, *, writes
         raise BadRecipe(
             f"Blender {blender.version} has no list to add to. Write it without --subjects first."
         )
-    findings = Findings()
+    findings = Findings(stuck=set(_STUCK_IN_SOME_RUNS))
     for name in names or subjects_of(blender):
         try:
             found = try_subject(blender, name, folder)
