@@ -237,6 +237,8 @@ def _animate(trial: Trial, indices: Iterable[int], way: str) -> None:
 
 def _path(varied: Varied) -> str:
     holder, name = varied.holder, varied.name
+    if holder == scene().view_settings:  # Blender 4.4 cannot name their path
+        return f"view_settings.{name}"
     if not name.startswith("["):
         return str(holder.path_from_id(name))
     return name if holder == holder.id_data else f"{holder.path_from_id()}{name}"
