@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from itertools import pairwise
 from typing import TypedDict
 
 from mesh.engines.blender.settings import Options
@@ -41,18 +40,15 @@ def plan_carried_state(
     printed: Iterable[str],
     options: Options,
     frames: Sequence[int],
-    step: int,
     playhead: int,
 ) -> tuple[Options, list[str]]:
-    """Return the options that give Blender's frames, and notes on what may still differ. `step` is the scene's frame step."""
+    """Return the options that give Blender's frames, and notes on what may still differ."""
     has_cycle = any(_CYCLE in line for line in printed)
     is_animation = len(frames) > 1 and not options.sampling
     if (has_cycle or state["in_kept_data"]) and not options.sampling:
         options = replace(options, no_persistent_data=True)
     if _needs_camera_lag(state, options):
-        # An update renders only some frames of a shot, so wider gaps between them are not the animation's step.
-        gaps = (later - earlier for earlier, later in pairwise(sorted(frames)))
-        options = replace(options, corrected_scene=True, camera_lag=min(step, *gaps) if is_animation else 0)
+        options = replace(options, corrected_scene=True, camera_lag=0)  # `plan_cuts` fits it to the frames
     if state["has_fallible_drivers"]:  # also for one frame, because a resubmitted job gets no new inspection
         options = replace(options, corrected_scene=True)
     if is_animation:

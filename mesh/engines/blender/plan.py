@@ -118,7 +118,8 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     )
     if options.device is Device.ANY and not (_uses_cycles(facts) or options.addon_renderers):
         options = replace(options, device=None)  # Eevee and Workbench have no choice of device
-    (first, last, step), frames = facts["frames"], job_frames(facts, wish)
+    first, last, _ = facts["frames"]
+    frames = job_frames(facts, wish)
     if wish.live and wish.snapshot and frames[0] == facts["frame"]:
         options = replace(options, keeps_unkeyed=facts["has_unkeyed"])
     name = default_job_name(scene.stem, options.scene, facts["scenes"]) if wish.name_after_scene else ""
@@ -126,7 +127,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     faults = earlier_faults(repairs)
     if "carried" in facts:  # a live view and a bake render no animation
         options, carried_notes = plan_carried_state(
-            facts["carried"], inspection.printed, options, frames, step, facts["frame"]
+            facts["carried"], inspection.printed, options, frames, facts["frame"]
         )
         options = plan_cuts(options, facts, frames)
         faults = missed_cuts(facts, frames) | faults
