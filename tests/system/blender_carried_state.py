@@ -205,6 +205,14 @@ def failing_scene_driver(shot):
     shot.scene.view_settings.driver_add("exposure").driver.expression = "1 / (frame - 2)"
 
 
+def python_driver(shot):
+    shot.scene.view_settings.driver_add("exposure").driver.expression = "log10(abs(frame - 2))"
+
+
+def driver_with_equal_edges(shot):
+    add().driver_add("location", 0).driver.expression = "smoothstep(2, frame, 3)"
+
+
 def random_strokes(shot):
     shot.scene.render.use_freestyle = shot.scene.view_layers[0].use_freestyle = True
     lineset = shot.scene.view_layers[0].freestyle_settings.linesets.new("Lines")
@@ -261,6 +269,8 @@ for inspected in (
     *(itasc, itasc_with_kept_data, cycle, cycle_in_other_scene, accumulating_bone, drivers_out_of_order),
     *(failing_scene_driver, random_strokes, feedback, handler, ordinary, infallible_drivers, cloth_with_cuts),
     *(
+        python_driver,
+        driver_with_equal_edges,
         accumulating_object,
         broken_driver,
         focus_pull,

@@ -158,6 +158,7 @@ def test_frames_that_see_the_previous_camera_get_no_key_for_reuse(blender, folde
         ("accumulating_object", f"{MAY_DIFFER}a driver in 'Subject' that reads its own object", True),
         ("drivers_out_of_order", "which reads a value of the previous frame", False),
         ("failing_scene_driver", "which Blender disables for the following frames", False),
+        ("python_driver", "which Blender disables for the following frames", False),
         ("random_strokes", f"{MAY_DIFFER}the random noise of the line style", False),
         ("feedback", f"{MAY_DIFFER}the image sequence '0001.png'", False),
         ("handler", "a script runs at every frame", False),
@@ -165,7 +166,7 @@ def test_frames_that_see_the_previous_camera_get_no_key_for_reuse(blender, folde
     ],
 )
 def test_what_cannot_be_repeated_is_named_before_rendering(blender, folder, name, note, frees_data):
-    options = Options(scene="Shot", allow_scripts=name == "handler")
+    options = Options(scene="Shot", allow_scripts=name in ("handler", "python_driver"))
 
     plan = planned(blender, folder / f"{name}.blend", options)
 
@@ -186,6 +187,11 @@ def test_older_nodes_take_part_if_nothing_reads_a_switched_camera(blender, folde
     plan = planned(blender, folder / f"{name}.blend", options)
 
     assert (plan.options.corrected_scene, plan.options.camera_lag, plan.notes) == (False, None, ())
+
+
+@pytest.mark.parametrize("name", ["python_driver", "driver_with_equal_edges"])
+def test_older_nodes_stay_off_any_driver_that_can_fail(blender, folder, name):
+    assert planned(blender, folder / f"{name}.blend", Options(allow_scripts=True)).options.corrected_scene
 
 
 def test_a_still_and_the_animation_share_a_bake_in_spite_of_camera_cuts(blender, folder):

@@ -16,7 +16,7 @@ import bpy
 
 from .compositor_inputs import node_label, node_reads_camera
 from .datablocks import animated_blocks, rendered_layers
-from .driver_failures import has_partial_operation, reads_camera
+from .driver_failures import may_fail, reads_camera
 from .frame_start import camera_at, switched_late
 from .identity import active_cameras
 from .names import names
@@ -82,8 +82,7 @@ def carried_state(scene: Any, usage: RenderUsage, written: set[str]) -> dict[str
             shot.camera != camera_at(shot, scene.frame_start) for shot in switched
         ),
         "has_fallible_drivers": any(
-            has_partial_operation(curve.driver) or (with_cuts and reads_camera(curve.driver))
-            for _, curve in _drivers()
+            may_fail(curve.driver) or (with_cuts and reads_camera(curve.driver)) for _, curve in _drivers()
         ),
         "in_kept_data": sorted({pose.name for pose in poses}),
         "keeps_data": any(shot.render.use_persistent_data for shot in shown),
@@ -211,7 +210,7 @@ def _scene_drivers_with_memory(scene: Any) -> Iterator[str]:
         read = {re.sub(r"\[\d+\]$", "", target.data_path) for target in own}
         if any(later.data_path in read for later in curves[index:]):
             yield f"{_driver_label(curve)}, which reads a value of the previous frame"
-        elif has_partial_operation(curve.driver):
+        elif may_fail(curve.driver):
             yield f"{_driver_label(curve)}, which Blender disables for the following frames if it fails"
 
 

@@ -22,8 +22,10 @@ def is_python(driver: Any) -> bool:
     return driver.type == "SCRIPTED" and not driver.is_simple_expression
 
 
-def has_partial_operation(driver: Any) -> bool:
-    """Whether its expression is undefined for some values, as a division by a variable is."""
+def may_fail(driver: Any) -> bool:
+    """Whether its expression may be undefined for some values, as a division by a variable is. Python can call anything."""
+    if is_python(driver):
+        return True
     try:
         parts = ast.walk(ast.parse(driver.expression.strip() if driver.type == "SCRIPTED" else ""))
     except (SyntaxError, ValueError):  # it fails in every frame
@@ -38,6 +40,8 @@ def _restricted_operands(part: ast.AST) -> list[ast.expr]:
             return [part.right]
         case ast.Call(ast.Name("fmod")):
             return part.args[1:]
+        case ast.Call(ast.Name("smoothstep")):  # it divides by the distance between its edges
+            return part.args[:2]
         case ast.BinOp(op=ast.Pow(), left=base, right=exponent) | ast.Call(ast.Name("pow"), [base, exponent]):
             is_whole = isinstance(exponent, ast.Constant) and isinstance(exponent.value, int)
             return [] if is_whole else [base]

@@ -15,7 +15,7 @@ import bpy
 
 from .compositor_inputs import reads_render
 from .datablocks import animated_blocks
-from .driver_failures import has_partial_operation, is_python, reads_camera
+from .driver_failures import may_fail, reads_camera
 from .identity import active_cameras
 from .open_render import assign, handling
 from .outputs import compositing_nodes, shown_in
@@ -92,10 +92,7 @@ class FrameStart:
                     if saved.driver.is_valid and not used.driver.is_valid
                 )
                 # Any other driver is broken, and would fail again after a rebuild.
-                if any(
-                    has_partial_operation(driver) or reads_camera(driver) or is_python(driver)
-                    for driver in failed
-                ):
+                if any(may_fail(driver) or reads_camera(driver) for driver in failed):
                     self.has_failed_driver = True
 
 
