@@ -79,10 +79,8 @@ def test_ordinary_animation_is_listed_as_safe_and_a_hidden_force_field_is_not(ve
     assert ("Object(EMPTY, force field)", "hide_render", "keyed") not in safe
 
 
-@pytest.mark.parametrize(
-    ("version", "safe"), [("4.1", ""), ("4.2", "ab"), ("4.4.3", "b"), ("4.10", "bc"), ("5.0", "")]
-)
-def test_a_version_without_a_list_gets_what_both_its_neighbours_have_shown(version, safe):
+@pytest.mark.parametrize(("version", "safe"), [("4.1", ""), ("4.2.3", "ab"), ("4.4.3", ""), ("4.10", "bc")])
+def test_a_version_without_a_list_of_its_own_has_no_safe_kinds(version, safe):
     assert safe_in(version, {"4.2": set("ab"), "4.10": set("bc")}) == set(safe)
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 FILE = Path(__file__).with_suffix(".txt")
 Entry = tuple[str, str, str]
-"""The holder, the property and the way of a `AnimationKind`."""
+"""The holder, the property and the way of an `AnimationKind`."""
 
 _HEADER = """\
 # Written by `python -m tools.differential playheads --write`. Do not edit it: see docs/design/playhead.md.
@@ -29,14 +29,8 @@ def read_table(file: Path = FILE) -> dict[str, set[Entry]]:
 
 
 def safe_in(version: str, table: Mapping[str, Set[Entry]]) -> Set[Entry]:
-    """A version that the generator was not run with gets what both the previous and the next one have shown."""
-    older = [other for other in sorted(table, key=_numbers) if _numbers(other) <= _numbers(version)]
-    newer = [other for other in sorted(table, key=_numbers) if _numbers(other) >= _numbers(version)]
-    return table[older[-1]] & table[newer[0]] if older and newer else set()
-
-
-def _numbers(version: str) -> tuple[int, ...]:
-    return tuple(map(int, version.split(".")[:2]))
+    """A version that the generator was not run with gets nothing, because one can have a fault that both its neighbours lack."""
+    return table.get(".".join(version.split(".")[:2]), set())
 
 
 def write_table(table: Mapping[str, Set[Entry]], file: Path = FILE) -> None:
