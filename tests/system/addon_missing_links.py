@@ -119,6 +119,9 @@ def wrong_letter_case() -> None:
     said["panel"] = panel().text
     outcome("animation", partial(render_on_farm, "farm.png"))
     said["unchanged"] = {"live": outcome("live", live_copy), "bake": outcome("bake", buttons.bake)}
+    bpy.context.scene.frame_set(2)
+    said["copies"]["at another frame"] = outcome("live", live_copy)
+    bpy.context.scene.frame_set(1)
     settings = bpy.context.scene.render_mesh
     settings.allow_missing, said["changed"] = True, {}
     edit()

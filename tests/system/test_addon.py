@@ -129,6 +129,7 @@ def test_a_shot_that_was_opened_without_its_library_keeps_its_pose(tmp_path, ble
     assert set(said["changed"].values()) == {"refused"}
     # A copy from memory is sent only if the farm cannot find more than Blender did.
     assert said["copies"] == {
+        "at another frame": "refused",
         "on a network share": "refused",
         "reloaded": "refused",
         "relocated": "refused",

@@ -38,6 +38,8 @@ class _Seen:
     saved_without: frozenset[tuple[str, str]] = frozenset()
     """The paths and names of the missing data-blocks that the artist has accepted by saving."""
     before_save: object = None
+    frames: tuple[tuple[str, float], ...] = ()
+    """The current frame of each scene in the file on disk."""
 
 
 def save_obstacle() -> str:
@@ -55,13 +57,17 @@ def check_bake() -> None:
         )
 
 
-def must_send_file(scene: bpy.types.Scene) -> bool:
-    """Return whether the farm must get the file on disk instead of a copy from memory. Raises RuntimeError if neither will do."""
+def must_send_file(scene: bpy.types.Scene, *, with_frame: bool = False) -> bool:
+    """Return whether the farm must get the file on disk instead of a copy from memory. Raises RuntimeError if neither will do.
+
+    Pass `with_frame` if the farm reads the current frame from the file. Playback and scripts change it without leaving a mark.
+    """
     now = _missing_now()
     harmful = [link for link in (*_Seen.at_opening, *now) if link.is_used and not _farm_lacks_too(link, now)]
     if not harmful:
         return False
-    if edits.is_unmodified(scene) and os.path.exists(bpy.data.filepath) and not edits.is_replaced():
+    is_on_disk = edits.is_unmodified(scene) and os.path.exists(bpy.data.filepath) and not edits.is_replaced()
+    if is_on_disk and (not with_frame or _frame_of(scene) in _Seen.frames):
         return True
     raise RuntimeError(
         f"{harmful[0].subject} did not load, so your changes cannot be sent. "
@@ -115,6 +121,10 @@ def _is_missing(library: bpy.types.Library) -> bool:
     return not (library.packed_file or os.path.exists(_file_of(library)))  # Blender 3.4 does not report it
 
 
+def _frame_of(scene: bpy.types.Scene) -> tuple[str, float]:
+    return scene.name_full, scene.frame_current + scene.frame_subframe
+
+
 def _file_of(library: bpy.types.Library) -> str:
     return os.path.normpath(str(bpy.path.abspath(library.filepath)).replace("\\", "/"))
 
@@ -123,6 +133,7 @@ def _file_of(library: bpy.types.Library) -> str:
 def _opened(*_: object) -> None:
     _Seen.saved_without = frozenset()
     _Seen.at_opening = tuple(_missing_now())
+    _Seen.frames = tuple(map(_frame_of, bpy.data.scenes))
 
 
 def _file_state() -> object:
@@ -139,6 +150,7 @@ def _saved(*_: object) -> None:
     """Once the artist has saved, the file has nothing left that memory lacks. Blender also calls this for a copy."""
     if _file_state() != _Seen.before_save:
         _Seen.at_opening = ()
+        _Seen.frames = tuple(map(_frame_of, bpy.data.scenes))
         _Seen.saved_without |= {(link.path, link.block) for link in _missing_now() if link.block}
 
 

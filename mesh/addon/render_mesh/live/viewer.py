@@ -191,7 +191,7 @@ def _limitation(shading):
 
 
 def _save_copy(path, scene):
-    if missing_links.must_send_file(scene):
+    if missing_links.must_send_file(scene, with_frame=True):
         shutil.copyfile(bpy.data.filepath, path)
         return
     if bpy.app.version >= (4, 3):
