@@ -135,6 +135,8 @@ def wrong_letter_case() -> None:
     buttons.tick(kind="cameras")
     open_shot("\\\\nas\\film\\rig.blend")
     note_copy("on a network share")
+    note_save_by_artist("still missing")
+    note_copy("saved by the artist")
 
 
 def library_is_away() -> None:

@@ -37,6 +37,11 @@ class _Seen:
     """What Blender missed when it opened the file. It counts until the artist saves, even if it is loaded later."""
     saved_without: frozenset[tuple[str, str]] = frozenset()
     """The paths and names of the missing data-blocks that the artist has accepted by saving."""
+    saved_libraries: frozenset[str] = frozenset()
+    """The paths of the libraries that were missing at the artist's last save. A copy from memory loses nothing more.
+
+    The add-on still does not save, because that could replace the last backup that has the poses.
+    """
     before_save: object = None
     frames: tuple[tuple[str, float], ...] = ()
     """The current frame of each scene in the file on disk."""
@@ -63,7 +68,7 @@ def must_send_file(scene: bpy.types.Scene, *, with_frame: bool = False) -> bool:
     Pass `with_frame` if the farm reads the current frame from the file. Playback and scripts change it without leaving a mark.
     """
     now = _missing_now()
-    harmful = [link for link in (*_Seen.at_opening, *now) if link.is_used and not _farm_lacks_too(link, now)]
+    harmful = [link for link in (*_Seen.at_opening, *now) if link.is_used and not _file_lacks_too(link, now)]
     if not harmful:
         return False
     is_on_disk = edits.is_unmodified(scene) and os.path.exists(bpy.data.filepath) and not edits.is_replaced()
@@ -82,13 +87,13 @@ def warning() -> str:
     return ""
 
 
-def _farm_lacks_too(link: MissingLink, now: list[MissingLink]) -> bool:
-    """If so, the farm drops from the file on disk all that memory lacks, and a copy is no worse."""
+def _file_lacks_too(link: MissingLink, now: list[MissingLink]) -> bool:
+    """Return whether the file on disk, once the farm has opened it, lacks all that memory lacks. If so, a copy is no worse."""
     if link not in now:  # its library has been reloaded, relocated or written since
         return False
     if link.block:
         return link in _Seen.at_opening  # otherwise it is unknown which version of the library was read
-    return not farm_may_find(link.path, bpy.data.filepath)
+    return link.path in _Seen.saved_libraries or not farm_may_find(link.path, bpy.data.filepath)
 
 
 def _missing_now() -> list[MissingLink]:
@@ -131,7 +136,7 @@ def _file_of(library: bpy.types.Library) -> str:
 
 @bpy.app.handlers.persistent
 def _opened(*_: object) -> None:
-    _Seen.saved_without = frozenset()
+    _Seen.saved_without, _Seen.saved_libraries = frozenset(), frozenset()
     _Seen.at_opening = tuple(_missing_now())
     _Seen.frames = tuple(map(_frame_of, bpy.data.scenes))
 
@@ -151,7 +156,9 @@ def _saved(*_: object) -> None:
     if _file_state() != _Seen.before_save:
         _Seen.at_opening = ()
         _Seen.frames = tuple(map(_frame_of, bpy.data.scenes))
-        _Seen.saved_without |= {(link.path, link.block) for link in _missing_now() if link.block}
+        now = _missing_now()
+        _Seen.saved_without |= {(link.path, link.block) for link in now if link.block}
+        _Seen.saved_libraries = frozenset(link.path for link in now if not link.block)
 
 
 _HANDLERS = (
