@@ -176,6 +176,7 @@ def only_brushes_are_away() -> None:
     AWAY.unlink()
     bpy.ops.wm.revert_mainfile()
     note_copy("only brushes")
+    note_save_by_artist("only brushes")
 
 
 try:

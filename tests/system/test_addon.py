@@ -141,7 +141,12 @@ def test_a_shot_that_was_opened_without_its_library_keeps_its_pose(tmp_path, ble
     }
     assert said["allowed"] == "your changes were sent but not saved. Library “rig.blend” did not load"
     assert channels(tmp_path / "allowed.png") == channels(tmp_path / "without.png")
-    assert said["saves_again"] == {"still missing": False, "reloaded": True, "block is gone": True}
+    assert said["saves_again"] == {
+        "still missing": False,
+        "reloaded": True,
+        "block is gone": True,
+        "only brushes": True,
+    }
 
 
 def with_files(case: str, folder: Path, blender: Path, node: NodeProcess) -> Any:

@@ -49,7 +49,7 @@ class _Seen:
 
 def save_obstacle() -> str:
     """Return why the add-on must not write the artist's file, or an empty string if it may."""
-    links = (*_Seen.at_opening, *_missing_now())
+    links = [link for link in (*_Seen.at_opening, *_missing_now()) if link.is_used]
     return f"{links[0].subject} did not load" if links else ""
 
 
