@@ -19,7 +19,7 @@ from addon_layout import panel
 
 bpy.ops.preferences.addon_install(filepath=str(ARCHIVE))
 bpy.ops.preferences.addon_enable(module="render_mesh")
-from render_mesh import baking, session  # noqa: E402  # it is there only now
+from render_mesh import baking, missing_links, session  # noqa: E402  # it is there only now
 from render_mesh.live import viewer  # noqa: E402
 
 SHOTS = FOLDER / "film" / "shots" / "010"
@@ -179,7 +179,14 @@ def only_brushes_are_away() -> None:
     note_save_by_artist("only brushes")
 
 
+def disable_at_once() -> None:
+    bpy.ops.preferences.addon_disable(module="render_mesh")
+    said["has_timer"] = bpy.app.timers.is_registered(missing_links._opened)
+    bpy.ops.preferences.addon_enable(module="render_mesh")
+
+
 try:
+    disable_at_once()
     build()
     wrong_letter_case()
     library_is_away()

@@ -147,6 +147,7 @@ def test_a_shot_that_was_opened_without_its_library_keeps_its_pose(tmp_path, ble
         "block is gone": True,
         "only brushes": True,
     }
+    assert not said["has_timer"]
 
 
 def with_files(case: str, folder: Path, blender: Path, node: NodeProcess) -> Any:

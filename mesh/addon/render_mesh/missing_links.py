@@ -177,3 +177,5 @@ def register() -> None:
 def unregister() -> None:
     for handlers, handler in _HANDLERS:
         handlers.remove(handler)
+    if bpy.app.timers.is_registered(_opened):
+        bpy.app.timers.unregister(_opened)
