@@ -10,6 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from mesh.api.errors import from_node
+from mesh.jobs.planning import submitting
 from mesh.model.verdict import Verdict
 from tests.week.farm import virtual_farm
 from tests.week.film import Film
@@ -118,6 +120,27 @@ def test_a_proposed_command_replaces_no_newer_frames(film, route):
 
     succeed(film, *("--overwrite" if word == "--overwrite-older" else word for word in words))
     assert are_all_replaced(film, newer)
+
+
+def test_the_command_for_a_movie_that_was_not_submitted_names_the_one_that_it_replaces(film, monkeypatch):
+    def refuse(*_arguments):
+        raise from_node("The movie is refused.", "BadTerms", 1)
+
+    submit(film, ["yard"], "--overwrite")
+    older = film.files()
+    (film.folder / "yard.txt").unlink()
+    job_file = film.save(".late.toml", film.job_file([film.shots["yard"]]))
+    with monkeypatch.context() as patch:
+        patch.setattr(submitting, "attach_movie", refuse)
+        command = film.start(DESK, "submit", job_file, "--overwrite", "--wait-for-files")
+        until(film, lambda: any(job.is_request for job in rows(film)))
+        edit(film, "yard", 7)  # the other tests need versions for which this machine has no receipts
+        command.process.wait(600)
+
+    advice = f"Replace {film.folder / 'yard.mp4'} with: mesh "
+    assert advice in command.output()
+    succeed(film, *shlex.split(command.output().partition(advice)[2]))
+    assert are_all_replaced(film, older)
 
 
 def test_no_machine_says_that_a_forgotten_job_is_being_written(film):

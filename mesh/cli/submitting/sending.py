@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Sequence
 from contextlib import nullcontext
+from pathlib import Path
 
 import click
 
@@ -61,13 +62,13 @@ class NodeCannotDeliver(MeshError):
 
 
 class MovieNotSubmitted(MeshError):
-    """The frames are written, but the node could not submit their movie. Make it with: {command}"""
+    """The frames are written, but the node could not submit their movie. {action} with: {command}"""
 
     exit_code = ExitCode.FRAMES_FAILED
 
 
 class PackageNotSubmitted(MeshError):
-    """The frames are written, but the node could not submit their package. Make it with: {command}"""
+    """The frames are written, but the node could not submit their package. {action} with: {command}"""
 
     exit_code = ExitCode.FRAMES_FAILED
 
@@ -202,20 +203,30 @@ def _finish(request: SentRequest, jobs: Sequence[SubmittedJob], waiting: Command
 
 
 def _check_parts_exist(job: SubmittedJob) -> None:
-    """Raises MovieNotSubmitted and PackageNotSubmitted. Their commands lack --overwrite, because a newer file may be there by then."""
+    """Raises MovieNotSubmitted and PackageNotSubmitted."""
     planned, spec, name = job.planned, job.planned.spec, short(job.receipt.job)
     if planned.movies and not job.movies:
         words = [f"--{flag}={text}" for flag, text in given_options(spec, ("preset", *SHARED))]
         words += ["--burn-in"] * spec.burn_in
         words += look_words(planned.scene.look)
-        raise MovieNotSubmitted(
-            command=commands.join(("mesh", "encode", name, "-o", str(planned.movies[0].output), *words))
-        )
+        output = planned.movies[0].output
+        command = ("mesh", "encode", name, "-o", str(output), *words)
+        raise MovieNotSubmitted(**_remedy(command, output, overwrite=spec.overwrite))
     if job.package is None and planned.package is not None:
         from mesh.jobs.spec.package_values import command_words
 
-        words = [word for word in command_words(planned.package.request) if word != "--overwrite"]
-        raise PackageNotSubmitted(command=commands.join(("mesh", "package", name, *words)))
+        words = command_words(planned.package.request)
+        command = ("mesh", "package", name, *(word for word in words if word != "--overwrite"))
+        raise PackageNotSubmitted(
+            **_remedy(command, planned.package.output, overwrite="--overwrite" in words)
+        )
+
+
+def _remedy(command: Sequence[str], output: Path, *, overwrite: bool) -> dict[str, str]:
+    """The user may run the command much later, so it has --overwrite only if the message says what that replaces."""
+    if overwrite and output.exists():
+        return {"action": f"Replace {output}", "command": commands.join((*command, "--overwrite"))}
+    return {"action": "Make it", "command": commands.join(command)}
 
 
 def _join_farm(client: Client, jobs: Sequence[PlannedJob]) -> None:
