@@ -44,8 +44,8 @@ _NEARLY_FULL = 1 << 20
 
 class FrameNotWritten(MeshError):
     """The frame could not be written to {path}: {reason}. Nothing was left there; free some space or choose
-    another folder with -o, then run `mesh collect` with --skip-existing, or with --overwrite where frames were to be
-    replaced: finished frames are not rendered twice."""
+    another folder with -o, then run `mesh collect` with --skip-existing, or with --overwrite-older if frames were
+    to be replaced. Finished frames are not rendered twice."""
 
 
 class FrameIncomplete(MeshError):

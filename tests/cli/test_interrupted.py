@@ -9,6 +9,7 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, redirect_stderr, redirect_stdout
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -20,15 +21,25 @@ from mesh.cli.following.line_report import LineReport
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.engines.output.writer_client import WriterDied
+from mesh.engines.protocol import WriteFrame, Written
 from mesh.errors import ExitCode
-from mesh.jobs.results.digests import stamp_at
 from mesh.jobs.results.outputs import parse_output
-from mesh.services.delivery.baselines import Baseline, FoundFile
 from tests.support.command_line import Mesh, files, one_sentence
 from tests.support.fake_service import FakeService
 from tests.support.joining_writer import JoiningWriter
+from tests.support.statuses import job_status
 
 pytest_plugins = ("tests.support.cli_fixtures",)
+
+
+def write_with_age(name: str, monkeypatch: pytest.MonkeyPatch, *, days: int) -> Path:
+    """Write a file that is so much older than the fake node's jobs. That node takes no baseline."""
+    file = Path(name)
+    file.write_text("earlier")
+    os.utime(file, (job_status().submitted_ms / 1000 - days * 86400,) * 2)
+    # A change time cannot be set.
+    monkeypatch.setattr("mesh.cli.jobs.older_files.change_times_ns", lambda status: (status.st_mtime_ns,) * 2)
+    return file
 
 
 def test_an_interrupted_command_away_from_a_terminal_detaches_and_prints_how_to_collect(
@@ -64,11 +75,7 @@ def test_an_interrupted_command_away_from_a_terminal_detaches_and_prints_how_to_
 def test_what_is_proposed_after_overwrite_leaves_no_frame_of_an_earlier_render(
     mesh: Mesh, node: FakeService, monkeypatch: pytest.MonkeyPatch, end: str | Exception
 ) -> None:
-    old = Path("old.png")
-    old.write_text("earlier")
-    # A real node records this at the submission.
-    baseline = Baseline("1", 0, files=(FoundFile(old.name, stamp_at(str(old))),))
-    monkeypatch.setattr("mesh.cli.jobs.older_files.stored_baselines", lambda *_: (baseline,))
+    old = write_with_age("old.png", monkeypatch, days=1)
     writer = JoiningWriter(error=None if isinstance(end, str) else end)
     monkeypatch.setattr("mesh.cli.following.follow.WriterClient", lambda **_: writer)
 
@@ -80,6 +87,36 @@ def test_what_is_proposed_after_overwrite_leaves_no_frame_of_an_earlier_render(
     assert "--skip-existing" not in said
     assert mesh(*re.findall(r"mesh (collect [^`\n]+)", said)[-1].split()).code == ExitCode.DONE
     assert old.read_bytes().startswith(b"pixels of 1")
+
+
+def test_the_proposed_command_keeps_a_file_that_is_newer_than_the_job(
+    mesh: Mesh, node: FakeService, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    output = mesh("submit", "triangle.gltf", "-o", "new.png", "--overwrite", "--detach").out
+    new = write_with_age("new.png", monkeypatch, days=-1)
+
+    outcome = mesh(*output.rpartition("with: mesh ")[2].split())
+
+    assert ("may be newer" in outcome.err, new.read_text()) == (True, "earlier")
+
+
+@pytest.mark.parametrize("end", [KeyboardInterrupt(), WriterDied(what="frame 1", how="status -9")], ids=repr)
+def test_the_proposed_command_completes_a_frame_of_which_one_file_was_written(
+    mesh: Mesh, node: FakeService, monkeypatch: pytest.MonkeyPatch, end: BaseException
+) -> None:
+    class StoppingWriter(JoiningWriter):
+        def write(self, request: WriteFrame) -> Written:
+            super().write(replace(request, files=request.files[:1]))
+            raise end
+
+    monkeypatch.setattr("mesh.cli.following.follow.WriterClient", StoppingWriter)
+    outcome = mesh("submit", "triangle.gltf", "-o", "out", "--overwrite")
+    assert files() == ["out/triangle.0001.exr"]
+
+    monkeypatch.setattr("mesh.cli.following.follow.WriterClient", JoiningWriter)
+    outcome = mesh(*re.findall(r"mesh (collect [^`\n]+)", outcome.out + outcome.err)[-1].split())
+
+    assert files() == ["out/triangle.0001.exr", "out/triangle.0001.png"], outcome.err
 
 
 def test_a_mesh_that_ends_with_its_command_leaves_nothing_to_collect(

@@ -121,7 +121,7 @@ def test_a_full_disk_leaves_nothing_behind(
 
     monkeypatch.setattr(output.files, "sync", full)
 
-    with pytest.raises(FrameNotWritten, match="No space left"):
+    with pytest.raises(FrameNotWritten, match=r"No space left.* with --overwrite-older"):
         write_frame(frame(), tmp_path / name)
     assert list(tmp_path.iterdir()) == []
 

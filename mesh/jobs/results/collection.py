@@ -21,7 +21,7 @@ from mesh.engines.payloads.complete import is_complete
 from mesh.engines.payloads.finished import extra_files
 from mesh.engines.protocol import Existing, WriteFrame, Written
 from mesh.errors import ExitCode, MeshError
-from mesh.jobs.results.digests import read_digest
+from mesh.jobs.results.digests import read_digest, stamp_at
 from mesh.jobs.results.outputs import OutputPattern, disk_error
 from mesh.jobs.results.outstanding import Outstanding
 from mesh.jobs.results.ownership import FileTaken, Owners
@@ -313,6 +313,8 @@ class Collector:
                     self._own.pop(frame, None)
                     if (self.may_replace or check) and existing is Existing.OVERWRITE:
                         written = self._write_sparing(replace(request, keep=keep), check)
+                    elif existing is Existing.OVERWRITE:
+                        written = self._overwrite(replace(request, keep=keep))
                     else:
                         written = self.writer.write(replace(request, keep=keep))
                     self._add_receipts(frame, (dict(written.files) | dict.fromkeys(written.kept, "")).items())
@@ -321,6 +323,18 @@ class Collector:
                 raise FileInUse(reason=reason, code=MeshError.exit_code) from error
             raise disk_error(error, self.pattern.folder) from error
         return self._count_written(frame, written)
+
+    def _overwrite(self, request: WriteFrame) -> Written:
+        """If this stops between two files, the first gets a receipt. Otherwise --overwrite-older would take it for a newer job's."""
+        files = (str(file) for part in self.pattern.with_others() for file in part.files(request.frame))
+        stamps = {file: stamp_at(file) for file in files}
+        try:
+            return self.writer.write(request)
+        except (MeshError, KeyboardInterrupt):
+            changed = (file for file, stamp in stamps.items() if stamp_at(file) != stamp)
+            digests = [(file, digest) for file in changed if (digest := read_digest(file))]
+            self._add_receipts(request.frame, digests)
+            raise
 
     def _write_sparing(self, request: WriteFrame, check: CheckFiles | None) -> Written:
         """Only the result has the names of all its files, so they are written elsewhere first."""
