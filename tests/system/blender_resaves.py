@@ -370,6 +370,25 @@ def lines_follow_hidden_object():
     colour.target, colour.range_max = hidden_guide(), 4
 
 
+def guide_in_other_scene():
+    """The compositor also reads a scene that shows the object. That scene has a dependency graph of its own."""
+    lines_follow_hidden_object()
+    guide, other = bpy.data.objects["Guide"], bpy.data.scenes.new("Other")
+    scene().collection.objects.unlink(guide)
+    other.collection.objects.link(guide)
+    guide.hide_render, other.camera, other.render.engine, other.cycles.samples = (
+        False,
+        scene().camera,
+        "CYCLES",
+        1,
+    )
+    hidden = bpy.data.collections.new("Hidden")
+    hidden.hide_render = True
+    hidden.objects.link(guide)
+    scene().collection.children.link(hidden)
+    compositor(scene())[0].nodes.new("CompositorNodeRLayers").scene = other
+
+
 def shader_follows_hidden_object():
     hidden_guide()
     shaded("ShaderNodeAttribute", attribute_type="VIEW_LAYER", attribute_name='objects["Guide"].location')()
@@ -648,6 +667,7 @@ PLAYHEAD_READERS = {
     ),
     "a Shrinkwrap method is switched": (switched_shrinkwrap, scrub(4), "the keyed wrap_method of Actor"),
     "Freestyle reads a hidden object": (lines_follow_hidden_object, scrub(4), "the hidden object Guide"),
+    "only another scene shows that object": (guide_in_other_scene, scrub(4), "the hidden object Guide"),
     "a shader's path leads to a hidden object": (
         shader_follows_hidden_object,
         scrub(4),

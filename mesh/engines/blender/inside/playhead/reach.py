@@ -9,6 +9,7 @@ import bpy
 from ..datablocks import reachable, references, rendered_layers
 from ..outputs import compositing_nodes
 from ..overrides import is_animated
+from ..pieces import scenes_of
 from ..sim_viewport import layer_objects
 
 
@@ -41,7 +42,16 @@ def read_by_early_drivers(scene: Any) -> set[Any]:
 
 
 def always_rendered(scene: Any) -> set[Any]:
-    """Return the objects that every view layer shows in every frame. Blender evaluates others only where it knows a reader."""
+    """Return the objects that are shown in every frame, by every view layer of each rendered scene that refers to them.
+
+    Each view layer has a graph of its own, which evaluates the other objects only where it knows a reader.
+    """
+    shown, needs = {shot: _in_every_layer(shot) for shot in scenes_of(scene)}, dependencies()
+    hidden = (reachable([shot], needs) - objects for shot, objects in shown.items())
+    return set().union(*shown.values()).difference(*hidden)
+
+
+def _in_every_layer(scene: Any) -> set[Any]:
     layers = [set(layer_objects(layer.layer_collection, "hide_render")) for layer in rendered_layers(scene)]
     shown = set.intersection(*layers) if layers else set()
     return {thing for thing in shown if not is_animated(thing, "hide_render")}

@@ -13,7 +13,6 @@ import bpy
 from ..datablocks import all_strips, animated_blocks, reachable, references
 from ..driver_failures import reads_camera
 from ..overrides import curves
-from ..pieces import scenes_of
 from .kinds import (
     FEATURE,
     AnimationKind,
@@ -128,7 +127,7 @@ class SceneAnimation:
 
     def _hidden_objects(self) -> Iterator[KindInUse]:
         """A reader that is not in Blender's dependency graph finds a hidden object where the playhead has left it."""
-        shown = set().union(*map(always_rendered, scenes_of(self.scene)))
+        shown = always_rendered(self.scene)
         for thing in self._objects:
             if thing not in shown and (thing.parent or thing.constraints or thing in self._moved):
                 for reader in sorted(set(self._readers_of(thing))):
