@@ -258,6 +258,13 @@ def modifiers_in_a_cycle():
         wrapped.modifiers.new("Wrap", "SHRINKWRAP").target, wrapped.hide_viewport = target, True
 
 
+def bevels_in_a_cycle():
+    pair = [bpy.data.objects.new(name, bpy.data.curves.new(name, "CURVE")) for name in ("Left", "Right")]
+    for curve, bevel in (pair, reversed(pair)):
+        scene().collection.objects.link(curve)
+        curve.data.bevel_mode, curve.data.bevel_object, curve.hide_viewport = "OBJECT", bevel, True
+
+
 def keyed_without_a_subject():
     key(scene(), "gravity", {1: (0, 0, -1), 4: (0, 0, -9)})
 
@@ -717,6 +724,7 @@ UNKNOWN = {
     ),
     "the dicing camera is hidden": (hidden_camera_with(as_dicing_camera), scrub(4), "the hidden object Side"),
     "a cycle of modifiers outside the viewport": (modifiers_in_a_cycle, scrub(4), "the dependency cycle of "),
+    "a cycle of bevels outside the viewport": (bevels_in_a_cycle, scrub(4), "dependency cycle"),
     "a cycle outside the viewport": (cycle_outside_the_viewport, scrub(4), "the dependency cycle of Wheel"),
 }
 """The saves may render alike, but nothing has shown that they must."""

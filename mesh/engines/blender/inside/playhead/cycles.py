@@ -9,6 +9,7 @@ import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
+from graphlib import CycleError, TopologicalSorter
 from typing import IO, Any
 
 import bpy
@@ -67,21 +68,29 @@ def _may_hide_cycle(graph: Any, members: list[Any]) -> bool:
     if not missing:
         return False
     needs = dependencies()
+    unseen = {block for block in reachable(missing, needs) if not _is_in(graph, block)}
     driven = {block for block, driver in drivers() if driver.variables}
-    return any(
-        not driven.isdisjoint((block, getattr(block, "node_tree", None))) or _may_close_cycle(block, needs)
-        for block in reachable(missing, needs)
-        if not _is_in(graph, block)
+    return (
+        any(not driven.isdisjoint((block, getattr(block, "node_tree", None))) for block in unseen)
+        or any(map(_acts_without_pointer, unseen))
+        or _has_loop({block: unseen.intersection(needs.get(block, ())) for block in unseen})
     )
 
 
-def _may_close_cycle(block: Any, needs: dict[Any, list[Any]]) -> bool:
+def _acts_without_pointer(block: Any) -> bool:
     """Bones, force fields and colliders need no pointer to what they affect."""
     if not isinstance(block, bpy.types.Object):
         return False
-    if block.pose or is_force_field(block) or any(each.type == "COLLISION" for each in block.modifiers):
+    is_collider = any(modifier.type == "COLLISION" for modifier in block.modifiers)
+    return bool(block.pose or is_force_field(block) or is_collider)
+
+
+def _has_loop(pointers: dict[Any, set[Any]]) -> bool:
+    try:
+        TopologicalSorter(pointers).prepare()
+    except CycleError:
         return True
-    return bool(block.modifiers or block.constraints) and block in reachable(needs.get(block, ()), needs)
+    return False
 
 
 def _is_in(graph: Any, block: Any) -> bool:
