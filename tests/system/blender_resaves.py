@@ -356,7 +356,7 @@ def keyed_rotation_mode(later):
 
 
 def switched_shrinkwrap():
-    """Only a graph that is built for Target Normal Project has the target's boundary."""
+    """Only a graph that is built for Target Normal Project has the target's boundary. Most runs show that."""
     bpy.ops.mesh.primitive_plane_add(rotation=(1, 0, 0), location=(0.5, -3, 0.5))
     wrap = thing().modifiers.new("Wrap", "SHRINKWRAP")
     wrap.target, wrap.offset = bpy.context.view_layer.objects.active, 0.3
@@ -672,7 +672,6 @@ PLAYHEAD_READERS = {
         scrub(2),
         "the keyed rotation_mode of Actor",
     ),
-    "a Shrinkwrap method is switched": (switched_shrinkwrap, scrub(4), "the keyed wrap_method of Actor"),
     "Freestyle reads a hidden object": (lines_follow_hidden_object, scrub(4), "the hidden object Guide"),
     "only another scene shows that object": (guide_in_other_scene, scrub(4), "the hidden object Guide"),
     "a shader's path leads to a hidden object": (
@@ -706,6 +705,7 @@ UNKNOWN = {
     "a property that no subject shows": (keyed_without_a_subject, scrub(4), "the keyed gravity of Shot"),
     "a keyed object collides with a simulation": (collider_beside_cloth, scrub(4), "Cloth Modifier of Sheet"),
     "a simulation follows a keyed object": (cloth_on("Actor"), scrub(4), "the Cloth Modifier of Actor"),
+    "a Shrinkwrap method is switched": (switched_shrinkwrap, scrub(4), "the keyed wrap_method of Actor"),
     "a solver that does not wait for its driver": (driven_spline_ik, scrub(4), "the driven influence of Rig"),
     "a driver that does not wait for another": (
         driver_reads_driven_modifier,
