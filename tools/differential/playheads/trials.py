@@ -40,6 +40,8 @@ class Findings:
             (holder, name, way)
             for holder, name, way in self.shown - self.stuck
             if (holder, name, "keyed") not in self.stuck
+            # Blender does not make a driver wait for the driver of a modifier, but many trials pass by luck.
+            if not (way == "relayed" and "Modifier" in holder)
         }
 
     def add(self, other: Findings) -> None:
