@@ -69,10 +69,9 @@ class Settling:
             self._components.scenes.let_go(job)
             return
         self._components.runner.prune(job)
-        if any(run.is_overdue or job.original_renderer(run) for run in job.work.begun()):
-            self._components.replication.watch(
-                job
-            )  # each node that renders an overdue unit must see the others' claims
+        self._components.runner.return_blocked_second_tries(job)
+        if _shares_overdue_unit(job):
+            self._components.replication.watch(job)
         self._components.runner.release_last_steps(job)
         self._components.last_steps.see_to(job)
         self._components.dispatch.assign(job)
@@ -90,3 +89,10 @@ class Settling:
             components.replication.watch(job)
         components.limits.update(job, facts)
         components.merger.update(job, facts)
+
+
+def _shares_overdue_unit(job: Job) -> bool:
+    """If so, this node must see the other nodes' claims. Without a helper it must not, because all nodes may be overdue at once."""
+    if not (job.facts.speculations or job.trade.speculative):
+        return False
+    return any(run.is_overdue or job.original_renderer(run) for run in job.work.begun())

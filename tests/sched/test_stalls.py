@@ -10,14 +10,14 @@ import pytest
 from mesh.addon.render_mesh.words import for_blender, with_commands
 from mesh.model.controls import JobControls
 from mesh.model.features import SUPPORTED, Feature
-from mesh.model.ids import short
+from mesh.model.ids import Boot, short
 from mesh.model.inputs import Inputs
 from mesh.model.policy import JobPolicy
 from mesh.model.stalls import Stall, StallClock, StallLimits, stall_limits
 from mesh.model.traits import Picture
 from mesh.node.status.stalls import stall_warnings
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import Woke
+from mesh.sched.events import PeerChanged, Woke
 from mesh.wire.effects import Render, RenderDone, RenderProgress, RenderWorking, Send, SendFailed, StopRender
 from mesh.wire.ledger import JobSummary
 from mesh.wire.stealing import StealGrant, WorkReturned
@@ -210,6 +210,45 @@ def test_machines_that_are_too_small_do_not_keep_a_large_one_from_the_second_try
     made.run_until_done(made.submit(0, manifest(frames=1, buckets=1)), MINUTE)
 
     assert {0, 6} <= set(starts)
+
+
+@pytest.mark.parametrize("keepers", [1, 6])
+def test_a_helper_that_is_paused_leaves_the_second_try_to_another(keepers):
+    made, starts = farm(0, 6, config=SchedConfig(progress_seconds=8.0, keepers=keepers), check_every=500), []
+    simulation = made.simulation
+
+    def pause(host):
+        simulation.deliver(made.hosts[host], replace(made.capacity(host), held=True, interrupt=True))
+        paused = PeerChanged(replace(made.infos[host], boot=Boot(made.hosts[host].life), held=True))
+        for other in made.hosts[:host] + made.hosts[host + 1 :]:
+            simulation.deliver(other, paused, 0.3)
+
+    def stuck(host, _render):
+        starts.append(host)
+        if len(starts) == 2:
+            simulation.at(simulation.now + 3, lambda: pause(host))
+        return Stuck(math.inf) if len(starts) <= 2 else None
+
+    made.world.stuck = stuck
+    made.start_all()
+    simulation.run(1.0)
+
+    made.run_until_done(made.submit(0, manifest(frames=1, buckets=1)), MINUTE)
+
+    assert len(set(starts)) == 3
+
+
+def test_nodes_that_are_all_overdue_do_not_follow_each_others_claims():
+    made = farm(0, 6, config=SchedConfig(progress_seconds=8.0, keepers=1), check_every=500)
+    made.world.stuck = lambda *_: Stuck(math.inf)
+    made.start_all()
+    made.simulation.run(1.0)
+    job = made.submit(0, manifest(frames=12, buckets=1))
+
+    made.simulation.run(30.0)
+
+    assert len(made.world.rendering) == 6
+    assert [len(made.scheduler(host).views.activities_of(job)) for host in range(6)] == [6, 1, 1, 1, 1, 1]
 
 
 @pytest.mark.parametrize("seed", few(range(30), 4))

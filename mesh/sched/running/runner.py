@@ -150,9 +150,22 @@ class Runner:
             tries = [(job, run, node) for job, run, node in tries if self._earlier_tries(job, run) > 1]
         for job, run, node in tries:
             self._stop(job, run, keep=False)
-            job.trade.end_second_try(run.start, run.stop)
-            self._core.send(node, WorkReturned(job.id, (run.start, run.stop), is_second_try=True))
+            self._end_second_try(job, (run.start, run.stop), node)
         return bool(tries)
+
+    def return_blocked_second_tries(self, job: Job) -> None:
+        """A paused or full node cannot start them, and its claim would keep every other node from the unit."""
+        if not job.trade.speculative or self._core.i_can_render(job):
+            return
+        for helped, spans in job.trade.speculative.items():
+            for span in job.work.owned.common(spans):
+                job.work.release([span])
+                self._core.claims_changed(job)
+                self._end_second_try(job, span, helped)
+
+    def _end_second_try(self, job: Job, span: Interval, helped: NodeId) -> None:
+        job.trade.end_second_try(*span)
+        self._core.send(helped, WorkReturned(job.id, span, is_second_try=True))
 
     def _earlier_tries(self, job: Job, run: Run) -> int:
         """Count the nodes that began the unit before this one. It may have got several helpers before it was overdue.
