@@ -164,6 +164,17 @@ def cycle_of_hidden_modifiers(_shot):
         wrapped.modifiers.new("Wrap", "SHRINKWRAP").target, wrapped.hide_viewport = target, True
 
 
+def cycle_through_collection(shot):
+    """Each hidden object subtracts the visible collection that has the other."""
+    pair = add(name="Left"), add(name="Right")
+    for cut, cutter in (pair, reversed(pair)):
+        collection = bpy.data.collections.new(cutter.name)
+        shot.scene.collection.children.link(collection)
+        collection.objects.link(cutter)
+        boolean = cut.modifiers.new("Cut", "BOOLEAN")
+        boolean.operand_type, boolean.collection, cut.hide_viewport = "COLLECTION", collection, True
+
+
 def itasc(_shot):
     bpy.ops.object.armature_add()
     rig, target = adopt("Rig"), add()
@@ -277,6 +288,7 @@ for inspected in (
         defocus_without_depth,
         cycle_in_hidden_instance,
         cycle_of_hidden_modifiers,
+        cycle_through_collection,
     ),
 ):
     save(inspected)

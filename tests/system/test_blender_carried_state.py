@@ -154,6 +154,7 @@ def test_frames_that_see_the_previous_camera_get_no_key_for_reuse(blender, folde
         ("cycle_in_other_scene", f"{MAY_DIFFER}a dependency cycle", True),
         ("cycle_in_hidden_instance", f"{MAY_DIFFER}a dependency cycle", True),
         ("cycle_of_hidden_modifiers", f"{MAY_DIFFER}a dependency cycle", True),
+        ("cycle_through_collection", f"{MAY_DIFFER}a dependency cycle", True),
         ("accumulating_bone", f"{MAY_DIFFER}a driver in 'Rig' that reads its own bone", True),
         ("accumulating_object", f"{MAY_DIFFER}a driver in 'Subject' that reads its own object", True),
         ("drivers_out_of_order", "which reads a value of the previous frame", False),

@@ -68,7 +68,12 @@ def _may_hide_cycle(graph: Any, members: list[Any]) -> bool:
     if not missing:
         return False
     needs = dependencies()
-    unseen = {block for block in reachable(missing, needs) if not _is_in(graph, block)}
+    # The graph has a visible collection without its hidden objects, so a cycle can pass through it.
+    unseen = {
+        block
+        for block in reachable(missing, needs)
+        if isinstance(block, bpy.types.Collection) or not _is_in(graph, block)
+    }
     driven = {block for block, driver in drivers() if driver.variables}
     return (
         any(not driven.isdisjoint((block, getattr(block, "node_tree", None))) for block in unseen)
