@@ -136,7 +136,8 @@ def _file_of(library: bpy.types.Library) -> str:
 
 @bpy.app.handlers.persistent
 def _opened(*_: object) -> None:
-    _Seen.saved_without, _Seen.saved_libraries = frozenset(), frozenset()
+    _Seen.saved_without = frozenset()
+    _Seen.saved_libraries = frozenset()
     _Seen.at_opening = tuple(_missing_now())
     _Seen.frames = tuple(map(_frame_of, bpy.data.scenes))
 

@@ -27,9 +27,10 @@ def jobs_before(client: Client, job: JobStatus) -> Iterator[JobStatus]:
 def stopped_by(client: Client, job: JobStatus) -> JobStatus | None:
     """Return the failed or cancelled job that `job` waits for, directly or through others."""
     stopped = (JobState.FAILED, JobState.CANCELLED)
-    return next(
-        (one for one in _awaited_jobs(client, job) if one.state in stopped and not one.successor), None
-    )
+    for awaited in _awaited_jobs(client, job):
+        if awaited.state in stopped and not awaited.successor:
+            return awaited
+    return None
 
 
 def is_held(client: Client, job: JobStatus) -> bool:
@@ -41,7 +42,7 @@ def is_held(client: Client, job: JobStatus) -> bool:
 
 def held_before(client: Client, job: JobStatus) -> JobStatus | None:
     """Return a job that `is_held`, and that `job` waits for, directly or through others."""
-    return next((one for one in _awaited_jobs(client, job) if is_held(client, one)), None)
+    return next((awaited for awaited in _awaited_jobs(client, job) if is_held(client, awaited)), None)
 
 
 def _awaited_jobs(client: Client, job: JobStatus) -> Iterator[JobStatus]:

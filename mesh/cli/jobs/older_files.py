@@ -65,7 +65,8 @@ def _unknown_files(
                 status = status_of(file)
                 if status is None or not status.st_size:
                     continue
-                path, before = real_file(file), found.get(name_in(pattern, file))
+                path = real_file(file)
+                before = found.get(name_in(pattern, file))
                 if not ((before and before.is_at(path)) or _is_from_this_or_older_job(records, path, job)):
                     yield frame, file, status
 

@@ -82,5 +82,6 @@ def missed_cuts(facts: Any, frames: Sequence[int]) -> dict[str, str]:
 
 def _has_cut_among(cuts: Sequence[int] | None, frames: Sequence[int]) -> bool:
     """Whether the camera may change between the lowest and the highest of these frames."""
-    lowest, highest = min(frames), max(frames)
+    lowest = min(frames)
+    highest = max(frames)
     return cuts is None or any(lowest < cut <= highest for cut in cuts)

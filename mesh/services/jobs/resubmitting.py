@@ -102,7 +102,8 @@ class Resubmitter:
 
     async def _correct_recipe(self, job: JobId, old: Manifest, request: SubmitRequest) -> None:
         """A job inherits its recipe, but other frames can need options that give other pixels."""
-        before, now = result_options_of(old), result_options_of(request)
+        before = result_options_of(old)
+        now = result_options_of(request)
         if before != now:
             change = partial(Records(self._node.paths).change_options, job.hex(), before, now)
             with suppress(OSError):  # the job could not inherit a recipe on that disk either

@@ -124,7 +124,8 @@ def _camera_readers(scene: Any) -> Iterator[tuple[str, bool]]:
     for node in compositing_nodes(scene):
         if node_reads_camera(node) and any(socket.is_linked for socket in node.outputs):
             yield f"the compositor node {node_label(node)}", bpy.app.version < (5, 1)
-    early, read = early_blocks(scene), read_by_early_drivers(scene)
+    early = early_blocks(scene)
+    read = read_by_early_drivers(scene)
     for owner, curve in _drivers():
         if (curve.id_data in early or owner in read) and reads_camera(curve.driver):
             yield _driver_label(curve), curve.id_data == scene or bpy.app.version < (5, 2)
