@@ -29,17 +29,21 @@ class AnnounceTimer:
 
 
 @dataclass(slots=True)
-class _News:
+class _PendingAnnouncement:
+    """The digests to announce to one node: blocks that have arrived here, and blocks that this node has requested."""
+
     held: list[Digest] = field(default_factory=list)
     coming: list[Digest] = field(default_factory=list)
 
 
 class BlockAnnouncer:
+    """Sends and receives `BlocksHeld`, the equivalent of BitTorrent's "have" message."""
+
     def __init__(self, neighbours: Neighbours, config: FetchConfig, rng: Random) -> None:
         self._neighbours = neighbours
         self._config = config
         self._rng = rng
-        self._news: dict[tuple[NodeId, Digest], _News] = {}
+        self._pending: dict[tuple[NodeId, Digest], _PendingAnnouncement] = {}
         """Pending announcements, by recipient and blob."""
 
     def begin(self, blob: Blob) -> Iterator[Send]:
@@ -51,8 +55,13 @@ class BlockAnnouncer:
         for node in (*near, *self._neighbours.agents(blob.root, other_sites(self._neighbours, blob))):
             yield from _messages(node, blob.root, list(blob.held))
 
-    def heard(self, swarm: Swarm, sender: NodeId, said: BlocksHeld, now: float) -> Iterator[Send]:
-        blob = swarm.blobs.get(said.blob)
+    def heard(self, swarm: Swarm, sender: NodeId, announcement: BlocksHeld, now: float) -> Iterator[Send]:
+        """Record which blocks `sender` has or has requested.
+
+        Its first announcement for a blob also registers it as a co-fetcher, and is answered with the
+        blocks that have arrived here so far.
+        """
+        blob = swarm.blobs.get(announcement.blob)
         if blob is None or sender in blob.banned:
             return
         if sender not in blob.met:
@@ -63,44 +72,46 @@ class BlockAnnouncer:
                 blob.partners[sender] = None
             if blob.held:
                 yield from _messages(sender, blob.root, list(blob.held))
-        swarm.hear(blob, sender, said.digests)
-        swarm.hear_coming(blob, sender, said.coming, now)
+        swarm.hear(blob, sender, announcement.digests)
+        swarm.hear_coming(blob, sender, announcement.coming, now)
 
     def gained(self, blob: Blob, digest: Digest, sender: NodeId, now: float) -> Iterator[SetTimer]:
         """Queue announcements for a block that has arrived from `sender`."""
         known = blob.known.get(digest, {})
-        for node in self._concerned(blob, digest, sender):
+        for node in self._recipients(blob, digest, sender):
             if node not in known:
-                yield from self._prepare(now)
-                self._news.setdefault((node, blob.root), _News()).held.append(digest)
+                yield from self._start_batch(now)
+                self._pending.setdefault((node, blob.root), _PendingAnnouncement()).held.append(digest)
 
     def asked(self, blob: Blob, digest: Digest, holder: NodeId, now: float) -> Iterator[SetTimer]:
         """Queue announcements for a block requested from `holder`, which has the whole blob."""
-        for node in self._concerned(blob, digest, holder):
-            yield from self._prepare(now)
-            self._news.setdefault((node, blob.root), _News()).coming.append(digest)
+        for node in self._recipients(blob, digest, holder):
+            yield from self._start_batch(now)
+            self._pending.setdefault((node, blob.root), _PendingAnnouncement()).coming.append(digest)
 
-    def _concerned(self, blob: Blob, digest: Digest, source: NodeId) -> list[NodeId]:
+    def _recipients(self, blob: Blob, digest: Digest, source: NodeId) -> list[NodeId]:
         """Return the nodes to notify about a block from `source`."""
-        told = dict(blob.partners)
+        recipients = dict(blob.partners)
         if self._neighbours.distance(source) > NEAR:
-            told |= dict.fromkeys(self._neighbours.agents(digest, other_sites(self._neighbours, blob)))
-        return [node for node in told if node != source]
+            recipients |= dict.fromkeys(self._neighbours.agents(digest, other_sites(self._neighbours, blob)))
+        return [node for node in recipients if node != source]
 
-    def _prepare(self, now: float) -> Iterator[SetTimer]:
-        if not self._news:
+    def _start_batch(self, now: float) -> Iterator[SetTimer]:
+        """Set the timer that sends the batch, if this is its first announcement."""
+        if not self._pending:
             yield SetTimer(AnnounceTimer(), now + self._config.gather)
 
     def tell(self) -> Iterator[Send]:
         """Send the collected announcements."""
-        news, self._news = self._news, {}
-        for (node, root), told in news.items():
-            yield from _messages(node, root, told.held, told.coming)
+        announcements, self._pending = self._pending, {}
+        for (node, root), pending in announcements.items():
+            yield from _messages(node, root, pending.held, pending.coming)
 
 
 def _messages(
     node: NodeId, root: Digest, held: list[Digest], coming: Sequence[Digest] = ()
 ) -> Iterator[Send]:
+    """Split an announcement into messages. An empty one is still sent, because it introduces this node."""
     for start in range(0, max(1, len(held), len(coming)), HELD_MAX):
         part = slice(start, start + HELD_MAX)
         yield Send(node, BlocksHeld(root, tuple(held[part]), tuple(coming[part])))

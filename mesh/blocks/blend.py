@@ -1,18 +1,23 @@
-"""Blender files as blobs: what belongs to a session of Blender is kept apart from the scene. numpy; pure.
+"""Converts a .blend file to and from a blob that stays the same between Blender sessions. It uses numpy
+and does no I/O.
 
-Blender writes addresses of its memory into files, as names for what structs point to, and counts of its own. After a
-file has been opened anew they are others, all over the file, though nobody changed anything. So here each address gets a
-label that is the same in every session, made of the data-block's name and a count, and tables say what stands for
-what. Then an edit changes the structs that it changes, and a new session the tables.
+Blender writes memory addresses into a file to identify the structs that pointers refer to, and also some
+runtime counters. These change all over the file whenever it is reopened, even without an edit. Each
+address is therefore replaced by a stable *label*, derived from the data-block's name and a count, and
+tables map labels to addresses. An edit then changes only the edited structs, and a new session only the
+tables.
 
-The file's bytes are had back exactly. A label and its address change places wherever one of them stands, so doing it
-again undoes it, and nobody needs to know which words are addresses. Words that only this session knows are taken out,
-by their places. What is overlooked, or taken for something of the session by mistake, costs bytes on the network only.
+The file is restored exactly. A label and its address are swapped wherever either occurs, so swapping again
+undoes it, and the code need not know which words are addresses. Other session-specific words, the *loose*
+words, are zeroed and stored with their positions. A word that is overlooked, or wrongly taken as
+session-specific, only costs bytes on the network.
 
-Layout, in words of 8 bytes, little-endian: magic `MBF1`, count of loose words u32, of labels u64, and of the skeleton's bytes
-u64; four tables, of which each word is the difference to the one before: places of loose words, loose words, labels, addresses;
-the skeleton, which is the file's header and all heads, each with its data where they are short; the long data. Header and data
-are filled up to whole words. Short data are together since an edit touches several of them.
+Layout, in little-endian words of 8 bytes. The header has the magic `MBF1`, the number of loose words
+(u32), the number of labels (u64) and the skeleton's size in bytes (u64). Four delta-encoded tables follow:
+the positions of the loose words, the loose words, the labels and the addresses. Next is the *skeleton*:
+the file's header and the head of every file block, each followed by its data if that is short. The long
+data come last. The file's header and all data are padded to whole words. Short data are kept together
+because an edit touches several of them.
 """
 
 from __future__ import annotations
@@ -35,26 +40,27 @@ from mesh.lazy.dataclasses import dataclass
 Words = NDArray[np.uint64]
 
 SHORT = 4096
-"""Bytes up to which a file block's data are in the skeleton."""
+"""A file block's data are part of the skeleton if they have at most this many bytes."""
 SKELETON_MAX = 128 << 20
-"""Bytes that are held to be taken apart; a file with more is cut plainly."""
+"""The largest skeleton, in bytes, that is held in memory. A file with a larger one is chunked as plain bytes."""
 TABLE_MAX = 2 << 20
-"""Words in the longest table."""
+"""The maximum number of words in a table."""
 
 _HEADER = struct.Struct("<4sIQQ")
 _MAGIC = b"MBF1"
 _WINDOW = 1 << 18
-_RESIDENT = 16 << 20
-_LEAST = 1 << 22
-"""What is less is no address: no system has memory there, and small numbers are all over a file."""
+_MAX_RESIDENT = 16 << 20
+_MIN_ADDRESS = 1 << 22
+"""Smaller values are not treated as addresses. No system maps memory there, and small numbers occur all over a file."""
 _MIN_HINT_BITS, _MAX_HINT_BITS = 16, 22
-_APART = 0x9E3779B1 << 24
-"""Sets labels of the same name apart. Where two meet all the same, the file is cut plainly."""
+_NAMESAKE_STEP = 0x9E3779B1 << 24
+"""Separates the labels of data-blocks that have the same name. If two labels still collide, the file is
+chunked as plain bytes."""
 
 
 @dataclass(frozen=True, slots=True)
 class Parts:
-    """A file as the bytes of a blob, and how they are best cut."""
+    """A file in the form of a blob: the blob's bytes, and the segments in which to chunk them."""
 
     segments: tuple[Segment, ...]
     chunks: Iterator[bytes]
@@ -63,16 +69,18 @@ class Parts:
 
 
 def take_apart(file: memoryview, release: Callable[[], None] = lambda: None) -> Parts:
-    """Raises ValueError if the file is not a .blend in a known format.
+    """Convert a .blend into the bytes of its blob. Raises ValueError if its format is unknown or it
+    exceeds a limit.
 
-    `release` is called every few megabytes while the file's structure is read, so that the caller can unmap its pages.
+    `release` is called every few megabytes while the file's structure is read, so that the caller can
+    unmap its pages.
     """
 
     def visit(blocks: Iterable[FileBlock]) -> Iterator[FileBlock]:
         released = 0
         for block in blocks:
             yield block
-            if block.start - released >= _RESIDENT:
+            if block.start - released >= _MAX_RESIDENT:
                 release()
                 released = block.start
 
@@ -83,27 +91,27 @@ def take_apart(file: memoryview, release: Callable[[], None] = lambda: None) -> 
     skeleton = _Skeleton(file, layout, _dna(file, blocks))
     for block in visit(blocks):
         skeleton.add(block)
-    long = [block for block in blocks if block.length > SHORT]
-    places, loose = skeleton.loosen()
+    long_blocks = [block for block in blocks if block.length > SHORT]
+    positions, loose = skeleton.loosen()
     labels = np.fromiter(skeleton.labels.values(), np.uint64)
     addresses = np.fromiter(skeleton.labels, np.uint64)
     swap = _Swap(labels, addresses)
     tables = b"".join(
-        np.diff(table, prepend=np.uint64(0)).tobytes() for table in (places, loose, labels, addresses)
+        np.diff(table, prepend=np.uint64(0)).tobytes() for table in (positions, loose, labels, addresses)
     )
 
     def chunks() -> Iterator[bytes]:
         yield _HEADER.pack(_MAGIC, len(loose), len(labels), len(skeleton.data)) + tables
         for start in range(0, len(skeleton.data), _WINDOW):
             yield swap(skeleton.data[start : start + _WINDOW])
-        for block in long:
+        for block in long_blocks:
             for start in range(block.start, block.start + block.length, _WINDOW):
                 data = bytes(file[start : min(start + _WINDOW, block.start + block.length)])
                 yield swap(data + bytes(-len(data) % 8))
 
     sizes = [(_HEADER.size + len(tables), Grain.FINE), (len(skeleton.data), Grain.FINE)]
     runs, in_blob = [], sum(size for size, _ in sizes)
-    for block in visit(long):
+    for block in visit(long_blocks):
         runs.append(FileRun(in_blob, block.start, block.length))
         in_blob += block.length + -block.length % 8
         grain = Grain.WHOLE if is_image(bytes(file[block.start : block.start + 16])) else Grain.PLAIN
@@ -114,6 +122,7 @@ def take_apart(file: memoryview, release: Callable[[], None] = lambda: None) -> 
 
 
 def _dna(file: memoryview, blocks: list[FileBlock]) -> Dna:
+    """Parse the file's `DNA1` block, which describes its structs."""
     described = (file[block.start : block.start + block.length] for block in blocks if block.code == b"DNA1")
     return Dna(bytes(next(described, b"")))
 
@@ -126,14 +135,14 @@ def _segments(sizes: Iterable[tuple[int, Grain]]) -> Iterator[Segment]:
 
 
 class _Swap:
-    """Exchanges labels and addresses."""
+    """Replaces each label with its address, and each address with its label. It is its own inverse."""
 
     def __init__(self, labels: Words, addresses: Words) -> None:
-        """Raises ValueError where it is not clear what stands for what."""
+        """Build the lookup tables. Raises ValueError if a value occurs twice, because the swap would be ambiguous."""
         keys = np.concatenate([labels, addresses])
         order = np.argsort(keys)
         self._keys = keys[order]
-        self._others = np.concatenate([addresses, labels])[order]
+        self._replacements = np.concatenate([addresses, labels])[order]
         if (self._keys[1:] == self._keys[:-1]).any():
             raise ValueError("a label that stands for two things")
         bits = min(max(len(keys).bit_length() + 5, _MIN_HINT_BITS), _MAX_HINT_BITS)
@@ -145,7 +154,7 @@ class _Swap:
         self._hints[self._hint(keys)] = True
 
     def __call__(self, data: bytes | bytearray) -> bytes:
-        """For whole words; raises ValueError for others."""
+        """Return `data` with labels and addresses swapped. Raises ValueError unless it consists of whole words."""
         words = np.frombuffer(data, "<u8")
         # Comparing is much cheaper than a lookup, and rules out nearly all of a mesh's coordinates.
         possible = (words <= self._max_address) | ((words >= self._min_label) & (words <= self._max_label))
@@ -159,82 +168,97 @@ class _Swap:
         if not is_known.any():
             return bytes(data)
         words = words.copy()
-        words[places[is_known]] = self._others[found[is_known]]
+        words[places[is_known]] = self._replacements[found[is_known]]
         return words.tobytes()
 
     def _hint(self, words: Words) -> NDArray[np.intp]:
-        """A hash that few words have in common with an address, so that most need no search (Knuth's multiplicative one)."""
+        """Hash words into the filter `_hints` (Knuth's multiplicative hash), which rules out most of them
+        without a search."""
         mixed = words * np.uint64(0x9E3779B97F4A7C15)
         mixed >>= self._shift
         return mixed.view(np.intp)
 
 
 class _Skeleton:
-    """Heads and short data, the labels of addresses, and which words are of the session."""
+    """Collects the heads and short data of a file, and assigns a label to each address."""
 
     def __init__(self, file: memoryview, layout: HeaderLayout, dna: Dna) -> None:
         self._file = file
         self._layout = layout
         self._dna = dna
         self.data = bytearray(file[: layout.header])
-        self._fill()
+        self._pad_to_word()
         self.labels: dict[int, int] = {}
-        """By address, in the order of the file."""
-        self._owners: Counter[int] = Counter()
-        """How many data-blocks have each name: those of libraries may share one, and screens have none."""
-        self._next = 0
+        """The label of each address, in file order."""
+        self._name_counts: Counter[int] = Counter()
+        """How many data-blocks have each name. Those from libraries may share a name, and screens have none."""
+        self._next_label = 0
         self._starts: dict[tuple[int, int], list[int]] = {}
-        """The words at which short data begin, by their struct and length."""
+        """The word positions at which short data begin, grouped by struct number and length."""
 
     def add(self, block: FileBlock) -> None:
-        """Raises ValueError where the whole becomes too long."""
+        """Label a file block's address, and append its head and any short data. Raises ValueError if the
+        skeleton gets too large."""
         if len(self.data) > SKELETON_MAX - 2 * SHORT:
             raise ValueError("too much to be held")
+        # A new data-block begins. The `DATA` blocks that follow it get consecutive labels.
         if block.code != b"DATA":
-            self._next = self._first_label(block)
-        if block.address >= _LEAST:
-            self.labels.setdefault(block.address, self._next)
-        self._next += 1
+            self._next_label = self._first_label(block)
+        if block.address >= _MIN_ADDRESS:
+            self.labels.setdefault(block.address, self._next_label)
+        self._next_label += 1
         self.data += self._file[block.start - self._layout.head.size : block.start]
         if block.length <= SHORT:
             self._starts.setdefault((block.struct, block.length), []).append(len(self.data) // 8)
             self.data += self._file[block.start : block.start + block.length]
-            self._fill()
+            self._pad_to_word()
 
-    def _fill(self) -> None:
+    def _pad_to_word(self) -> None:
         self.data += bytes(-len(self.data) % 8)
 
     def _first_label(self, block: FileBlock) -> int:
+        """Return the label of a data-block, derived from its code, its name and how many earlier ones share them."""
         name = b""
         if field := self._dna.fields(block.struct).get(b"id.name"):
             start = block.start + field.offset
             name = bytes(self._file[start : start + 260]).partition(b"\0")[0]
         label = 0xB1 << 56 | int.from_bytes(blake3(block.code + name).digest(length=4)) << 24
-        self._owners[label] += 1
-        return label ^ (self._owners[label] - 1) * _APART % (1 << 56)
+        self._name_counts[label] += 1
+        return label ^ (self._name_counts[label] - 1) * _NAMESAKE_STEP % (1 << 56)
 
     def loosen(self) -> tuple[Words, Words]:
-        """Takes out the words of the session: (places, words)."""
+        """Zero the session-specific words, and return their positions and their values.
+
+        They are Blender's runtime counters, and pointers to memory that is not in the file. Raises
+        ValueError if there are too many.
+        """
         words = np.frombuffer(self.data, "<u8")
         addresses = np.fromiter(self.labels, np.uint64)
-        counts, pointers = [np.empty(0, np.intp)], [np.empty(0, np.intp)]
+        counters, pointers = [np.empty(0, np.intp)], [np.empty(0, np.intp)]
         for (number, length), starts in self._starts.items():
             fields = self._dna.fields(number)
             offsets = [fields[name].offset for name in COUNTS & fields.keys()]
-            counts.append(self._places(starts, number, length, offsets))
-            pointers.append(self._places(starts, number, length, self._dna.pointers(number)))
-        pointing = np.concatenate(pointers)
-        # Addresses of what is not saved, such as caches.
-        strays = pointing[(words[pointing] >= _LEAST) & ~np.isin(words[pointing], addresses)]
-        places = np.unique(np.concatenate([*counts, strays]))
-        if len(places) > TABLE_MAX:
+            counters.append(self._field_positions(starts, number, length, offsets))
+            pointers.append(self._field_positions(starts, number, length, self._dna.pointers(number)))
+        pointer_positions = np.concatenate(pointers)
+        # These point to data that is not saved, such as caches.
+        dangling = pointer_positions[
+            (words[pointer_positions] >= _MIN_ADDRESS) & ~np.isin(words[pointer_positions], addresses)
+        ]
+        positions = np.unique(np.concatenate([*counters, dangling]))
+        if len(positions) > TABLE_MAX:
             raise ValueError("too much of the session")
-        loose = words[places]
-        words[places] = 0
-        return places.astype(np.uint64), loose
+        loose = words[positions]
+        words[positions] = 0
+        return positions.astype(np.uint64), loose
 
-    def _places(self, starts: list[int], number: int, length: int, offsets: list[int]) -> NDArray[np.intp]:
-        """The words at these offsets of a struct, in data of `length` bytes each that are rows of such structs."""
+    def _field_positions(
+        self, starts: list[int], number: int, length: int, offsets: list[int]
+    ) -> NDArray[np.intp]:
+        """Return the word positions of the fields at `offsets` in arrays of struct `number`.
+
+        One array of `length` bytes begins at each of the word positions `starts`.
+        """
         if not offsets:
             return np.empty(0, np.intp)
         within = np.add.outer(np.arange(0, length, self._dna.structs[number].size or length + 1), offsets)
@@ -244,54 +268,55 @@ class _Skeleton:
 def put_together(
     read: Callable[[int], Iterable[bytes]], found: Callable[[int, int, int], None] = lambda *_run: None
 ) -> Iterator[bytes]:
-    """The file's bytes, by what reads the blob's from an offset on. Raises ValueError where they are not as `take_apart`
-    gives them. Holds the tables and a few megabytes.
+    """Yield the bytes of the original file. This is the inverse of `take_apart`.
 
-    `found(in_blob, in_file, length)` is called with the offsets of each piece of long data.
+    `read(offset)` yields the blob's bytes from that offset on. `found(in_blob, in_file, length)` is called
+    with the offsets of each piece of long data. Only the tables and a few megabytes are held in memory.
+    Raises ValueError if the blob is malformed.
     """
     front = Stream(read(0))
-    magic, loose_count, count, size = _HEADER.unpack(_exactly(front, _HEADER.size))
-    if magic != _MAGIC or max(loose_count, count) > TABLE_MAX or size > SKELETON_MAX:
+    magic, loose_count, label_count, size = _HEADER.unpack(_take_exactly(front, _HEADER.size))
+    if magic != _MAGIC or max(loose_count, label_count) > TABLE_MAX or size > SKELETON_MAX:
         raise ValueError("not a file in parts")
-    counts = (loose_count, loose_count, count, count)
-    places, loose, labels, addresses = (
-        np.cumsum(np.frombuffer(_exactly(front, 8 * n), "<u8"), dtype=np.uint64) for n in counts
+    counts = (loose_count, loose_count, label_count, label_count)
+    positions, loose, labels, addresses = (
+        np.cumsum(np.frombuffer(_take_exactly(front, 8 * n), "<u8"), dtype=np.uint64) for n in counts
     )
-    if (places[1:] <= places[:-1]).any():
+    if (positions[1:] <= positions[:-1]).any():
         raise ValueError("loose words in no order")
     swap = _Swap(labels, addresses)
-    begin = _HEADER.size + 8 * sum(counts)
-    skeleton = Stream(_filled(_swapped(front, swap, begin + size), places, loose))
-    long = Stream(_swapped(Stream(read(begin + size)), swap, None))
+    skeleton_start = _HEADER.size + 8 * sum(counts)
+    skeleton = Stream(_with_loose_words(_swapped(front, swap, skeleton_start + size), positions, loose))
+    long_data = Stream(_swapped(Stream(read(skeleton_start + size)), swap, None))
 
     layout = layout_of(bytes(skeleton.peek(32)))
-    gathered = bytearray(_exactly(skeleton, layout.header + -layout.header % 8)[: layout.header])
-    in_blob, in_file = begin + size, layout.header
+    output = bytearray(_take_exactly(skeleton, layout.header + -layout.header % 8)[: layout.header])
+    in_blob, in_file = skeleton_start + size, layout.header
     while skeleton.peek(1):
-        head = _exactly(skeleton, layout.head.size)
+        head = _take_exactly(skeleton, layout.head.size)
         length = layout.read(head, 0).length
-        if len(gathered) >= _WINDOW:
-            yield bytes(gathered)
-            gathered.clear()
-        gathered += head
+        if len(output) >= _WINDOW:
+            yield bytes(output)
+            output.clear()
+        output += head
         in_file += len(head) + length
         padding = -length % 8
         if length <= SHORT:
-            gathered += _exactly(skeleton, length + padding)[:length]
+            output += _take_exactly(skeleton, length + padding)[:length]
             continue
         found(in_blob, in_file - length, length)
         in_blob += length + padding
         while length:
-            if not (data := long.take_some(length)):
+            if not (data := long_data.take_some(length)):
                 raise ValueError("it ends too early")
             length -= len(data)
-            if len(gathered) + len(data) < _WINDOW:
-                gathered += data
+            if len(output) + len(data) < _WINDOW:
+                output += data
             else:
-                yield b"".join((gathered, data)) if gathered else data
-                gathered.clear()
-        _exactly(long, padding)
-    yield bytes(gathered)
+                yield b"".join((output, data)) if output else data
+                output.clear()
+        _take_exactly(long_data, padding)
+    yield bytes(output)
 
 
 def _swapped(stream: Stream, swap: _Swap, stop: int | None) -> Iterator[bytes]:
@@ -299,18 +324,18 @@ def _swapped(stream: Stream, swap: _Swap, stop: int | None) -> Iterator[bytes]:
         yield swap(data)
 
 
-def _filled(chunks: Iterable[bytes], places: Words, loose: Words) -> Iterator[bytes]:
-    """The skeleton with its loose words."""
+def _with_loose_words(chunks: Iterable[bytes], positions: Words, loose: Words) -> Iterator[bytes]:
+    """Yield the chunks of the skeleton with the loose words put back at their positions."""
     start = 0
     for chunk in chunks:
         words = np.frombuffer(chunk, "<u8").copy()
-        first, last = np.searchsorted(places, np.array([start, start + len(words)], np.uint64))
-        words[places[first:last].astype(np.intp) - start] = loose[first:last]
+        first, last = np.searchsorted(positions, np.array([start, start + len(words)], np.uint64))
+        words[positions[first:last].astype(np.intp) - start] = loose[first:last]
         yield words.tobytes()
         start += len(words)
 
 
-def _exactly(stream: Stream, count: int) -> bytes:
+def _take_exactly(stream: Stream, count: int) -> bytes:
     data = stream.take(count)
     if len(data) != count:
         raise ValueError("it ends too early")

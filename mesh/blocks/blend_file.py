@@ -1,8 +1,9 @@
-"""The file blocks of a .blend, compressed or not, and which fields belong to a session of Blender. Pure.
+"""Parses the file blocks and struct definitions of a .blend, and decompresses one. It does no I/O.
 
-A .blend is a header and file blocks. Each has a head (code, length, the address that the data had in Blender's
-memory, number of the struct that it is, count) and data. One of them, `DNA1`, describes all structs. A data-block
-(object, mesh, material ...) is a file block with a code of its own, such as `OB`, and the `DATA` after it.
+A .blend is a header followed by *file blocks*. Each has a *head* and data. The head has a code, the
+length, the address that the data had in Blender's memory, a struct number and a count. The file block
+`DNA1` describes all structs. A *data-block*, such as an object, a mesh or a material, is a file block with
+its own code, such as `OB`, and the `DATA` blocks after it.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ class FileBlock(NamedTuple):
     address: int
     struct: int
     start: int
-    """Where its data begin in the file."""
+    """The offset of its data in the file."""
     length: int
 
 
@@ -38,7 +39,7 @@ class HeaderLayout:
     header: int
     head: struct.Struct
     order: tuple[int, int, int, int]
-    """Which fields of the head are code, address, struct and length."""
+    """The indexes of the head's fields for the code, address, struct number and length."""
 
     def read(self, head: Bytes, start: int) -> FileBlock:
         fields = self.head.unpack(head)
@@ -47,7 +48,7 @@ class HeaderLayout:
 
 
 ZSTD = b"\x28\xb5\x2f\xfd"
-"""How a compressed .blend begins, since Blender 3.0."""
+"""The first bytes of a compressed .blend, since Blender 3.0."""
 _GROWTH_MAX = 100
 _CHUNK = 1 << 20
 
@@ -58,7 +59,7 @@ _LAYOUTS = {
 
 
 def layout_of(header: Bytes) -> HeaderLayout:
-    """Raises ValueError for what is no .blend, or one of a machine with other words than today's."""
+    """Return a file's layout. Raises ValueError unless it is a 64-bit, little-endian .blend of a known format."""
     for start, layout in _LAYOUTS.items():
         if header[: len(start)] == start:
             return layout
@@ -66,7 +67,7 @@ def layout_of(header: Bytes) -> HeaderLayout:
 
 
 def decompress(file: memoryview) -> Iterator[bytes]:
-    """The .blend that was compressed. Raises ValueError where there was none, or more than can be believed."""
+    """Yield the bytes of a compressed .blend. Raises ValueError if it is damaged, is no .blend, or expands implausibly."""
     size = 0
     with zstandard.ZstdDecompressor().stream_reader(file, read_across_frames=True) as reader:
         try:
@@ -82,14 +83,14 @@ def decompress(file: memoryview) -> Iterator[bytes]:
 
 
 def read_blocks(file: memoryview | mmap, layout: HeaderLayout) -> Iterator[FileBlock]:
-    """Raises ValueError where they do not end with the file."""
+    """Yield the file blocks in order. Raises ValueError if the last one does not end exactly at the end of the file."""
     start = layout.header
     while start < len(file):
-        data = start + layout.head.size
-        if data > len(file):
+        data_start = start + layout.head.size
+        if data_start > len(file):
             raise ValueError("a head that is cut off")
-        block = layout.read(file[start:data], data)
-        start = data + block.length
+        block = layout.read(file[start:data_start], data_start)
+        start = data_start + block.length
         yield block
     if start != len(file):
         raise ValueError("data that are cut off")
@@ -106,11 +107,12 @@ COUNTS = {
     b"id.session_uid",
     b"id.session_uuid",
 }
-"""Fields that Blender counts for one session only. All data-blocks begin with an `id`."""
+"""Fields whose values are valid for only one Blender session. Every data-block begins with an `id`."""
 _DNA_MAX, _NAME_MAX = 1 << 20, 128
-"""Bytes; Blender 4.5 takes 130,000 to describe its structs."""
+"""The limits on `DNA1` and on a field's name, in bytes. The `DNA1` of Blender 4.5 has 130,000."""
 _EFFORT_MAX = 1 << 23
-"""Bytes of the fields that are looked at, and of their names. All structs of Blender 4.5 take an eighth of that."""
+"""Limits the work of flattening structs, in bytes of fields and their names. All structs of Blender 4.5
+need an eighth of it."""
 
 
 class Field(NamedTuple):
@@ -131,26 +133,29 @@ class Struct(NamedTuple):
 
 
 class Dna:
-    """The structs of a file, by their numbers."""
+    """The struct definitions of a file, by struct number."""
 
     def __init__(self, data: bytes) -> None:
-        """By the data of `DNA1`. Raises ValueError where they are something else."""
+        """Parse the data of the `DNA1` block. Raises ValueError if they are malformed or too large."""
         if len(data) > _DNA_MAX:
             raise ValueError("too many structs")
         try:
             self.structs = _read_structs(data)
         except (IndexError, struct.error) as error:
             raise ValueError("a file that does not describe its structs") from error
-        self._numbers = {one.name: number for number, one in enumerate(self.structs)}
+        self._numbers = {definition.name: number for number, definition in enumerate(self.structs)}
         self._effort = 0
         self.fields, self.pointers = cache(self._fields), cache(self._pointers)
 
     def _fields(self, number: int) -> dict[bytes, Field]:
-        """Of a struct and of those within it, such as `r.xsch`: all of its bytes. Data without a struct, whose number is 0, have
-        none. Raises ValueError where there is no end to them."""
+        """Return all fields of a struct, with nested structs flattened into names such as `r.xsch`.
+
+        Struct number 0 stands for raw data, which has no fields. Raises ValueError if the structs are
+        recursive or too large.
+        """
         found: dict[bytes, Field] = {}
-        waiting = list(self.structs[number].fields.items()) if 0 < number < len(self.structs) else []
-        for name, field in waiting:
+        worklist = list(self.structs[number].fields.items()) if 0 < number < len(self.structs) else []
+        for name, field in worklist:
             self._spend(len(name) + field.size)
             if field.is_pointer or field.kind not in self._numbers:
                 found[name] = field
@@ -160,9 +165,9 @@ class Dna:
             self._spend(len(starts) * len(inner.fields) * (len(name) + 1))
             for index, start in enumerate(starts):
                 outer = b"%s[%d]" % (name, index) if len(starts) > 1 else name
-                waiting += (
-                    (outer + b"." + called, one._replace(offset=start + one.offset))
-                    for called, one in inner.fields.items()
+                worklist += (
+                    (outer + b"." + member_name, member._replace(offset=start + member.offset))
+                    for member_name, member in inner.fields.items()
                 )
         return found
 
@@ -172,15 +177,16 @@ class Dna:
             raise ValueError("structs without end")
 
     def _pointers(self, number: int) -> list[int]:
-        """Where a struct has addresses. Raises as `fields` does."""
-        spans = (one.span for one in self.fields(number).values() if one.is_pointer)
+        """Return the byte offsets of all pointers in a struct. Raises what `fields` raises."""
+        spans = (field.span for field in self.fields(number).values() if field.is_pointer)
         return [at for span in spans for at in range(span.start, span.stop, 8)]
 
 
 def _read_structs(dna: bytes) -> list[Struct]:
+    """Parse the sections of `DNA1`: field names, type names, type sizes, and the fields of each struct."""
     _expect(dna, 0, b"SDNA")
-    names, at = _words(dna, 4, b"NAME")
-    types, at = _words(dna, at, b"TYPE")
+    names, at = _read_strings(dna, 4, b"NAME")
+    types, at = _read_strings(dna, at, b"TYPE")
     _expect(dna, at, b"TLEN")
     lengths = struct.unpack_from(f"<{len(types)}H", dna, at + 4)
     at = _aligned(at + 4 + 2 * len(types))
@@ -193,7 +199,7 @@ def _read_structs(dna: bytes) -> list[Struct]:
         offset = 0
         fields: dict[bytes, Field] = {}
         for member, index in struct.iter_unpack("<HH", dna[at + 4 : at + 4 + 4 * members]):
-            name, size = names[index], _size(names[index], lengths[member])
+            name, size = names[index], _field_size(names[index], lengths[member])
             fields[name.partition(b"[")[0].lstrip(b"*")] = Field(types[member], offset, size, b"*" in name)
             offset += size
         if offset != lengths[kind]:
@@ -203,8 +209,8 @@ def _read_structs(dna: bytes) -> list[Struct]:
     return structs
 
 
-def _words(dna: bytes, at: int, tag: bytes) -> tuple[list[bytes], int]:
-    """So many words, each ended by a zero, and where what follows them begins."""
+def _read_strings(dna: bytes, at: int, tag: bytes) -> tuple[list[bytes], int]:
+    """Parse the section `tag`, a counted list of zero-terminated strings. Returns them and the next section's offset."""
     _expect(dna, at, tag)
     (count,) = struct.unpack_from("<I", dna, at + 4)
     ends = [at + 7]
@@ -222,11 +228,11 @@ def _aligned(at: int) -> int:
     return (at + 3) & ~3
 
 
-def _size(name: bytes, length: int) -> int:
-    """Bytes of a field, by its name as C declares it."""
+def _field_size(name: bytes, type_size: int) -> int:
+    """Return a field's size in bytes, given its C declarator, such as `*next` or `co[3]`, and the size of its type."""
     if len(name) > _NAME_MAX:
         raise ValueError("a name without end")
-    size = 8 if name.startswith((b"*", b"(*")) else length
+    size = 8 if name.startswith((b"*", b"(*")) else type_size
     for number in re.findall(rb"\[(\d+)\]", name):
         size *= int(number)
     return size

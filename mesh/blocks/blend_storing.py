@@ -36,7 +36,7 @@ from mesh.blocks.stream import read_ahead
 from mesh.model.ids import Digest
 from mesh.system import files
 
-_RESIDENT = 16 << 20
+_MAX_RESIDENT = 16 << 20
 """Bytes of a mapped file that are read before its pages are released."""
 _SAMPLE_BLOCKS = 256
 """The number of blocks from which to guess whether a file is new."""
@@ -77,6 +77,8 @@ def runs_of(path: Path) -> Sequence[FileRun]:
 
 
 class _Writer:
+    """Stores one Blender file. `stack` cleans up its temporary files afterwards."""
+
     def __init__(
         self,
         cache: DiskCache,
@@ -92,12 +94,17 @@ class _Writer:
         self._keep_file = keep_file
         self._offer = offer
         self._guards = stack.enter_context(ExitStack())
-        """They outlast `adding`, whose last batch may evict blocks."""
+        """Guards against eviction. They outlast `adding`, whose last batch may evict blocks."""
         self._add, self._write = stack.enter_context(cache.adding())
         self._staged = StagedFile()
         self._ranges = self._staged.ranges
 
     def store(self, chunks: Iterable[bytes]) -> Stored:
+        """Copy the file, chunk it and store its recipes. Returns the blob's root and the file's size.
+
+        If at least half of the file is new to the store, the copy becomes a whole file. Otherwise, only
+        its new blocks are stored.
+        """
         copy, kind, leaves = self._cut(self._copy(chunks))
         *_, root = map(self._add, build_recipes(leaves, kind))
         cache, size = self._cache, copy.stat().st_size
@@ -126,7 +133,11 @@ class _Writer:
         return path
 
     def _cut(self, copy: Path) -> tuple[Path, BlobKind, list[RecipeEntry]]:
-        """Return the file that the blob reads back as, and the blob's kind and leaves."""
+        """Chunk the copy. Returns the file that the blob reads back as, and the blob's kind and leaves.
+
+        A compressed file is decompressed first. A file that cannot be parsed as a `.blend` is chunked as
+        plain bytes.
+        """
         file = _map(copy)
         try:
             path = self._copy(_releasing(decompress(memoryview(file)), file)) if file[:4] == ZSTD else copy
@@ -142,6 +153,11 @@ class _Writer:
     def _leaves(
         self, blocks: Iterable[bytes], path: Path, file: mmap, runs: Sequence[FileRun]
     ) -> list[RecipeEntry]:
+        """Return the leaves of the blob. If packs are to be offered, other nodes can read blocks from the
+        copy meanwhile.
+
+        Each pack that is large enough and mostly new then gets its recipe stored, and is offered at once.
+        """
         with closing(self._find_leaves(blocks, path, file, runs)) as found:
             if self._offer is None:
                 return list(found)
@@ -161,7 +177,11 @@ class _Writer:
     def _find_leaves(
         self, blocks: Iterable[bytes], path: Path, file: mmap, runs: Sequence[FileRun]
     ) -> Generator[RecipeEntry, None, None]:
-        """Note the blocks that the file contains, and store the others. A new file is synced meanwhile."""
+        """Yield a leaf for each block. Record the range of a block that the file contains unchanged, and
+        store any other.
+
+        If the first blocks suggest that the file is new, a second thread syncs it meanwhile.
+        """
         offset = 0
         syncing: Future[None] | None = None
         with ThreadPoolExecutor(1) as pool:
@@ -180,6 +200,7 @@ class _Writer:
             syncing.result()  # a later sync would not report its error again
 
     def _is_new(self, blocks: Sequence[Digest]) -> bool:
+        """Return whether the store lacks at least half of these blocks."""
         return 2 * len(self._cache.absent(blocks)) >= len(blocks)
 
     def _sync_if_new(self, path: Path, sample: Sequence[Digest]) -> None:
@@ -206,6 +227,6 @@ def _releasing(
         yield chunk
         done += len(chunk)
         progress(min(1.0, done / len(file)))
-        if done - released >= _RESIDENT:
+        if done - released >= _MAX_RESIDENT:
             files.release_pages(file)
             released = done

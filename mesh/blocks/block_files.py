@@ -35,10 +35,14 @@ class BlockFiles:
 
     def rows(self) -> Iterator[Row]:
         """Yield a row for each block file, based on its name."""
-        return filter(None, (self._named(path, size) for path, size in self._disk.files(self.folder)))
+        return filter(None, (self._row_for(path, size) for path, size in self._disk.files(self.folder)))
 
     def reconcile(self, index: BlockIndex) -> bool:
-        """Make the index agree with the files after an unclean shutdown. Returns whether blocks were lost."""
+        """Make the index agree with the files after an unclean shutdown. Returns whether blocks were lost.
+
+        A row is removed if its file is missing or has the wrong size. A file without a row is indexed if
+        it is an intact block that the index lacks, and deleted otherwise.
+        """
         files = dict(self._disk.files(self.folder))
         lost = []
         for digest, size, form in index.by_use():
@@ -47,15 +51,15 @@ class BlockFiles:
             elif form is not None:
                 lost.append((digest, size))
         index.remove(lost)
-        strays = [row for path, size in files.items() if (row := self._named(path, size)) is not None]
+        strays = [row for path, size in files.items() if (row := self._row_for(path, size)) is not None]
         known = index.present([row.digest for row in strays])
-        adopted = {row.digest: row for row in strays if row.digest not in known and self._is_whole(row)}
+        adopted = {row.digest: row for row in strays if row.digest not in known and self._is_intact(row)}
         index.add(adopted.values())
         for path in files.keys() - {self.path(row.digest, row.form) for row in adopted.values()}:
             self._disk.remove(path)
         return bool(lost)
 
-    def _named(self, path: Path, size: int) -> Row | None:
+    def _row_for(self, path: Path, size: int) -> Row | None:
         """Return the row for a block file based on its name, or None if it is not a block file."""
         name, dot, extension = path.name.partition(".")
         form = BlockForm.ZSTD if dot + extension == _EXTENSIONS[BlockForm.ZSTD] else BlockForm.PLAIN
@@ -66,7 +70,7 @@ class BlockFiles:
         is_block = path == self.path(digest, form) and len(digest) == DIGEST_SIZE and size <= BLOCK_DATA_MAX
         return Row(digest, form, size, None) if is_block else None
 
-    def _is_whole(self, row: Row) -> bool:
+    def _is_intact(self, row: Row) -> bool:
         try:
             self.load(row)
         except (OSError, WrongBytes):

@@ -24,14 +24,14 @@ _SCAN = 192 << 10
 class _Sizes:
     """Block sizes for one grain.
 
-    A block has `least` to `most` bytes, though a segment's last block may be shorter. One position in 256
-    is a candidate boundary. One in `hard` candidates ends a block below `normal` bytes, and one in `easy`
-    above.
+    A block has `minimum` to `maximum` bytes, though a segment's last block may be shorter. One position in
+    256 is a candidate boundary. One in `hard` candidates ends a block below `normal` bytes, and one in
+    `easy` above.
     """
 
-    least: int
+    minimum: int
     normal: int
-    most: int
+    maximum: int
     hard: int
     easy: int
 
@@ -56,12 +56,13 @@ def cut(chunks: Iterable[bytes], segments: Iterable[Segment] | None = None) -> I
 
 def cut_bytes(data: bytes) -> list[bytes]:
     """Like `cut`, but quicker for the many files that are too short for a second block."""
-    if 0 < len(data) <= _SIZES[Grain.COARSE].least and plan(data) == UNKNOWN:
+    if 0 < len(data) <= _SIZES[Grain.COARSE].minimum and plan(data) == UNKNOWN:
         return [data]
     return list(cut((data,)))
 
 
 def _plan(stream: Stream) -> tuple[Segment, ...]:
+    """Peek at as much of the stream as its format needs, and return its segments."""
     head = 0
     while (wanted := head_wanted(bytes(stream.peek(min(head, 20))))) > head:
         head = wanted
@@ -69,12 +70,17 @@ def _plan(stream: Stream) -> tuple[Segment, ...]:
 
 
 def _cut_whole(stream: Stream, segment: Segment) -> Iterator[bytes]:
+    """Yield a segment as blocks of the maximum size."""
     while block := stream.take(stream.room(BLOCK_MAX, segment.stop)):
         yield block
 
 
 def _cut_by_content(stream: Stream, segment: Segment) -> Iterator[bytes]:
-    """No position is scanned twice, and a scan skips the start of a block, where it cannot end."""
+    """Yield a segment as blocks that end at content-defined boundaries.
+
+    `hard` and `easy` hold the positions of the latest scan that meet the strict and the loose condition.
+    No position is scanned twice, and a scan skips the start of a block, where it cannot end.
+    """
     sizes = _SIZES[segment.grain]
     hard: list[int] = []
     easy: list[int] = []
@@ -82,15 +88,15 @@ def _cut_by_content(stream: Stream, segment: Segment) -> Iterator[bytes]:
     has_more = True
     while has_more or start < scanned:
         stop = (
-            _first(hard, start + sizes.least, start + sizes.normal)
-            or _first(easy, start + sizes.normal, start + sizes.most)
-            or start + sizes.most
+            _first_between(hard, start + sizes.minimum, start + sizes.normal)
+            or _first_between(easy, start + sizes.normal, start + sizes.maximum)
+            or start + sizes.maximum
         )
         if stop <= scanned or not has_more:
             yield stream.take(min(stop, scanned) - start)
             start = stop
             continue
-        shortest = max(scanned + 1 - start, sizes.least)
+        shortest = max(scanned + 1 - start, sizes.minimum)
         data = stream.peek(stream.room(shortest + _SCAN, segment.stop))
         scanned, has_more = start + len(data), len(data) == shortest + _SCAN
         if len(data) > shortest:
@@ -102,7 +108,7 @@ def _cut_by_content(stream: Stream, segment: Segment) -> Iterator[bytes]:
             easy = ends[hashes < (1 << 32) // sizes.easy].tolist()
 
 
-def _first(ends: list[int], low: int, high: int) -> int | None:
+def _first_between(ends: list[int], low: int, high: int) -> int | None:
     """Return the first of the ascending `ends` with `low <= end < high`."""
     index = bisect_left(ends, low)
     return ends[index] if index < len(ends) and ends[index] < high else None

@@ -14,31 +14,34 @@ from mesh.blocks.wants import Blob
 from mesh.model.ids import NodeId
 from mesh.model.weights import mixed
 
-_RIVALS = 64
-_SITES = 16
+_MAX_RIVALS = 64
+_MAX_SITES = 16
 
 
 def rivals(neighbours: Neighbours, blob: Blob, distance: int) -> tuple[NodeId, ...]:
-    """Return the nodes that would also ask the holders at this distance. If there are very many, return a
-    subset that all nodes agree on."""
+    """Return the co-fetchers that compete with this node for the holders at `distance`.
+
+    Nodes that are farther away than those holders do not count. If the holders are remote, neither do
+    nodes with a holder in their own site. Above `_MAX_RIVALS`, all nodes choose the same subset by a hash.
+    """
     found = blob.rivals.get(distance)
     if found is None:
-        served = {neighbours.site(node) for node in blob.holders} if distance > NEAR else set()
-        able = [
+        sites_with_holder = {neighbours.site(node) for node in blob.holders} if distance > NEAR else set()
+        candidates = [
             node
             for node in blob.fellows
             if node not in blob.holders
-            and neighbours.site(node) not in served
+            and neighbours.site(node) not in sites_with_holder
             and neighbours.distance(node) <= distance
         ]
-        if len(able) > _RIVALS:
-            able = nlargest(_RIVALS, able, key=lambda node: mixed(blob.root, node))
-        found = blob.rivals[distance] = tuple(able)
+        if len(candidates) > _MAX_RIVALS:
+            candidates = nlargest(_MAX_RIVALS, candidates, key=lambda node: mixed(blob.root, node))
+        found = blob.rivals[distance] = tuple(candidates)
     return found
 
 
 def other_sites(neighbours: Neighbours, blob: Blob) -> tuple[str, ...]:
-    """Return up to `_SITES` other sites that fetch the blob and are worth exchanging blocks with.
+    """Return up to `_MAX_SITES` other sites that fetch the blob and are worth exchanging blocks with.
 
     Sites with a holder are excluded, because the same link would carry the blocks anyway. So are sites
     that are farther away than a holder.
@@ -46,9 +49,13 @@ def other_sites(neighbours: Neighbours, blob: Blob) -> tuple[str, ...]:
     if blob.sites is None:
         holders = list(filter(blob.serves, blob.holders))
         nearest = min(map(neighbours.distance, holders), default=math.inf)
-        served = set(map(neighbours.site, holders))
-        far = (neighbours.site(node) for node in blob.fellows if NEAR < neighbours.distance(node) <= nearest)
-        blob.sites = tuple(dict.fromkeys(site for site in far if site not in served))[:_SITES]
+        sites_with_holder = set(map(neighbours.site, holders))
+        remote_sites = (
+            neighbours.site(node) for node in blob.fellows if NEAR < neighbours.distance(node) <= nearest
+        )
+        blob.sites = tuple(dict.fromkeys(site for site in remote_sites if site not in sites_with_holder))[
+            :_MAX_SITES
+        ]
     return blob.sites
 
 

@@ -29,7 +29,7 @@ class Compactor:
         self._cache = cache
         self._files = cache.files
         self._assembled: dict[Digest, tuple[int, Sequence[FileRun]]] = {}
-        self._suspects: set[Digest] = set()
+        self._candidates: set[Digest] = set()
         """Files that may be mostly redundant."""
 
     def assembled(self, entry: TreeEntry, runs: Sequence[FileRun]) -> None:
@@ -37,17 +37,21 @@ class Compactor:
         self._assembled[entry.root] = entry.size, runs
 
     def run(self, check: Callable[[], None]) -> None:
-        """Compact the store. `check()` may raise to stop the work. Raises DiskFault and OSError."""
+        """Let newly assembled files adopt their blocks, and then dissolve unused files that are mostly
+        redundant.
+
+        `check()` may raise to stop the work. Raises DiskFault and OSError.
+        """
         adopted = []
         while self._assembled:
             root, (size, runs) = self._assembled.popitem()
             with suppress(BlockAbsent, BlockCorrupt, BadRecipe):
                 adopted += self.adopt(root, size, runs, check)
         self._cache.drop_separate(adopted)
-        for file in self._find_suspects(check):
+        for file in self._find_candidates(check):
             check()
             if not self._files.is_linked(file.root) and self._dissolve(file):
-                self._suspects.discard(file.root)
+                self._candidates.discard(file.root)
 
     def adopt(
         self, root: Digest, size: int, runs: Sequence[FileRun], check: Callable[[], None]
@@ -70,18 +74,21 @@ class Compactor:
                 self._files.describe(root, size, list(extents.values()), whole=whole)
         return list(extents)
 
-    def _find_suspects(self, check: Callable[[], None]) -> list[FileRow]:
+    def _find_candidates(self, check: Callable[[], None]) -> list[FileRow]:
+        """Return the files that may be redundant: changed files, those that share blocks with them, and
+        earlier leftovers."""
         for file in self._files.take_fresh():
             check()
             with self._files.index() as index:
-                self._suspects.update((file.root, *index.sharing(file.root)))
+                self._candidates.update((file.root, *index.sharing(file.root)))
         with self._files.index() as index:
-            suspects = index.files(self._suspects)
-        self._suspects = set(suspects)
-        return list(suspects.values())
+            candidates = index.files(self._candidates)
+        self._candidates = set(candidates)
+        return list(candidates.values())
 
     def _dissolve(self, file: FileRow) -> bool:
-        """Dissolve a file if less than half of it is its own. Returns False if it has to be tried again later."""
+        """Dissolve a file if more than half of it is also in newer files. Returns False if it must be
+        tried again later."""
         with self._files.index() as index:
             own = index.own_extents(file.root)
         if 2 * sum(extent.size for extent in own) >= file.size:

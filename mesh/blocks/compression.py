@@ -9,29 +9,35 @@ from mesh.blocks.errors import WrongBytes
 from mesh.blocks.recipe import BLOCK_MAX
 from mesh.wire.blocks import BlockData, BlockForm
 
-_SAMPLE = 8192
-_PAYS = 0.9
+_SAMPLE_BYTES = 8192
+_MAX_RATIO = 0.9
 _LEVEL = 1
 
 
 def may_compress(data: bytes) -> bool:
     """Try a sample from the middle, so that images and other incompressible data cost almost nothing."""
-    middle = max(0, len(data) - _SAMPLE) // 2
-    return _shorter(data[middle : middle + _SAMPLE] if len(data) > 4 * _SAMPLE else data) is not None
+    middle = max(0, len(data) - _SAMPLE_BYTES) // 2
+    return (
+        _compress_if_worthwhile(
+            data[middle : middle + _SAMPLE_BYTES] if len(data) > 4 * _SAMPLE_BYTES else data
+        )
+        is not None
+    )
 
 
 def to_form(data: bytes) -> tuple[BlockForm, bytes]:
     """Return the form and the bytes to store."""
-    if (len(data) <= 4 * _SAMPLE or may_compress(data)) and (packed := _shorter(data)):
+    if (len(data) <= 4 * _SAMPLE_BYTES or may_compress(data)) and (packed := _compress_if_worthwhile(data)):
         return BlockForm.ZSTD, packed
     return BlockForm.PLAIN, data
 
 
-def _shorter(data: bytes) -> bytes | None:
+def _compress_if_worthwhile(data: bytes) -> bytes | None:
+    """Return the compressed data, or None if the data is tiny or compression saves too little."""
     if len(data) < 256:
         return None
     packed = zstandard.compress(data, _LEVEL)
-    return packed if len(packed) <= len(data) * _PAYS else None
+    return packed if len(packed) <= len(data) * _MAX_RATIO else None
 
 
 def compressed(block: BlockData) -> BlockData:

@@ -1,4 +1,4 @@
-"""How eagerly blocks are fetched."""
+"""The fetcher's tuning parameters: request windows, timeouts and announcements."""
 
 from __future__ import annotations
 
@@ -7,13 +7,17 @@ from mesh.lazy.dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class FetchConfig:
-    """Windows and batches in blocks, times in seconds."""
+    """Windows and batches are in blocks, and times in seconds.
+
+    A peer's *request window* is the number of blocks that may be requested from it and not yet be on disk.
+    """
 
     window_first: int = 8
-    """Blocks asked of a new peer before one has come."""
+    """The request window of a new peer."""
     window_least: int = 2
     window_most: int = 64
-    """For a peer that is near, and as many again for each `way_step` of a round trip: a long line holds more."""
+    """The largest window for a near peer. Each `way_step` of round-trip time adds as much again,
+    because a longer path holds more data in flight."""
     usual_block: int = 256 << 10
     """If a peer's blocks are larger on average, as those of results are, its window holds fewer. They wait in memory."""
     window_small: int = 320
@@ -21,42 +25,47 @@ class FetchConfig:
     small_block: int = 32 << 10
     way_step: float = 0.125
     way_most: float = 0.5
-    """Longer round trips are a slow peer, and no long line."""
+    """The longest round trip that enlarges the window. A longer one indicates a slow peer rather than a long path."""
     wait_short: float = 0.5
-    """Where a block comes within this time beyond the round trip, the window grows by one,"""
+    """The window grows by one if a block takes less than this on top of the round trip."""
     wait_long: float = 1.0
-    """and where it takes longer than this it shrinks by one: what queues up at a slow peer is not to be had of others."""
+    """The window shrinks by one if a block takes more than this on top of the round trip. Blocks that
+    are queued at a slow peer are not being fetched from faster ones."""
     only_way_factor: int = 3
-    """Both waits and the growth are so many times as much for a far peer whose blocks no other site hands on. All that counts
-    then is that the link never runs dry, however busy its ends are."""
+    """Multiplies both delays and the window's growth for a remote peer whose blocks no other site
+    passes on. All that matters then is that the link is never idle, however busy its ends are."""
     max_open: int = 8192
     """Blocks of one blob that are scheduled at a time. The rest wait in a list, which takes far less memory."""
     batch: int = 4
-    """Blocks that one peer is given before the next one has its turn."""
+    """Blocks that are assigned to one peer before the next peer has its turn."""
     pulled_most: int = 64
-    """Blocks that one agent is to pull through at a time."""
+    """The maximum number of blocks that one agent is asked to pull through at a time."""
     refusals_most: int = 2
-    """Agents that could not get a block, after which this node tries itself."""
+    """After this many agents have failed to get a block, this node asks the sources itself."""
     patience: float = 2.0
-    """Silence after which a peer's blocks are asked of others too; it may still answer, and is given
-    nothing new until it does."""
+    """After this much silence, a peer's blocks are also requested from other peers. The peer may still
+    answer, but gets no new requests meanwhile."""
     timeout: float = 10.0
-    """Silence after which a peer is left alone for a while."""
+    """After this much further silence, a peer's requests are withdrawn and it is backed off."""
     slowest_near: float = 1 << 20
     slowest_far: float = 64 << 10
-    """Bytes a second, within a site and from others. Silence begins when `window_first` blocks would have come at this rate."""
+    """The lowest expected rates in bytes per second, within a site and between sites. A peer's
+    timeouts are extended by the time that its first `window_first` requested blocks take at this rate."""
     rest_first: float = 1.0
-    """The first such while; doubled each time."""
+    """The first back-off of a peer. It doubles with each strike."""
     strikes_most: int = 4
-    """Silences and broken connections in a row after which a peer no longer counts as a holder."""
+    """After this many timeouts and broken connections in a row, a peer no longer counts as a holder."""
     looks_most: int = 20
-    """How often a blob is looked over before it is given up: a disk may lose blocks as fast as they come."""
+    """How often the disk is checked for a blob before the fetch fails. A faulty disk may lose blocks
+    as fast as they arrive."""
     partners: int = 16
-    """Nodes of this site, and other sites, that are told what this node has by now of a blob that they fetch too."""
+    """How many co-fetchers of this site a node chooses to announce its blocks to. It accepts up to twice as many."""
     gather: float = 0.25
-    """So long what they are to be told is gathered."""
+    """How long announcements are collected before they are sent."""
     grace: float = 0.5
-    """What another one has asked a holder for is left to it for so long, and twice as long as that holder takes for a block."""
+    """A block that a co-fetcher has requested from a holder is left to that node for this long, plus
+    twice the time that the holder takes for a block."""
 
     def window_for(self, round_trip: float) -> int:
+        """Return the largest request window for a peer with this round-trip time."""
         return self.window_most * (1 + int(round_trip / self.way_step))

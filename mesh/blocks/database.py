@@ -1,8 +1,10 @@
-"""How the stores use SQLite: opening a database, rebuilding a damaged one, and writing many rows in few statements.
+"""How the stores use SQLite: opening a database, rebuilding a damaged one, and writing many rows in few
+statements.
 
-The sqlite3 module lets go of the interpreter's lock around every step of a statement, and a thread that wants it
-back from a busy one waits up to 5 ms (`sys.getswitchinterval`). A statement a row would have a batch of a hundred
-wait for half a second while the node's own thread works; a statement of many rows waits once.
+The sqlite3 module releases the GIL around every step of a statement, and getting it back from a busy
+thread takes up to 5 ms (`sys.getswitchinterval`). With one statement for each row, a batch of a hundred
+rows would wait half a second while the node's main thread is busy. A statement with many rows waits only
+once.
 """
 
 from __future__ import annotations
@@ -21,24 +23,24 @@ from mesh.blocks.errors import DiskFault, StoreTooNew, StoreTooOld
 from mesh.config.aside import set_aside
 from mesh.system.sync_guard import check_may_sync
 
-_PIECES = (256, 64, 16, 4, 1)
-"""Rows in one statement: few different numbers, so that statements are compiled once."""
+_BATCH_SIZES = (256, 64, 16, 4, 1)
+"""The numbers of rows that one statement may have. There are few of them, so that compiled statements are reused."""
 
 _DAMAGED = frozenset(
     (
         sqlite3.SQLITE_CORRUPT,
         sqlite3.SQLITE_NOTADB,
         sqlite3.SQLITE_FORMAT,
-        sqlite3.SQLITE_ERROR,  # a table or column of ours is not there
+        sqlite3.SQLITE_ERROR,  # one of our tables or columns is missing
         sqlite3.SQLITE_IOERR_READ,
         sqlite3.SQLITE_IOERR_SHORT_READ,
         sqlite3.SQLITE_IOERR_CORRUPTFS,
     )
 )
-"""What SQLite says of a file that cannot be read, now or ever."""
+"""The result codes that mean that the file is damaged or unreadable."""
 
 COMPANIONS = ("-wal", "-shm")
-"""What SQLite adds to a database's name for its log, and for the log's index."""
+"""The suffixes of a database's write-ahead log and of the log's index."""
 
 T = TypeVar("T")
 
@@ -61,30 +63,33 @@ class Database:
         version: int,
         synchronous: str,
         refill: Callable[[sqlite3.Connection, Iterator[salvage.Values]], None],
-        tell: Callable[[str], None],
+        report_damage: Callable[[str], None],
     ) -> None:
-        """`synchronous` is the SQLite setting that decides whether a commit also syncs. `refill` inserts those salvaged
-        rows that it can verify into a new database. `tell` receives a message for the user after a salvage.
+        """Open or create the database. Raises StoreTooNew, StoreTooOld, DiskFault.
 
-        Raises StoreTooNew, StoreTooOld, DiskFault.
+        `synchronous` is the SQLite setting that decides whether a commit also syncs. `refill` inserts
+        those salvaged rows that it can verify into a new database. `report_damage` receives a message for
+        the user after a salvage.
         """
         check_format(path, version)
         self._path, self._schema, self._version = path, schema, version
-        self._synchronous, self._refill, self._tell = synchronous, refill, tell
+        self._synchronous, self._refill, self._report_damage = synchronous, refill, report_damage
         self._connection: sqlite3.Connection | None = None
         self.run(lambda _connection: None)
 
     def run(self, work: Callable[[sqlite3.Connection], T]) -> T:
-        """What `work` gives; where the database proves damaged meanwhile it is done again, on a new one. Raises
-        DiskFault where the disk does not let it be used."""
+        """Call `work` with the connection, and return its result. Raises DiskFault if the disk fails.
+
+        If the database turns out to be damaged, it is rebuilt and `work` is called a second time.
+        """
         try:
             try:
-                return work(self._opened())
+                return work(self._ensure_open())
             except sqlite3.DatabaseError as error:
                 if not _is_damage(error):
                     raise
-            self._renew()
-            return work(self._opened())
+            self._rebuild()
+            return work(self._ensure_open())
         except OSError as error:
             raise fault(self._path.parent, error) from error
         except sqlite3.OperationalError as error:
@@ -93,43 +98,46 @@ class Database:
             raise self._fault(error) from error
 
     def change(self, work: Callable[[sqlite3.Connection], T]) -> T:
-        """The same for work that is to be done as a whole or not at all."""
+        """Like `run`, in one transaction."""
 
-        def whole(connection: sqlite3.Connection) -> T:
+        def in_transaction(connection: sqlite3.Connection) -> T:
             with connection:
                 connection.execute("BEGIN IMMEDIATE")
                 return work(connection)
 
         check_may_sync()
-        return self.run(whole)
+        return self.run(in_transaction)
 
     def close(self) -> None:
         if self._connection is not None:
             check_may_sync()
             self._connection.close()
 
-    def _opened(self) -> sqlite3.Connection:
+    def _ensure_open(self) -> sqlite3.Connection:
         if self._connection is None:
             self._connection = self._open()
         return self._connection
 
     def _open(self) -> sqlite3.Connection:
-        files = [self._path.with_name(f"{self._path.name}{ending}") for ending in ("", *COMPANIONS)]
+        """Connect in WAL mode, and create the tables of a new database. Raises Corrupt for damage that
+        SQLite would hide."""
+        files = [self._path.with_name(f"{self._path.name}{suffix}") for suffix in ("", *COMPANIONS)]
         if any(file.is_dir() for file in files) or (_size(files[1]) and not _size(self._path)):
-            raise Corrupt  # SQLite would delete a log without a database, and most may be in it
+            raise Corrupt  # SQLite would delete a log without a database, and it may hold most rows
         connection = sqlite3.connect(self._path, check_same_thread=False, isolation_level=None, timeout=10)
         try:
             connection.text_factory = bytes
             connection.execute(f"PRAGMA page_size={salvage.PAGE}")
-            found = connection.execute("PRAGMA user_version").fetchone()[0]
-            if found not in (0, self._version):
+            stored_version = connection.execute("PRAGMA user_version").fetchone()[0]
+            if stored_version not in (0, self._version):
                 raise Corrupt  # an intact header of another format was refused before, so this one is damaged
             connection.execute("PRAGMA journal_mode=WAL")
             committed = salvage.committed(self._path)
+            # SQLite silently drops every commit after a damaged frame of the log.
             if connection.execute("PRAGMA wal_checkpoint(PASSIVE)").fetchone()[1] < committed:
                 raise Corrupt
             connection.execute(f"PRAGMA synchronous={self._synchronous}")
-            if found == 0:
+            if stored_version == 0:
                 connection.executescript(
                     f"BEGIN; {self._schema} PRAGMA user_version={self._version}; COMMIT;"
                 )
@@ -138,25 +146,27 @@ class Database:
             raise
         return connection
 
-    def _renew(self) -> None:
+    def _rebuild(self) -> None:
+        """Set the damaged file aside, fill a new database with its salvaged rows, and notify the user."""
         self.close()
         aside = set_aside(self._path, COMPANIONS)
         self._connection = self._open()
         with self._connection:
             self._connection.execute("BEGIN IMMEDIATE")
             self._refill(self._connection, salvage.rows(aside))
-        self._tell(
+        self._report_damage(
             f"{self._path} was damaged and has been rebuilt from its readable rows. Missing data is fetched from other "
             f"nodes or rendered again. The damaged file is kept as {aside}"
         )
 
     def _fault(self, error: sqlite3.OperationalError) -> DiskFault:
-        """SQLite does not say of every full disk that it is full; the system does."""
+        """Convert an SQLite error into a DiskFault. SQLite does not recognise every full disk, so a test
+        write finds the cause."""
         folder = self._path.parent
-        found = objection(folder)
-        if found is None and error.sqlite_errorcode == sqlite3.SQLITE_FULL:
-            found = OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
-        return DiskFault(folder=folder, reason=str(error)) if found is None else fault(folder, found)
+        cause = objection(folder)
+        if cause is None and error.sqlite_errorcode == sqlite3.SQLITE_FULL:
+            cause = OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+        return DiskFault(folder=folder, reason=str(error)) if cause is None else fault(folder, cause)
 
 
 def check_format(path: Path, version: int) -> None:
@@ -167,7 +177,7 @@ def check_format(path: Path, version: int) -> None:
 
 
 def _is_damage(error: sqlite3.DatabaseError) -> bool:
-    """Rather than a disk that does not let the file be used now."""
+    """Return whether the error means a damaged file, rather than a disk that cannot be used at the moment."""
     code = getattr(error, "sqlite_errorcode", sqlite3.SQLITE_OK)
     return isinstance(error, Corrupt) or code in _DAMAGED or code & 0xFF in _DAMAGED
 
@@ -180,26 +190,29 @@ def _size(file: Path) -> int:
 
 
 def execute_rows(
-    connection: sqlite3.Connection, statement: str, rows: Sequence[tuple[object, ...]], *first: object
+    connection: sqlite3.Connection, statement: str, rows: Sequence[tuple[object, ...]], *leading: object
 ) -> None:
-    """Runs `statement`, in which `{}` stands for any number of rows: `(?, ?), (?, ?)`. `first` are the values of
-    the marks before them."""
-    for some in _pieces(rows):
-        marks = ", ".join([f"({', '.join('?' * len(some[0]))})"] * len(some))
-        connection.execute(statement.format(marks), (*first, *chain.from_iterable(some)))
+    """Execute `statement` for all rows, in batches.
+
+    `{}` in the statement is replaced by the placeholders of a batch, such as `(?, ?), (?, ?)`. `leading`
+    has the values for any placeholders before those.
+    """
+    for batch in _batches(rows):
+        placeholders = ", ".join([f"({', '.join('?' * len(batch[0]))})"] * len(batch))
+        connection.execute(statement.format(placeholders), (*leading, *chain.from_iterable(batch)))
 
 
 def select_in(connection: sqlite3.Connection, query: str, keys: Collection[bytes]) -> list[Any]:
     """Return the rows of `query` followed by `IN (keys)`, for any number of keys."""
     rows = []
-    for some in _pieces(list(keys)):
-        rows += connection.execute(f"{query} IN ({','.join('?' * len(some))})", some).fetchall()
+    for batch in _batches(list(keys)):
+        rows += connection.execute(f"{query} IN ({','.join('?' * len(batch))})", batch).fetchall()
     return rows
 
 
-def _pieces(rows: Sequence[T]) -> Iterator[Sequence[T]]:
+def _batches(rows: Sequence[T]) -> Iterator[Sequence[T]]:
     done = 0
     while done < len(rows):
-        size = next(piece for piece in _PIECES if piece <= len(rows) - done)
+        size = next(batch_size for batch_size in _BATCH_SIZES if batch_size <= len(rows) - done)
         yield rows[done : done + size]
         done += size

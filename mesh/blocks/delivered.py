@@ -44,7 +44,7 @@ CREATE TABLE block (
 ) WITHOUT ROWID;
 CREATE INDEX block_by_result ON block (result);
 """
-_PLACES = f"""
+_LOCATIONS = f"""
 SELECT id, start, size, recipe, head, files FROM block JOIN result ON result = id
 WHERE digest = ? AND result < ? ORDER BY result DESC LIMIT {_PLACES_AT_ONCE}
 """
@@ -62,7 +62,7 @@ class DeliveredResult(NamedTuple):
     head: bytes
     """The bytes before its first file."""
     files: Sequence[tuple[str, int]]
-    """The real path and the size of each."""
+    """The real path and the size of each file."""
 
     def read(self, block: BlockRange) -> bytes | None:
         """Return a block's verified bytes, unless a file has changed. It blocks while their drive hangs."""
@@ -79,10 +79,15 @@ class DeliveredResult(NamedTuple):
         return all(map(self.read, blocks))
 
     def _pieces(self, start: int, stop: int) -> Iterator[bytes]:
+        """Yield a range of the result from its head and its files.
+
+        It stops early at a path that is no longer a regular file of the recorded size, or that now leads
+        through a symbolic link.
+        """
         yield self.head[start:stop]
-        begins = len(self.head)
+        file_start = len(self.head)
         for path, size in self.files:
-            low, high = max(start, begins), min(stop, begins + size)
+            low, high = max(start, file_start), min(stop, file_start + size)
             if low < high:
                 status = os.lstat(path)
                 if (
@@ -91,8 +96,8 @@ class DeliveredResult(NamedTuple):
                     or os.path.realpath(path) != path
                 ):
                     return
-                yield files.read_at(path, low - begins, high - low)
-            begins += size
+                yield files.read_at(path, low - file_start, high - low)
+            file_start += size
 
 
 def block_ranges(source: BlockSource, root: Digest) -> list[BlockRange]:
@@ -112,12 +117,17 @@ def block_ranges(source: BlockSource, root: Digest) -> list[BlockRange]:
     return found
 
 
-def _places(digest: Digest, before: int, database: sqlite3.Connection) -> list[Any]:
-    return database.execute(_PLACES, (digest, before)).fetchall()
+def _locations(digest: Digest, before: int, database: sqlite3.Connection) -> list[Any]:
+    """Return a batch of the locations of a block, newest first, from results whose id is below `before`."""
+    return database.execute(_LOCATIONS, (digest, before)).fetchall()
 
 
 class DeliveredIndex:
-    """Safe for use by several threads. Methods raise DiskFault. The file exists only on machines that have delivered frames."""
+    """Records where the blocks of delivered results lie in the user's files.
+
+    It is thread-safe, and its methods raise DiskFault. The database exists only on machines that have
+    delivered frames.
+    """
 
     def __init__(self, path: Path, damaged: Callable[[str], None]) -> None:
         self._path, self._damaged = path, damaged
@@ -128,7 +138,8 @@ class DeliveredIndex:
     def add(
         self, job: JobId, results: Sequence[tuple[Digest, DeliveredResult, Sequence[BlockRange]]]
     ) -> None:
-        """They are durable when this returns."""
+        """Durably record the files and block ranges of a job's results. A result that is recorded with the
+        same files is skipped."""
 
         def add(database: sqlite3.Connection) -> None:
             for root, result, blocks in results:
@@ -141,17 +152,22 @@ class DeliveredIndex:
 
         if results:
             with self._lock:
-                self._opened().change(add)
+                self._ensure_open().change(add)
 
     def known(self, digests: Collection[Digest]) -> list[Digest]:
+        """Return those of the digests that have a recorded location. Their files may have changed since."""
         query = "SELECT DISTINCT digest FROM block WHERE digest"
         found = {row[0] for row in self._query(lambda database: select_in(database, query, digests))}
         return [digest for digest in digests if digest in found]
 
     def read(self, digest: Digest) -> bytes | None:
-        """As `DeliveredResult.read`. Many results may have the same block, and the newest is tried first."""
+        """Return a verified block from any delivered file that still has it, or None. The newest result is
+        tried first.
+
+        This blocks while the file's drive hangs.
+        """
         before = sys.maxsize
-        while rows := self._query(partial(_places, digest, before)):
+        while rows := self._query(partial(_locations, digest, before)):
             before = rows[-1][0]
             for _, start, size, recipe, head, paths in rows:
                 with suppress(ValueError, TypeError):  # the row is damaged
@@ -170,6 +186,8 @@ class DeliveredIndex:
         ]
 
     def forget(self, job: JobId) -> None:
+        """Delete the records of a job. The user's files are not touched."""
+
         def forget(database: sqlite3.Connection) -> None:
             database.execute(
                 "DELETE FROM block WHERE result IN (SELECT id FROM result WHERE job = ?)", (job,)
@@ -178,7 +196,7 @@ class DeliveredIndex:
 
         if self.exists:
             with self._lock:
-                self._opened().change(forget)
+                self._ensure_open().change(forget)
 
     def close(self) -> None:
         with self._lock:
@@ -188,9 +206,9 @@ class DeliveredIndex:
 
     def _query(self, work: Callable[[sqlite3.Connection], list[T]]) -> list[T]:
         with self._lock:
-            return self._opened().run(work) if self.exists else []
+            return self._ensure_open().run(work) if self.exists else []
 
-    def _opened(self) -> Database:
+    def _ensure_open(self) -> Database:
         if self._database is None:
             self._database = Database(
                 self._path, _SCHEMA, FORMAT, "FULL", lambda _new, _rows: None, self._damaged

@@ -1,4 +1,4 @@
-"""The few file operations of the store, in one place so that tests can tear them. Knows no blocks."""
+"""The store's file operations. They are in one class so that tests can inject faults and torn writes."""
 
 from __future__ import annotations
 
@@ -14,18 +14,18 @@ from mesh.system import files
 from mesh.system.staging import remove_folder
 
 FULL = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG})
-"""What the system says when a disk or a quota is full, or a limit reached (`ulimit -f`)."""
+"""The error numbers for a full disk, an exhausted quota, and a file size limit (`ulimit -f`)."""
 
 
 def fault(folder: Path, error: OSError, needed: int = 1) -> DiskFault:
-    """What to tell people of an error that the system gave where `needed` bytes were to be written."""
+    """Return the error to show the user for an OSError that occurred while `needed` bytes were being written."""
     if error.errno in FULL:
         return DiskFull(folder=folder, needed=f"{max(1, needed >> 20)} MiB")
     return DiskFault(folder=folder, reason=error.strerror)
 
 
 def objection(folder: Path) -> OSError | None:
-    """What the system says to a megabyte that is written there; None where it takes it."""
+    """Write and sync a test file of 1 MiB in `folder`. Returns the error if that fails, or else None."""
     probe = folder / ".probe"
     try:
         try:
@@ -40,9 +40,11 @@ def objection(folder: Path) -> OSError | None:
 
 
 class Disk:
-    """What is in the way of what it writes makes room, and folders are made: people may have had their hands in them.
+    """File operations that tolerate manual changes to the cache folder: they recreate folders and remove
+    obstacles.
 
-    Python's file objects would make twice as many system calls, after each of which a thread waits for the interpreter's lock.
+    They avoid Python's file objects. Those make twice as many system calls, and a thread must wait for the
+    GIL after each.
     """
 
     def write(self, path: Path, data: bytes) -> None:
@@ -65,7 +67,7 @@ class Disk:
         return files.write_at(path, pieces)
 
     def rename(self, source: Path, target: Path) -> None:
-        """Replaces `target` in one step."""
+        """Replace `target` atomically. Its folder is created if necessary, and a folder in its place is removed."""
         try:
             files.replace(source, target)
         except (FileNotFoundError, NotADirectoryError):
@@ -82,7 +84,7 @@ class Disk:
             remove_folder(path)
 
     def sync(self, path: Path) -> None:
-        """Make a file's bytes, or a folder's names, survive a power cut. Nothing to do where it is gone."""
+        """Make a file's content, or a folder's entries, survive a power cut. A missing path is ignored."""
         with suppress(FileNotFoundError):
             files.sync(path)
 
@@ -97,8 +99,8 @@ class Disk:
         return files.read(path)
 
     def files(self, folder: Path) -> Iterator[tuple[Path, int]]:
-        """(path, bytes) of every file under `folder`."""
-        for place, _, names in os.walk(folder):
+        """Yield the path and size of every file under `folder`."""
+        for parent, _, names in os.walk(folder):
             for name in names:
-                path = Path(place, name)
+                path = Path(parent, name)
                 yield path, path.lstat().st_size

@@ -42,10 +42,10 @@ from mesh.wire.blocks import BlockData, BlockForm
 
 SMALL = 8192
 """Blocks up to this stored size in bytes are kept in the index."""
-_GATHER = 8 << 20
+_BATCH_BYTES = 8 << 20
 """Bytes of blocks to collect before adding them to the index in one batch."""
 _DROPPED_AT_ONCE = 256
-_COPIES_TRIED = 4
+_MAX_COPIES_TRIED = 4
 _FRESH_BYTES = 64 << 20
 """Twice the size of the largest scene that is sent file by file."""
 _WEAK_SHARE = 10
@@ -71,7 +71,7 @@ class DiskCache:
         folder: Path,
         capacity: int,
         disk: Disk | None = None,
-        damaged: Callable[[str], None] = lambda _sentence: None,
+        damaged: Callable[[str], None] = lambda _message: None,
     ) -> None:
         """Open or create the cache. Raises DiskFault.
 
@@ -90,25 +90,27 @@ class DiskCache:
         """Files of scenes that are known to have all their blocks. The set is replaced when any block is lost, so get it
         before you check a file, and add to that same set."""
         self.staged: list[StagedFile] = []
-        self._crowded_until = 0
+        self._retry_eviction_at = 0
+        """After an eviction that freed too little, `make_room` does not try again until the cache has
+        reached this size."""
         self._serials = count(1)
         self._damaged = damaged
-        self._rots = False
+        self._has_seen_damage = False
         """Whether any damage has been found since the cache was opened."""
         self._block_files = BlockFiles(folder / "blocks", self._disk)
         self._partial = folder / "partial"
         try:
             make_folder(self._block_files.folder)
             make_folder(self._partial)
-            self._index = BlockIndex(folder / "index.sqlite", self._block_files.rows, self._tell)
+            self._index = BlockIndex(folder / "index.sqlite", self._block_files.rows, self._report_damage)
             self._syncs = Syncs(self._disk, self._block_files.folder, self._index.sync_path)
-            file_index = FileIndex(folder / "index-files.sqlite", self._tell)
+            file_index = FileIndex(folder / "index-files.sqlite", self._report_damage)
             self._index.continue_after(file_index.last_use())
             self.files = WholeFiles(
                 folder / "files", file_index, self._disk, self._index.tick, self._syncs.placed
             )
             self._retention = Retention(self, self._index, self.files)
-            self._mend()
+            self._recover_from_crash()
         except OSError as error:
             raise fault(folder, error) from error
 
@@ -165,7 +167,7 @@ class DiskCache:
     def recheck(self, digests: Collection[Digest]) -> None:
         """Once any damage has been seen, drop those of these blocks that are damaged. A user who resubmits a scene is then
         not asked for it a third time."""
-        if self._rots:
+        if self._has_seen_damage:
             for digest in digests:
                 with suppress(BlockAbsent, BlockCorrupt):
                     self.get(digest)
@@ -218,9 +220,10 @@ class DiskCache:
         gathered = 0
 
         def store() -> None:
+            """Write the current batch, and guard its blocks against eviction."""
             nonlocal gathered
             guards.enter_context(self.guarding(list(batch)))
-            self._add([self._row(digest, batch[digest]) for digest in self._lacking(batch)])
+            self._add([self._row(digest, batch[digest]) for digest in self._without_separate_copy(batch)])
             batch.clear()
             gathered = 0
 
@@ -229,7 +232,7 @@ class DiskCache:
             added.append(digest_of(data))
             batch[added[-1]] = data
             gathered += len(data)
-            if gathered >= _GATHER:
+            if gathered >= _BATCH_BYTES:
                 store()
             return added[-1]
 
@@ -275,7 +278,8 @@ class DiskCache:
         self.pin_all([(owner, None)])
 
     def pin_all(self, pins: Sequence[tuple[bytes, Digest | None]]) -> None:
-        """Apply pins in order. A root of None unpins everything for that owner."""
+        """Apply pins in order. A root of None unpins everything for that owner. A weak pin that is pinned
+        again becomes strong."""
         with self._lock:
             self.with_room(partial(self._index.pin_all, pins), 1)
             self._retention.pinned(root for _, root in pins if root)
@@ -283,21 +287,21 @@ class DiskCache:
                 self.weak_pins = self.weak_pins.difference(pins)
             self.pin_changes += 1
             if any(root is None for _, root in pins):
-                self._crowded_until = 0
+                self._retry_eviction_at = 0
 
     def await_pin(self, root: Digest, seconds: float = 60.0) -> None:
-        """Keep a blob until it is pinned, or for so many `seconds`."""
+        """Keep a blob until it is pinned, but for at most `seconds`."""
         with self._lock:
             self._retention.await_pin(root, seconds)
 
     def unpin_blob(self, owner: bytes, root: Digest, *, expires: bool) -> None:
-        """A blob that `expires` is evicted before anything else. Raises DiskFault."""
+        """Remove one pin. If the blob `expires`, it is evicted before anything else. Raises DiskFault."""
         blocks = present_blocks(self, [root]) if expires else set()
         with self._lock:
             self.with_room(partial(self._index.expire, owner, root, blocks), 1)
             self.pin_changes += 1
             # Freeing one frame is not worth a walk over thousands that are still pinned.
-            self._crowded_until -= len(blocks) * BLOCK_MAX
+            self._retry_eviction_at -= len(blocks) * BLOCK_MAX
 
     def hold(self, holder: object, roots: Collection[Digest]) -> None:
         """Keep these blobs, and those that are added to `roots` later, until `release(holder)` or a restart."""
@@ -307,7 +311,7 @@ class DiskCache:
     def release(self, holder: object) -> None:
         with self._lock:
             self._retention.held.pop(holder, None)
-            self._crowded_until = 0
+            self._retry_eviction_at = 0
 
     @contextmanager
     def guarding(self, digests: Collection[Digest]) -> Iterator[None]:
@@ -332,15 +336,16 @@ class DiskCache:
     def evictable(self) -> int:
         """Return the total size of what could be evicted."""
         with self._lock:
-            return sum(victim.size for victim in (*self._retention.victims(), *self._last_victims()))
+            return sum(victim.size for victim in (*self._retention.victims(), *self._weak_victims()))
 
     def give_back_weak(self, wanted: int) -> int:
-        """Evict what only weak pins keep, as far as unpinned blocks could not free `wanted` bytes. Returns the bytes freed."""
+        """Evict weakly pinned data, but only the part of `wanted` bytes that unpinned blocks could not
+        free. Returns the bytes freed."""
         if wanted <= 0 or not self.weak_pins:
             return 0
         with self._lock:
-            lacking = wanted - sum(victim.size for victim in self._retention.victims())
-            return self._evict_from(self._last_victims(), lacking) if lacking > 0 else 0
+            shortfall = wanted - sum(victim.size for victim in self._retention.victims())
+            return self._evict_from(self._weak_victims(), shortfall) if shortfall > 0 else 0
 
     def give_back(self, wanted: int, used_before: float = math.inf) -> int:
         """Evict unpinned blocks to free up to `wanted` bytes, and return the bytes freed. `used_before` comes from `tick`."""
@@ -368,10 +373,10 @@ class DiskCache:
         walk over pinned blobs is rare. If those exceed the capacity, the next walk waits until the cache has grown by 5%."""
         slack = self.ceiling // 20
         with self._lock:
-            above = self._total + needed - self.ceiling
-            if above > 0 and self._total >= self._crowded_until:
-                freed = self.shrink(above + slack)
-                self._crowded_until = self._total + max(slack, self._total // 20) if freed < above else 0
+            excess = self._total + needed - self.ceiling
+            if excess > 0 and self._total >= self._retry_eviction_at:
+                freed = self.shrink(excess + slack)
+                self._retry_eviction_at = self._total + max(slack, self._total // 20) if freed < excess else 0
 
     def with_room(self, action: Callable[[], object], needed: int) -> None:
         """Run `action`. If the disk is full, evict blocks and retry once. Raises DiskFault."""
@@ -383,7 +388,7 @@ class DiskCache:
                 except OSError as error:
                     raise fault(self.folder, error, needed) from error
             except DiskFull:
-                if is_last or not self.give_back_for_write(needed + _GATHER):
+                if is_last or not self.give_back_for_write(needed + _BATCH_BYTES):
                     raise
 
     def drop_separate(self, digests: Sequence[Digest]) -> None:
@@ -418,12 +423,14 @@ class DiskCache:
             old = takewhile(lambda victim: victim.used < used_before, self._retention.victims())
             return self._evict_from(old, wanted)
 
-    def _last_victims(self) -> list[Evictable]:
+    def _weak_victims(self) -> list[Evictable]:
+        """Return the weakly pinned data that may be evicted on a full disk, largest first."""
         base = max(self.ceiling, min(self.capacity, _MIN_WEAK_BASE))
         return self._retention.last_victims(self.weak_pins, base // _WEAK_SHARE)
 
     def _evict_from(self, candidates: Iterable[Evictable], wanted: int) -> int:
-        """The caller holds the lock."""
+        """Evict candidates in order until `wanted` bytes are freed, and return the bytes freed. The caller
+        holds the lock."""
         victims = []
         freed = 0
         for victim in candidates:
@@ -452,7 +459,7 @@ class DiskCache:
             removed.append((digest, size))
         self._index.remove(removed)
 
-    def _lacking(self, digests: Collection[Digest]) -> list[Digest]:
+    def _without_separate_copy(self, digests: Collection[Digest]) -> list[Digest]:
         """Return the blocks that have no separate copy."""
         self.recheck(digests)
         with self._lock:
@@ -466,22 +473,23 @@ class DiskCache:
         return Row(digest, form, len(stored), stored)
 
     def _add(self, rows: Sequence[Row]) -> None:
-        """Store blocks separately. No partial file remains after a failure."""
+        """Store the new ones of these blocks separately, and mark the others as used. No partial file
+        remains after a failure."""
         with self._lock:
             present = self._index.present([row.digest for row in rows])
             self._index.touch(row.digest for row in rows if row.digest in present)
-        fresh = [row for row in rows if row.digest not in present]
-        if not fresh:
+        new_rows = [row for row in rows if row.digest not in present]
+        if not new_rows:
             return
-        needed = sum(row.size for row in fresh)
+        needed = sum(row.size for row in new_rows)
         self.make_room(needed)
         partials: dict[Digest, Path] = {}
         try:
-            for row in fresh:
+            for row in new_rows:
                 if row.size > SMALL and row.data is not None:
                     path = partials[row.digest] = self.temporary()
                     self.with_room(partial(self._disk.write, path, row.data), needed)
-            self.with_room(partial(self._place, fresh, partials), needed)
+            self.with_room(partial(self._place, new_rows, partials), needed)
         finally:
             for path in partials.values():
                 with suppress(OSError):  # the next start removes it
@@ -533,7 +541,7 @@ class DiskCache:
         A copy that cannot be read is dropped, and another one is tried: compaction may just have moved the block.
         """
         failure: Exception | None = None
-        for _ in range(_COPIES_TRIED):
+        for _ in range(_MAX_COPIES_TRIED):
             if copy is None:
                 break
             try:
@@ -560,22 +568,23 @@ class DiskCache:
                 self._remove([copy.summary])
             else:
                 return
-        self._tell_of_lost()
+        self._report_lost_blocks()
 
-    def _tell(self, sentence: str) -> None:
-        self._rots = True
+    def _report_damage(self, message: str) -> None:
+        """Report damage to the user, and stop assuming that any file is complete."""
+        self._has_seen_damage = True
         self.forget_complete()
-        self._damaged(sentence)
+        self._damaged(message)
 
-    def _tell_of_lost(self) -> None:
-        self._tell(
+    def _report_lost_blocks(self) -> None:
+        self._report_damage(
             f"Blocks in {self.folder} are missing or corrupt. They will be fetched from other nodes or rendered again. "
             "Check that disk for errors"
         )
 
-    def _mend(self) -> None:
+    def _recover_from_crash(self) -> None:
         """Remove temporary files, and reconcile the index with the block files after an unclean shutdown."""
         for path, _ in self._disk.files(self._partial):
             self._disk.remove(path)
         if self._index.was_torn and self._block_files.reconcile(self._index):
-            self._tell_of_lost()
+            self._report_lost_blocks()

@@ -1,7 +1,8 @@
-"""What the fetcher and this node's disk say to each other, beside the effects and events all machines share.
+"""The events and effects between the fetcher and this node's store. `mesh.wire.effects` has those that all
+machines share.
 
-The fetcher decides; the node carries out `AskLocal`, `SaveBlock` and `Serve` against its store (in a thread), the
-simulator against a dict. `AskLocal` and `SaveBlock` are answered by exactly one event each.
+A real node performs `AskLocal`, `SaveBlock` and `Serve` on its store, in a thread. The simulator performs
+them on a dict. `AskLocal` and `SaveBlock` are each answered by exactly one event.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from mesh.wire.effects import DropBlob, Fetch, MessageReceived, Notify, Send, Se
 
 @dataclass(frozen=True, slots=True)
 class AskLocal:
-    """What is missing here of blob `root`? Answered by LocalAnswer or LocalFailed."""
+    """Check which parts of the blob `root` the store lacks. Answered by LocalAnswer or LocalFailed."""
 
     root: Digest
     selection: FileSelection | None = field(default=None, compare=False)
@@ -38,7 +39,7 @@ class SaveBlock:
 
 @dataclass(frozen=True, slots=True)
 class Serve:
-    """Send `asker` those of the blocks that are here. The others are named in NotHere."""
+    """Send `asker` those of the blocks that are in the store. The others are reported back in NotHere."""
 
     asker: NodeId
     wanted: PullThrough
@@ -49,7 +50,7 @@ class Serve:
 
 @dataclass(frozen=True, slots=True)
 class LocalAnswer:
-    """All parts of `root` that are known to be missing here; none when the blob is whole."""
+    """The parts of `root` that the store is known to lack. `missing` is empty if the blob is complete."""
 
     root: Digest
     missing: tuple[Part, ...]
@@ -59,7 +60,7 @@ class LocalAnswer:
 
 @dataclass(frozen=True, slots=True)
 class LocalFailed:
-    """What is here of `root` cannot be read as a blob, or not at all, for `reason`."""
+    """The store could not be checked for `root`, or what it has is not a valid blob."""
 
     root: Digest
     reason: str
@@ -69,7 +70,7 @@ class LocalFailed:
 
 @dataclass(frozen=True, slots=True)
 class BlockStored:
-    """The block is on disk; `missing` are the parts under it that are not (empty for plain blocks)."""
+    """The block is on disk. If it is a recipe, `missing` lists the parts under it that the store lacks."""
 
     digest: Digest
     missing: tuple[Part, ...] = ()
@@ -77,7 +78,7 @@ class BlockStored:
 
 @dataclass(frozen=True, slots=True)
 class BlockRejected:
-    """`sender` sent bytes that are not what their name promises."""
+    """`sender` sent bytes that do not match the block's digest."""
 
     digest: Digest
     sender: NodeId
@@ -85,7 +86,7 @@ class BlockRejected:
 
 @dataclass(frozen=True, slots=True)
 class BlockUnusable:
-    """The block cannot be stored (a full disk), or no blob can be made with it (a bad recipe)."""
+    """The block cannot be stored, as on a full disk, or it makes its blob invalid, as a bad recipe does."""
 
     digest: Digest
     reason: str
@@ -93,7 +94,7 @@ class BlockUnusable:
 
 @dataclass(frozen=True, slots=True)
 class NotHere:
-    """What `asker` wants pulled through, as far as it was not on this disk a moment ago."""
+    """The blocks of a pull-through request from `asker` that `Serve` did not find in the store."""
 
     asker: NodeId
     wanted: PullThrough
@@ -101,8 +102,8 @@ class NotHere:
 
 @dataclass(frozen=True, slots=True)
 class PeerAt:
-    """Membership holds `node` for alive, and in this site; it may be this node itself. `dialled`: nodes of other sites can
-    dial it."""
+    """Gossip reports that `node`, which may be this node, is alive in `site`. `dialled` is whether nodes
+    of other sites can connect to it."""
 
     node: NodeId
     site: str
@@ -111,14 +112,15 @@ class PeerAt:
 
 @dataclass(frozen=True, slots=True)
 class PeerDown:
-    """Membership holds `node` for dead: nothing that it owes will come."""
+    """Gossip reports that `node` is dead, so the blocks requested from it will not arrive."""
 
     node: NodeId
 
 
 @dataclass(frozen=True, slots=True)
 class BlocksLost:
-    """The connection that brings blocks from `node` has ended, as when a relay dies. The node itself may well be there."""
+    """The connection that carries blocks from `node` has closed, as when a relay dies. The node itself may
+    still be alive."""
 
     node: NodeId
 

@@ -1,10 +1,12 @@
-"""Which block to ask of whom: the fetching half of the blocks protocol, sans I/O.
+"""The sans-I/O state machine that fetches blobs from other nodes.
 
-For each wanted blob it asks this node's disk what is missing, asks for it where `swarm.py` has it queued, several nodes
-at once in turns, and passes what comes to the disk, which checks it. Blocks that several blobs want
-are fetched once. A silent holder's blocks are soon asked of others too; one that sends wrong bytes is banned
-for that blob. When nothing is left to ask for, the disk is asked again, and only its word makes a blob ready.
-Knows no bytes: digests are checked by whoever carries out `SaveBlock`.
+For each wanted blob, the fetcher asks the store which blocks are missing, and `swarm.py` queues each of
+them with its sources. The fetcher requests them from several peers at once, and passes each block that
+arrives to the store. A block that several blobs need is fetched once. The blocks of a silent peer are soon
+requested from other peers too, and a peer that sends corrupt data is banned for that blob. When no block
+is outstanding, the fetcher checks the store again. Only that check can declare a blob complete.
+
+The fetcher never inspects a block's bytes. The code that performs `SaveBlock` verifies the digest.
 """
 
 from __future__ import annotations
@@ -66,41 +68,51 @@ from mesh.wire.effects import (
 
 @dataclass(frozen=True, slots=True)
 class GraceTimer:
-    """Token of the timer at which it is looked whether what is left to others has come."""
+    """Token of the timer that rechecks the blocks that this node has left to its co-fetchers."""
 
 
 class Fetcher:
-    """Give it every `Fetch` effect of other machines as an event; it answers each root by one
-    Notify(BlobReady) or Notify(BlobFailed). A second Fetch of a root under way only adds holders."""
+    """Takes the `Fetch` effects of the other state machines as its events.
+
+    It answers each root with one Notify(BlobReady) or Notify(BlobFailed). A second `Fetch` of a root that
+    is being fetched is merged into the first.
+    """
 
     def __init__(self, me: NodeId, config: FetchConfig, rng: Random) -> None:
         self._me = me
         self._config = config
         self._rng = rng
         self._neighbours = Neighbours(me)
-        self._begin()
+        self._reset()
 
-    def _begin(self) -> None:
-        """Makes the parts of a fetcher that wants nothing."""
+    def _reset(self) -> None:
+        """Create the state of a fetcher that wants nothing. The known sites of other nodes are kept."""
         config, rng = self._config, self._rng
         self._swarm = Swarm(self._neighbours, config)
         self._pull_through = PullThroughServer()
         self._announcer = BlockAnnouncer(self._neighbours, config, rng)
         self._timeouts = PeerTimeouts(self._swarm, config)
         self._requester = BlockRequester(self._swarm, self._announcer, self._timeouts, config, rng)
-        self._ticking = False
+        self._grace_timer_is_set = False
 
     def handle(self, event: FetcherEvent | Together, now: float) -> list[FetcherEffect]:
+        """Apply an event or a batch of events, and then fill the peers' request windows once."""
         effects: list[FetcherEffect] = []
-        for one in event.events if isinstance(event, Together) else (event,):
-            effects += self._take_in(one, now)
+        for single_event in event.events if isinstance(event, Together) else (event,):
+            effects += self._dispatch(single_event, now)
             if self._swarm.stuck:
-                effects += self._give_up()
+                effects += self._fail_unavailable()
         if not self._swarm.blobs:
             return effects
-        return [*effects, *self._requester.ask(now), *self._pull_through.tick(now), *self._tick(now)]
+        return [
+            *effects,
+            *self._requester.ask(now),
+            *self._pull_through.tick(now),
+            *self._set_grace_timer(now),
+        ]
 
-    def _take_in(self, event: FetcherEvent, now: float) -> list[FetcherEffect]:
+    def _dispatch(self, event: FetcherEvent, now: float) -> list[FetcherEffect]:
+        """Pass one event to its handler, and return the effects."""
         effects: list[FetcherEffect] = []
         match event:
             case Fetch():
@@ -110,7 +122,7 @@ class Fetcher:
                 if blob is not None and blob.wanted and blob.tentative:
                     self._swarm.forget(root)
             case LocalAnswer():
-                effects += self._looked(event)
+                effects += self._on_local_answer(event)
             case LocalFailed(root, reason, is_postponed):
                 blob = self._swarm.blobs.get(root)
                 if is_postponed and blob is not None and blob.selection is None:
@@ -118,15 +130,15 @@ class Fetcher:
                 else:
                     effects += self._fail([root], reason, is_postponed=is_postponed)
             case BlockStored(digest, missing):
-                effects += self._stored(digest, missing, now)
+                effects += self._on_block_stored(digest, missing, now)
             case BlockRejected(digest, sender):
-                self._rejected(digest, sender)
+                self._on_block_rejected(digest, sender)
             case BlockUnusable(digest, reason):
-                effects += self._unusable(digest, reason)
+                effects += self._on_block_unusable(digest, reason)
             case NotHere(asker, wanted):
                 effects += self._pull_through.not_here(self._swarm, asker, wanted)
             case MessageReceived(sender, message):
-                effects += self._heard(sender, message, now)
+                effects += self._on_message(sender, message, now)
             case SendFailed(to, message):
                 self._timeouts.unsent(to, message, now)
             case PeerAt(node, site, dialled):
@@ -142,15 +154,15 @@ class Fetcher:
             case TimerFired(AnnounceTimer()):
                 effects += self._announcer.tell()
             case TimerFired(GraceTimer()):
-                self._ticking = False
+                self._grace_timer_is_set = False
             case TimerFired(PeerTimer() as token):
                 self._timeouts.time_passed(token, now)
         return effects
 
     def begin_anew(self, _now: float) -> list[FetcherEffect]:
-        """After `handle` has raised: asks for everything again that is wanted."""
+        """Recover after `handle` has raised: discard the state, and restart the fetch of every wanted blob."""
         blobs = self._swarm.blobs.values()
-        self._begin()
+        self._reset()
         return [
             effect
             for blob in blobs
@@ -163,15 +175,22 @@ class Fetcher:
     # --- blobs ----------------------------------------------------------------------------------------
 
     def _want_blob(self, fetch: Fetch) -> Iterator[FetcherEffect]:
+        """Start fetching a blob by checking the store, or merge the request into a fetch that is under
+        way.
+
+        A merged fetch stays tentative only if every request was, and covers the whole scene if any request
+        does.
+        """
         root = fetch.root
         holders = [holder for holder in fetch.holders if holder != self._me]
-        # Nobody knows where one is that is gone, so it would pass for near and be waited for first.
+        # Prefer live holders. A dead one has no known site, so it would count as near and be waited for first.
         holders = list(filter(self._neighbours.is_there, holders)) or holders
         blob = self._swarm.blobs.get(root)
         if blob is None:
             blob = self._swarm.blobs[root] = Blob(root, {}, selection=fetch.selection)
             yield AskLocal(root, blob.selection)
         elif not blob.wanted:
+            # So far, this node has only pulled blocks of the blob through for other nodes.
             blob.move(BlobState.LOOKING)
             blob.tentative, blob.forecast, blob.received = True, Forecast(), 0
             blob.selection = fetch.selection
@@ -183,7 +202,8 @@ class Fetcher:
         regroup(blob)
         self._swarm.add_holders(blob, holders)
 
-    def _looked(self, answer: LocalAnswer) -> Iterator[FetcherEffect]:
+    def _on_local_answer(self, answer: LocalAnswer) -> Iterator[FetcherEffect]:
+        """Act on the store's list of missing parts: report the blob as ready, fetch those parts, or give up."""
         root, missing, parts = answer.root, answer.missing, answer.parts
         blob = self._swarm.blobs.get(root)
         if blob is None or blob.state is not BlobState.LOOKING:
@@ -221,6 +241,11 @@ class Fetcher:
         *,
         is_postponed: bool = False,
     ) -> Iterator[FetcherEffect]:
+        """Abandon these blobs, and notify both the local caller and the nodes that wait for pulled-through
+        blocks.
+
+        `lacking` lists the nodes that are known not to have the block that caused the failure.
+        """
         for root in list(roots):
             blob = self._swarm.blobs.get(root)
             if blob is not None:
@@ -229,12 +254,14 @@ class Fetcher:
                     yield Notify(BlobFailed(root, reason, lacking, is_postponed))
                 self._swarm.forget(root)
 
-    def _give_up(self) -> Iterator[FetcherEffect]:
-        """Fails the blobs of which a block is to be had nowhere."""
+    def _fail_unavailable(self) -> Iterator[FetcherEffect]:
+        """Fail each blob that needs a block for which no source is left."""
         while self._swarm.stuck:
             want = self._swarm.wants[next(iter(self._swarm.stuck))]
             for root in list(want.blobs):
                 blob = self._swarm.blobs[root]
+                # Only a peer claims that this block is part of the blob, so our own fetch must not fail with
+                # it.
                 if blob.wanted and want.part.digest in blob.for_others:
                     yield from self._pull_through.refuse([want])
                     self._swarm.drop(blob, want)
@@ -248,7 +275,8 @@ class Fetcher:
 
     # --- blocks ---------------------------------------------------------------------------------------
 
-    def _heard(self, sender: NodeId, message: Message, now: float) -> Iterator[FetcherEffect]:
+    def _on_message(self, sender: NodeId, message: Message, now: float) -> Iterator[FetcherEffect]:
+        """Handle a message from a peer. Any message makes an unresponsive agent eligible again."""
         self._swarm.mute.pop(sender, None)
         peer = self._swarm.peers.get(sender)
         match message:
@@ -259,7 +287,7 @@ class Fetcher:
             case BlocksComing() if peer is not None:
                 peer.heard = now
             case BlockData(digest):
-                yield from self._received(sender, digest, message, now)
+                yield from self._on_block_data(sender, digest, message, now)
             case BlockMissing(digests) if peer is not None:
                 peer.heard = now
                 for digest in digests:
@@ -269,10 +297,14 @@ class Fetcher:
                         want.refusals += digest in peer.pulled
                         self._swarm.take_back(sender, digest)
 
-    def _received(
+    def _on_block_data(
         self, sender: NodeId, digest: Digest, block: BlockData, now: float
     ) -> Iterator[FetcherEffect]:
-        """What comes late is as good as any."""
+        """Pass an arriving block to the store, and adapt the sender's request window to its delay.
+
+        A block is accepted even if its request has timed out. Duplicates, and blocks that were never
+        requested from `sender`, are ignored.
+        """
         want = self._swarm.wants.get(digest)
         if want is None or want.state is WantState.SAVING:
             return
@@ -296,7 +328,15 @@ class Fetcher:
         peer.saving += 1
         yield SaveBlock(want.part, sender, block)
 
-    def _stored(self, digest: Digest, missing: tuple[Part, ...], now: float) -> Iterator[FetcherEffect]:
+    def _on_block_stored(
+        self, digest: Digest, missing: tuple[Part, ...], now: float
+    ) -> Iterator[FetcherEffect]:
+        """Update every blob that wanted a block which is now on disk.
+
+        The block is forwarded to the nodes that wait for it, and announced to co-fetchers. The `missing`
+        parts under a recipe become wanted. If a blob has no outstanding blocks of its own left, the store
+        is checked again.
+        """
         sender, block = self._swarm.saving.get(digest, (self._me, None))
         self._swarm.saved(digest)
         want = self._swarm.wants.pop(digest, None)
@@ -326,16 +366,21 @@ class Fetcher:
             elif not blob.open and not blob.wanted:
                 self._swarm.forget(root)
 
-    def _forecast(self, blob: Blob, came: Part, now: float) -> Iterator[Notify]:
-        """Recipes do not count: most of what they name may be here already."""
-        if not came.is_recipe and (rate := blob.forecast.count(came.length or 0, now)):
+    def _forecast(self, blob: Blob, arrived: Part, now: float) -> Iterator[Notify]:
+        """Count an arrived block, and now and then report the blob's estimated time to completion.
+
+        Open recipes do not count as work left, because most of the blocks that they list may already be
+        stored.
+        """
+        if not arrived.is_recipe and (rate := blob.forecast.count(arrived.length or 0, now)):
             parts = (self._swarm.wants[digest].part for digest in blob.open)
-            left = sum(part.size for part in parts if not part.is_recipe) + sum(
+            bytes_left = sum(part.size for part in parts if not part.is_recipe) + sum(
                 part.size for part in blob.backlog.values()
             )
-            yield Notify(BlobComing(blob.root, left / rate))
+            yield Notify(BlobComing(blob.root, bytes_left / rate))
 
-    def _rejected(self, digest: Digest, sender: NodeId) -> None:
+    def _on_block_rejected(self, digest: Digest, sender: NodeId) -> None:
+        """Queue a corrupt block again, and ban its sender for every blob that wants it."""
         self._swarm.saved(digest)
         want = self._swarm.wants.get(digest)
         if want is None:
@@ -344,16 +389,17 @@ class Fetcher:
         for root in want.blobs:
             self._swarm.ban(self._swarm.blobs[root], sender)
 
-    def _unusable(self, digest: Digest, reason: str) -> Iterator[FetcherEffect]:
+    def _on_block_unusable(self, digest: Digest, reason: str) -> Iterator[FetcherEffect]:
+        """Fail every blob that wants a block which cannot be stored or is invalid."""
         self._swarm.saved(digest)
         want = self._swarm.wants.get(digest)
         if want is not None:
             yield from self._fail(want.blobs, reason)
 
-    def _tick(self, now: float) -> Iterator[SetTimer]:
-        """Looks again while something is left to others, who may never get it."""
-        if self._swarm.coming and not self._ticking:
-            self._ticking = True
+    def _set_grace_timer(self, now: float) -> Iterator[SetTimer]:
+        """Keep a timer running while blocks are left to co-fetchers, because those may never receive them."""
+        if self._swarm.coming and not self._grace_timer_is_set:
+            self._grace_timer_is_set = True
             yield SetTimer(GraceTimer(), now + self._config.grace)
 
     def progress(self) -> tuple[Digest, int, int] | None:
@@ -373,18 +419,18 @@ class Fetcher:
         return blob is not None and blob.wanted
 
     def check(self) -> None:
-        """The invariants. Raises AssertionError."""
+        """Check the invariants. Raises AssertionError."""
         self._swarm.check()
         self._pull_through.check(self._swarm)
-        most = (
+        max_outstanding = (
             max(self._config.window_for(self._config.way_most), self._config.window_small)
             + self._config.window_first
         )
-        assert all(len(peer.asked) + peer.saving <= most for peer in self._swarm.peers.values())
+        assert all(len(peer.asked) + peer.saving <= max_outstanding for peer in self._swarm.peers.values())
 
 
 def _file_order(part: Part) -> tuple[Digest, int]:
-    """A file that is written from front to back costs the file system least."""
+    """Sort key for parts. Writing a file from front to back is cheapest for the file system."""
     return (part.place.root, part.place.offset) if part.place else (part.digest, 0)
 
 

@@ -64,11 +64,11 @@ class Extent(NamedTuple):
 class FileIndex:
     """Every method raises DiskFault."""
 
-    def __init__(self, path: Path, tell: Callable[[str], None]) -> None:
+    def __init__(self, path: Path, report_damage: Callable[[str], None]) -> None:
         self.sync_path = path.with_name(path.name + "-wal")
         self.total = 0
         """The size of all files."""
-        self._database = Database(path, _SCHEMA, FORMAT, "NORMAL", self._refill, tell)
+        self._database = Database(path, _SCHEMA, FORMAT, "NORMAL", self._refill, report_damage)
         self._database.run(self._measure)
 
     def close(self) -> None:
@@ -155,6 +155,7 @@ class FileIndex:
     # --- marks ----------------------------------------------------------------------------------------
 
     def remember(self, marks: Mapping[bytes, Stored]) -> None:
+        """Record the blob for each mark, and forget the oldest marks beyond `MAX_MARKS`."""
         rows = [(mark, _with_checksum(mark, _BLOB.pack(*stored))) for mark, stored in marks.items()]
 
         def remember(database: sqlite3.Connection) -> None:
@@ -170,6 +171,7 @@ class FileIndex:
         self._database.change(lambda database: execute_rows(database, statement, rows))
 
     def recall(self, marks: Collection[bytes]) -> dict[bytes, Stored]:
+        """Return the blob that is recorded for each mark. Rows with a wrong checksum are ignored."""
         return {
             mark: _BLOB.unpack_from(blob)
             for mark, blob in self._select_in("SELECT mark, blob FROM mark WHERE mark", marks)
@@ -189,9 +191,9 @@ class FileIndex:
     def _measure(self, database: sqlite3.Connection) -> None:
         self.total = round(database.execute(f"SELECT total(size) FROM ({_FILES})").fetchone()[0])
 
-    def _refill(self, database: sqlite3.Connection, found: Iterator[Values]) -> None:
-        """Take over salvaged files and extents. Some extents may be lost, so no file counts as whole."""
-        for values in found:
+    def _refill(self, database: sqlite3.Connection, salvaged: Iterator[Values]) -> None:
+        """Insert salvaged files and extents into a new database. Some extents may be lost, so no file counts as whole."""
+        for values in salvaged:
             match values:
                 case (bytes(), bytes(), int(), int()):
                     database.execute("INSERT OR REPLACE INTO extent VALUES (?, ?, ?, ?)", values)

@@ -1,23 +1,25 @@
-"""How much longer a blob will take, by the rate at which its blocks have come so far."""
+"""Measures the rate at which a blob's blocks arrive, from which the fetcher estimates the time left."""
 
 from __future__ import annotations
 
 from mesh.lazy.dataclasses import dataclass
 
 SECONDS = 3.0
-"""Before the first forecast, by when a connection is up to speed, and between two of them."""
+"""The interval between forecasts. By the first one, a connection has reached its full speed."""
 
 
 @dataclass(slots=True)
 class Forecast:
     began: float | None = None
-    """When the first block came. The time before that went into dialling and recipes, and says nothing of the rate."""
+    """When the first block arrived. The time before that was spent on connecting and on recipes, so it
+    would distort the rate."""
     told: float = 0.0
+    """When the last forecast was made."""
     came: int = 0
-    """Bytes since `began`."""
+    """The bytes that have arrived since `began`."""
 
     def count(self, size: int, now: float) -> float | None:
-        """A block of so many bytes has come. Returns bytes a second where it is time for a forecast."""
+        """Count a block of `size` bytes. Returns the average bytes per second if a forecast is due, or else None."""
         if self.began is None:
             self.began = self.told = now
             return None

@@ -1,7 +1,7 @@
-"""Plans for cutting known formats, read from a file's first bytes. Knows no hashing.
+"""Divides a file of a known format into segments for chunking, based on its first bytes.
 
-A plan is a list of segments; a block never spans two. Whatever a plan says, cutting is only about how much
-an edit changes: any plan gives back the same bytes.
+A *plan* is a list of segments, and no block spans two of them. The plan only affects how many blocks an
+edit changes. The blob reads back the same with any plan.
 """
 
 from __future__ import annotations
@@ -14,9 +14,9 @@ from enum import Enum
 from mesh.lazy.dataclasses import dataclass
 
 PROBE_MAX = 64 << 20
-"""Bytes of the longest head that a plan may ask for."""
-_GATHERED = 16 << 10
-"""Runs shorter than this share a segment with their neighbours."""
+"""The maximum number of leading bytes that are read to make a plan."""
+_MIN_SEGMENT = 16 << 10
+"""Buffer views shorter than this share a segment with their neighbours."""
 
 _GLB_HEADER = struct.Struct("<4sII")
 _GLB_CHUNK = struct.Struct("<I4s")
@@ -27,19 +27,20 @@ class Grain(Enum):
     """How finely a segment is cut."""
 
     PLAIN = "plain"
-    """Vertices and the like, of which an edit changes some."""
+    """Data such as vertices, of which an edit changes a part."""
     COARSE = "coarse"
-    """Files of which nothing is known. The long ones are compressed textures, caches and frames, which are made anew and not
-    edited, and every block costs each node a request, a file and a row."""
+    """Files of unknown format. Large ones are compressed textures, caches and frames, which are
+    regenerated rather than edited. Large blocks suit them, because every block costs each node a request,
+    a file and a row."""
     FINE = "fine"
-    """Text that people edit a few bytes of."""
+    """Text, in which an edit changes a few bytes."""
     WHOLE = "whole"
-    """Compressed bytes, where a small edit changes everything after it anyway."""
+    """Compressed data, in which even a small edit changes everything after it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Segment:
-    """Bytes up to offset `stop` of the stream, from where the segment before ends; None is to the end."""
+    """The bytes from the end of the previous segment to offset `stop`, or to the end of the stream if that is None."""
 
     stop: int | None
     grain: Grain
@@ -51,7 +52,7 @@ UNKNOWN = (Segment(None, Grain.COARSE),)
 
 
 def head_wanted(head: bytes) -> int:
-    """How many first bytes `plan` wants to see, judging by those at hand; never above `PROBE_MAX`."""
+    """Return how many leading bytes `plan` needs, judging by those in `head`. It is at most `PROBE_MAX`."""
     if head[:4] != b"glTF":
         return 20
     if len(head) < 20:
@@ -62,12 +63,12 @@ def head_wanted(head: bytes) -> int:
 
 
 def is_image(head: bytes) -> bool:
-    """Whether a PNG or a JPEG begins so."""
+    """Return whether `head` is the start of a PNG or JPEG file."""
     return head.startswith(_IMAGES)
 
 
 def plan(head: bytes) -> tuple[Segment, ...]:
-    """Segments for a stream that begins with `head`; the last one is open-ended."""
+    """Return the segments of a stream that begins with `head`. The last one is open-ended."""
     if is_image(head):
         return (Segment(None, Grain.WHOLE),)
     if head[:4] == b"glTF" and len(head) >= 20:
@@ -79,36 +80,43 @@ def plan(head: bytes) -> tuple[Segment, ...]:
 
 
 def _plan_glb(head: bytes) -> Iterator[Segment]:
-    """glTF 2.0 specification, 4.4: a header, a JSON chunk, a binary chunk of buffer views."""
+    """Yield the segments of a binary glTF file: one for its JSON, and then those of its buffer views.
+
+    The file is a header, a JSON chunk and a binary chunk (glTF 2.0 specification, 4.4). Raises ValueError
+    if the JSON is malformed.
+    """
     length, _ = _GLB_CHUNK.unpack_from(head, 12)
     document = json.loads(head[20 : 20 + length])
     base = 20 + length + 8
     starts: dict[int, Grain] = {}
     images = [image.get("bufferView") for image in _objects(document, "images")]
-    packed = {number for number in images if isinstance(number, int)}
+    image_views = {number for number in images if isinstance(number, int)}
     for number, view in enumerate(_objects(document, "bufferViews")):
         if view.get("buffer", 0) == 0:
             offset = view.get("byteOffset", 0)
             if not isinstance(offset, int) or not 0 <= offset < 1 << 32:
                 raise ValueError(f"a buffer view at {offset!r}")
-            starts[base + offset] = Grain.WHOLE if number in packed else Grain.PLAIN
-    # The chunk's header and the file's hold lengths, which any edit of the JSON changes: they go with it.
+            starts[base + offset] = Grain.WHOLE if number in image_views else Grain.PLAIN
+    # The file's and the chunks' headers hold lengths that change with the JSON, so they share its segment.
     yield Segment(base, Grain.FINE)
-    yield from _gather(base, dict(sorted(starts.items())))
+    yield from _join_short_views(base, dict(sorted(starts.items())))
 
 
 def _objects(document: object, key: str) -> list[dict[str, object]]:
     found = document.get(key, []) if isinstance(document, dict) else None
-    if not isinstance(found, list) or not all(isinstance(one, dict) for one in found):
+    if not isinstance(found, list) or not all(isinstance(item, dict) for item in found):
         raise ValueError(f"{key} is not a list of objects")
     return found
 
 
-def _gather(base: int, starts: dict[int, Grain]) -> Iterator[Segment]:
-    """One segment a run, neighbours that are short together."""
+def _join_short_views(base: int, starts: dict[int, Grain]) -> Iterator[Segment]:
+    """Yield a segment for each buffer view but the last, joining short views with the following ones.
+
+    `starts` maps the ascending offset of each view to its grain. Joined views get the plain grain.
+    """
     begin, grain = base, Grain.PLAIN
     for start, next_grain in starts.items():
-        if start - begin >= _GATHERED:
+        if start - begin >= _MIN_SEGMENT:
             yield Segment(start, grain)
             begin, grain = start, next_grain
         elif start == begin:

@@ -33,7 +33,7 @@ from mesh.blocks.whole_files import Placed
 from mesh.model.ids import Digest
 from mesh.system import files
 
-_READ = 512 << 10
+_READ_BYTES = 512 << 10
 _COPY_SHARE = 0.2
 """The part of a Blender file's time that the first pass takes."""
 _BATCH_BYTES, _BATCH_FILES = 8 << 20, 512
@@ -53,7 +53,8 @@ class Offers(NamedTuple):
 
     paths: Container[str]
     ready: deque[Stored]
-    """Importers append those files once they are written, and the packs of a `.blend` before that."""
+    """Importers append each of those files once it is written. The packs of a `.blend` are appended
+    before the file itself."""
 
 
 class NotTheSameFile(Exception):
@@ -82,7 +83,7 @@ class Importer:
         self._blocks: list[Placed] = []
         self._roots: set[Digest] = set()
         self._marks: dict[str, Stored] = {}
-        self._gathered = 0
+        self._batch_bytes = 0
 
     def add(self, path: str, mark: str, seen: Callable[[bytes], object] = len) -> Stored:
         """Store the file that has this path and mark. Call `commit` after the last file.
@@ -103,22 +104,23 @@ class Importer:
             self._to_offer.append(stored)
         if key:
             self._marks[key] = stored
-        return self._gather(stored)
+        return self._add_to_batch(stored)
 
     def add_stream(self, chunks: Iterator[bytes], size: int) -> Stored:
         """Store a file of `size` bytes. If `chunks` raises, nothing of the file is stored."""
-        return self._gather(self._add(chunks, size))
+        return self._add_to_batch(self._add(chunks, size))
 
-    def _gather(self, stored: Stored) -> Stored:
+    def _add_to_batch(self, stored: Stored) -> Stored:
+        """Add a file to the current batch and protect it from eviction. Commits the batch if it is full."""
         self._held.add(stored[0])
         self._roots.add(stored[0])
-        self._gathered += stored[1]
-        if self._gathered >= _BATCH_BYTES or len(self._recipes) >= _BATCH_FILES:
+        self._batch_bytes += stored[1]
+        if self._batch_bytes >= _BATCH_BYTES or len(self._recipes) >= _BATCH_FILES:
             self.commit()
         return stored
 
     def commit(self) -> None:
-        """Write the files that have been gathered."""
+        """Write the current batch to the store, and offer its files to other nodes. Nothing is synced yet."""
         complete = self._store.complete
         self._store.add_placed(self._blocks)
         self._store.add_blocks(self._recipes)
@@ -126,18 +128,19 @@ class Importer:
         complete.update(self._roots)
         self._offers.ready.extend(self._to_offer)
         self._to_offer.clear()
-        self._recipes, self._blocks, self._roots, self._marks, self._gathered = {}, [], set(), {}, 0
+        self._recipes, self._blocks, self._roots, self._marks, self._batch_bytes = {}, [], set(), {}, 0
 
     def _read(
         self, file: BinaryIO, status: os.stat_result, seen: Callable[[bytes], object]
     ) -> Iterator[bytes]:
-        for chunk in read_unchanged(file, status, _READ, lambda: self._progress(0)):
+        for chunk in read_unchanged(file, status, _READ_BYTES, lambda: self._progress(0)):
             seen(chunk)
             yield chunk
 
     def _add(
         self, chunks: Iterator[bytes], size: int, offer: Callable[[Stored], None] | None = None
     ) -> Stored:
+        """Store a file in the way that suits it: inline in its recipe, as a Blender file, in memory, or through a copy."""
         if size <= INLINE_MAX:
             return self._add_recipes([inline_recipe(b"".join(self._counted(chunks)))]), size
         head = next(chunks)
@@ -155,12 +158,12 @@ class Importer:
     def _add_blend(
         self, chunks: Iterator[bytes], size: int, offer: Callable[[Stored], None] | None
     ) -> Stored:
-        """A Blender file is first copied and then cut. Its progress is divided between the two passes."""
+        """Store a Blender file. It is first copied and then chunked, so its progress is divided between the two passes."""
         from mesh.blocks.blend_storing import store_blend  # loads numpy, which many nodes never need
 
         reported = 0
 
-        def reach(done: float) -> None:
+        def report_up_to(done: float) -> None:
             nonlocal reported
             step = max(0, round(done) - reported)
             reported += step
@@ -171,19 +174,20 @@ class Importer:
             for chunk in chunks:
                 yield chunk
                 done += len(chunk)
-                reach(_COPY_SHARE * done)
+                report_up_to(_COPY_SHARE * done)
 
         stored = store_blend(
             self._store,
             copied(),
-            lambda part: reach((_COPY_SHARE + (1 - _COPY_SHARE) * part) * size),
+            lambda part: report_up_to((_COPY_SHARE + (1 - _COPY_SHARE) * part) * size),
             keep_file=size > BLOCK_MAX,
             offer=offer,
         )
-        reach(size)
+        report_up_to(size)
         return stored
 
     def _add_small(self, chunks: Iterator[bytes], size: int) -> Digest:
+        """Chunk a file in memory and add it to the batch, unless it is already stored. Returns its root."""
         blocks = [(digest_of(data), data) for data in cut_bytes(b"".join(chunks))]
         root = self._add_recipes(
             list(build_recipes(RecipeEntry(digest, len(data)) for digest, data in blocks))
@@ -196,6 +200,10 @@ class Importer:
         return root
 
     def _add_large(self, chunks: Iterator[bytes]) -> Digest:
+        """Chunk a file while copying it to the store's disk, and return its root.
+
+        The copy becomes the store's whole file, unless that file is already stored.
+        """
         copy, size = self._store.temporary(), 0
         offsets, entries = [], []
         try:
@@ -206,7 +214,8 @@ class Importer:
             root = self._add_recipes(list(build_recipes(entries)))
             if not self._has(root):
                 extents = [
-                    Extent(one.digest, root, at, one.length) for at, one in zip(offsets, entries, strict=True)
+                    Extent(entry.digest, root, offset, entry.length)
+                    for offset, entry in zip(offsets, entries, strict=True)
                 ]
                 with self._store.guarding([root]):
                     self._store.make_room(size)
@@ -218,6 +227,7 @@ class Importer:
         return root
 
     def _has(self, root: Digest) -> bool:
+        """Return whether a file is in the current batch, or complete and verified in the store."""
         return root in self._roots or (root in self._store.complete and self._files.is_intact(root))
 
     def _add_recipes(self, recipes: list[bytes]) -> Digest:

@@ -1,12 +1,13 @@
-"""What the store knows of its blocks: size, form, last use, pins; and the small blocks themselves. SQLite.
+"""The SQLite index of separately stored blocks: their size, form and last use, the pins, and the data of
+small blocks.
 
-Not safe for use by several threads at once: the store holds a lock around every call.
+It is not thread-safe, so the store holds a lock around its calls.
 
-Commits are not durable by themselves (`synchronous=NORMAL` in WAL mode appends without fsync); they are
-after `sync_path` was fsynced, which the store does once for many blocks.
+A commit is not durable by itself, because `synchronous=NORMAL` in WAL mode appends without an fsync. It
+becomes durable when `sync_path` is synced, which the store does once for many blocks.
 
-Nothing here is believed: a block has the digest it is named by or is none. So an index that proves damaged is made anew
-of its true rows and of the names of the blocks' files.
+The index need not be trusted, because every block is verified against its digest. A damaged index is
+therefore rebuilt from its valid rows and from the names of the block files.
 """
 
 from __future__ import annotations
@@ -27,8 +28,8 @@ from mesh.model.ids import DIGEST_SIZE, Digest
 from mesh.wire.blocks import BLOCK_DATA_MAX, BlockForm
 
 FORMAT = 1
-_TOUCHES = 1000
-"""Uses of blocks that are gathered before they are written."""
+_MAX_PENDING_TOUCHES = 1000
+"""How many uses of blocks are collected in memory before they are written."""
 
 _SCHEMA = """
 CREATE TABLE block (
@@ -44,15 +45,15 @@ CREATE TABLE state (open INTEGER NOT NULL);
 INSERT INTO state VALUES (1);
 """
 
-_LATEST = 1 << 60
-"""Above every `used`."""
-_SOUND = f"""
+_MAX_USE = 1 << 60
+"""An upper bound for the column `used`."""
+_IS_VALID = f"""
 typeof(digest) = 'blob' AND length(digest) = {DIGEST_SIZE} AND form IN ({", ".join(str(form.value) for form in BlockForm)})
 AND typeof(size) = 'integer' AND size BETWEEN 0 AND {BLOCK_DATA_MAX}
-AND typeof(used) = 'integer' AND used BETWEEN 0 AND {_LATEST}
+AND typeof(used) = 'integer' AND used BETWEEN 0 AND {_MAX_USE}
 AND (data IS NULL OR typeof(data) = 'blob' AND length(data) = size)
 """
-"""Of a row that may be one of ours."""
+"""An SQL condition that every row written by this class meets."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,29 +73,33 @@ class Row:
 
 class BlockIndex:
     def __init__(
-        self, path: Path, in_files: Callable[[], Iterable[Row]], tell: Callable[[str], None]
+        self, path: Path, in_files: Callable[[], Iterable[Row]], report_damage: Callable[[str], None]
     ) -> None:
-        """`in_files` finds the blocks that have a file of their own; `tell` gets a sentence for people where the index is
-        made anew. Raises DiskFault, as all of these do."""
+        """Open or create the index. Like every method, this raises DiskFault.
+
+        If the index must be rebuilt, `in_files()` lists the blocks that have a file of their own, and
+        `report_damage` is called with a message for the user.
+        """
         self.sync_path = path.with_name(path.name + "-wal")
         self._in_files = in_files
         self._touched: dict[Digest, None] = {}
-        """Used since the last writing, the latest last."""
+        """The blocks whose use has not been written yet, the most recent last."""
         self._clock = count()
         self.total = 0
-        """Bytes of all blocks as stored."""
+        """The stored size of all blocks, in bytes."""
         self.count = 0
-        self._database = Database(path, _SCHEMA, FORMAT, "NORMAL", self._refill, tell)
+        self._database = Database(path, _SCHEMA, FORMAT, "NORMAL", self._refill, report_damage)
         self._database.run(self._measure)
         query = "SELECT coalesce(max(open), 1) FROM state"
         self.was_torn = bool(self._database.run(lambda database: database.execute(query).fetchone()[0]))
-        """Whether the last user of this store ended without closing it, or there was none."""
+        """True if the previous process did not close the index, or if the index is new."""
         self._database.run(lambda database: database.execute("UPDATE state SET open = 1"))
 
     def close(self, *, torn: bool = False) -> None:
+        """Close the index, and record a clean shutdown unless `torn` is set."""
         if not torn:
             self._write_touches()
-            with suppress(DiskFault):  # which costs the next start a look at every file, and nothing else
+            with suppress(DiskFault):  # the next start then merely has to scan the block files
                 self._database.run(lambda database: database.execute("UPDATE state SET open = 0"))
         self._database.close()
 
@@ -104,10 +109,11 @@ class BlockIndex:
 
     def continue_after(self, used: int) -> None:
         """Make `tick` return numbers above `used`."""
-        self._clock = count(max(self.tick(), _moment(used) + 1))
+        self._clock = count(max(self.tick(), _valid_use(used) + 1))
 
     def find(self, digests: Collection[Digest]) -> dict[Digest, Row]:
-        query = f"SELECT digest, form, size, data, {_SOUND} FROM block WHERE digest"
+        """Return the rows of those blocks that are in the index. An invalid row causes a rebuild."""
+        query = f"SELECT digest, form, size, data, {_IS_VALID} FROM block WHERE digest"
 
         def find(database: sqlite3.Connection) -> dict[Digest, Row]:
             found = select_in(database, query, digests)
@@ -122,18 +128,18 @@ class BlockIndex:
         return {row[0] for row in self._database.run(lambda database: select_in(database, query, digests))}
 
     def add(self, rows: Collection[Row]) -> None:
-        """Adds blocks that are not here yet, as just used."""
+        """Add blocks as the most recently used. They must not be in the index yet."""
         values = [(row.digest, row.form, row.size, next(self._clock), row.data) for row in rows]
         self._database.change(lambda database: execute_rows(database, "INSERT INTO block VALUES {}", values))
         self.total += sum(row.size for row in rows)
         self.count += len(rows)
 
     def touch(self, digests: Iterable[Digest]) -> None:
-        """Marks blocks as just used, in this order: in memory, and now and then in the database."""
+        """Mark blocks as just used, in this order. The marks are written to the database in batches."""
         for digest in digests:
             self._touched.pop(digest, None)
             self._touched[digest] = None
-        if len(self._touched) > _TOUCHES:
+        if len(self._touched) > _MAX_PENDING_TOUCHES:
             self._write_touches()
 
     def _write_touches(self) -> None:
@@ -142,11 +148,11 @@ class BlockIndex:
         statement = (
             "UPDATE block SET used = fresh.column2 FROM (VALUES {}) AS fresh WHERE digest = fresh.column1"
         )
-        with suppress(DiskFault):  # which costs the order of use, and nothing else
+        with suppress(DiskFault):  # only the order of eviction depends on it
             self._database.change(lambda database: execute_rows(database, statement, rows))
 
     def remove(self, rows: Sequence[tuple[Digest, int]]) -> None:
-        """Forgets blocks, given as (digest, size)."""
+        """Remove blocks, each given as (digest, size)."""
         statement, digests = "DELETE FROM block WHERE digest IN (VALUES {})", [row[:1] for row in rows]
         self._database.change(lambda database: execute_rows(database, statement, digests))
         self.total -= sum(size for _, size in rows)
@@ -165,18 +171,18 @@ class BlockIndex:
         return (row[1:] for row in self.uses())
 
     def pin_all(self, pins: Sequence[tuple[bytes, Digest | None]]) -> None:
-        """Adds pins, in order; None as the root removes all of the owner's."""
+        """Apply (owner, root) pins in order, in one transaction. A root of None removes all pins of that owner."""
 
         def pin(database: sqlite3.Connection) -> None:
-            for lets_go, some in groupby(pins, key=lambda pin: pin[1] is None):
-                if lets_go:
+            for is_unpin, group in groupby(pins, key=lambda pin: pin[1] is None):
+                if is_unpin:
                     statement, owners = (
                         "DELETE FROM pin WHERE owner IN (VALUES {})",
-                        [pin[:1] for pin in some],
+                        [pin[:1] for pin in group],
                     )
                     execute_rows(database, statement, owners)
                 else:
-                    execute_rows(database, "INSERT OR IGNORE INTO pin VALUES {}", list(some))
+                    execute_rows(database, "INSERT OR IGNORE INTO pin VALUES {}", list(group))
 
         self._database.change(pin)
 
@@ -185,7 +191,9 @@ class BlockIndex:
 
         def expire(database: sqlite3.Connection) -> None:
             database.execute("DELETE FROM pin WHERE owner = ? AND root = ?", (owner, root))
-            database.executemany("UPDATE block SET used = 0 WHERE digest = ?", [(one,) for one in blocks])
+            database.executemany(
+                "UPDATE block SET used = 0 WHERE digest = ?", [(digest,) for digest in blocks]
+            )
 
         self._write_touches()
         self._database.change(expire)
@@ -201,30 +209,33 @@ class BlockIndex:
         found = self._database.run(lambda database: database.execute(query).fetchall())
         return tuple(Digest(name) for (name,) in found if isinstance(name, bytes))
 
-    # --- made anew ------------------------------------------------------------------------------------
+    # --- rebuilding -----------------------------------------------------------------------------------
 
     def _measure(self, database: sqlite3.Connection) -> None:
-        """Raises Corrupt where a row cannot be one of ours."""
-        query = f"SELECT count(*), total(size), max(used), min({_SOUND}) FROM block"
-        self.count, total, latest, sound = database.execute(query).fetchone()
-        if self.count and not sound:
+        """Load the totals and the use counter from the database. Raises Corrupt if any row is invalid."""
+        query = f"SELECT count(*), total(size), max(used), min({_IS_VALID}) FROM block"
+        self.count, total, latest, all_valid = database.execute(query).fetchone()
+        if self.count and not all_valid:
             raise Corrupt
         self.total = round(total)
         self._clock = count((latest or 0) + 1)
 
-    def _refill(self, database: sqlite3.Connection, found: Iterator[Values]) -> None:
-        """Takes the blocks that are what their names say, the pins, and all that have files: those are checked when they
-        are read."""
+    def _refill(self, database: sqlite3.Connection, salvaged: Iterator[Values]) -> None:
+        """Fill a new database with the salvaged pins, the salvaged small blocks that match their digests,
+        and all block files.
+
+        Block files are verified later, when they are read.
+        """
         used: dict[bytes, int] = {}
-        for values in found:
+        for values in salvaged:
             match values:
-                case (bytes(digest), int(form), int(), int(moment), bytes(data)) if _is_whole(
+                case (bytes(digest), int(form), int(), int(last_use), bytes(data)) if _matches_digest(
                     digest, form, data
                 ):
-                    row = (digest, form, len(data), _moment(moment), data)
+                    row = (digest, form, len(data), _valid_use(last_use), data)
                     execute_rows(database, "INSERT OR REPLACE INTO block VALUES {}", [row])
-                case (bytes(digest), int(), int(), int(moment), None):
-                    used[digest] = _moment(moment)
+                case (bytes(digest), int(), int(), int(last_use), None):
+                    used[digest] = _valid_use(last_use)
                 case (bytes(owner), bytes(root)) if len(root) == DIGEST_SIZE:
                     execute_rows(database, "INSERT OR IGNORE INTO pin VALUES {}", [(owner, root)])
         rows = [(row.digest, row.form, row.size, used.get(row.digest, 0), None) for row in self._in_files()]
@@ -232,12 +243,12 @@ class BlockIndex:
         self._measure(database)
 
 
-def _is_whole(digest: bytes, form: int, data: bytes) -> bool:
+def _matches_digest(digest: bytes, form: int, data: bytes) -> bool:
     try:
         return digest_of(from_form(BlockForm(form), data)) == digest
     except (ValueError, WrongBytes):
         return False
 
 
-def _moment(used: int) -> int:
-    return used if 0 <= used < _LATEST else 0
+def _valid_use(used: int) -> int:
+    return used if 0 <= used < _MAX_USE else 0

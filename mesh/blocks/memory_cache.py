@@ -12,14 +12,14 @@ from collections.abc import Iterable
 from mesh.model.ids import Digest
 from mesh.wire.blocks import BlockData
 
-_BESIDE = 512
+_OVERHEAD = 512
 """Approximate memory overhead per block, in bytes."""
 
 
 class MemoryCache:
     def __init__(self, capacity: int) -> None:
         """`capacity` is in bytes."""
-        self._room = capacity
+        self._free_bytes = capacity
         self._blocks: OrderedDict[Digest, BlockData] = OrderedDict()
 
     def get(self, digest: Digest) -> BlockData | None:
@@ -31,8 +31,8 @@ class MemoryCache:
             known = self._blocks.get(block.digest)
             if known is None or len(block.data) < len(known.data):
                 self._blocks[block.digest] = block
-                self._room -= len(block.data) + (_BESIDE if known is None else -len(known.data))
-        while self._room < 0:
+                self._free_bytes -= len(block.data) + (_OVERHEAD if known is None else -len(known.data))
+        while self._free_bytes < 0:
             self._drop_oldest()
 
     def clear(self) -> None:
@@ -41,4 +41,4 @@ class MemoryCache:
 
     def _drop_oldest(self) -> None:
         _, block = self._blocks.popitem(last=False)
-        self._room += len(block.data) + _BESIDE
+        self._free_bytes += len(block.data) + _OVERHEAD

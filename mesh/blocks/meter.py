@@ -28,6 +28,7 @@ class Meter:
             self.done += size
 
     def status(self, now: float) -> TransferStatus | None:
+        """Return the progress and the average rate of the last few seconds, or None during the first half second."""
         samples, done = self._samples, self.done
         while len(samples) > 1 and now - samples[1][0] >= _AVERAGE_SECONDS:
             samples.popleft()

@@ -1,9 +1,11 @@
-"""How near other nodes are, and which one gets a block from afar for all that are near it.
+"""Computes the distance to other nodes, and elects the agent that fetches a remote block for a group of
+nodes.
 
-The distance of a node is the number of the lowest group (`mesh/model/sites.py`) that this node shares with it: 0 in the same site.
-Of every group the node with the highest weight for a block's digest is the group's *agent* for it. Since the agent of a group
-is that of its own site too, and everybody only ever asks nodes of a higher weight than their own, requests go up
-from agent to agent and never in a circle, whatever each of them believes of who is there.
+A node's *distance* is the level of the smallest group (`mesh/model/sites.py`) that it shares with this
+node. It is 0 within a site. A group's *agent* for a block is chosen by rendezvous hashing: it is the node
+with the highest weight for the block's digest. The agent of a group is therefore also the agent of its own
+site. A node only asks agents with a higher weight than its own, so requests never form a cycle, even if
+nodes disagree about the membership.
 """
 
 from __future__ import annotations
@@ -19,42 +21,42 @@ NEAR = 0
 
 
 class Neighbours:
-    """The live nodes and their sites, as membership tells."""
+    """The live nodes and their sites, as gossip reports them."""
 
     def __init__(self, me: NodeId) -> None:
         self._me = me
         self._sites: dict[NodeId, str] = {}
         self._site = ""
-        self._hidden: set[NodeId] = set()
-        """Those that nodes of other sites cannot dial."""
+        self._undialable: set[NodeId] = set()
+        """The nodes that cannot be dialled from other sites."""
         self._distances: dict[str, int] = {}
-        """Of sites."""
+        """The cached distance of each site."""
         self._members: dict[str, dict[NodeId, None]] = {}
-        """Of sites: the nodes there that are not this one."""
+        """The nodes of each site, without this node."""
 
     def is_at(self, node: NodeId, site: str, *, dialled: bool) -> bool:
-        """Whether `place` would say nothing new."""
+        """Return whether `place` with these arguments would change nothing."""
         known = self._site if node == self._me else self._sites.get(node)
-        return site == known and dialled == (node not in self._hidden)
+        return site == known and dialled == (node not in self._undialable)
 
     def place(self, node: NodeId, site: str, *, dialled: bool = True) -> None:
-        """`node`, which may be this one, is there and in this site, and nodes of others can dial it."""
-        self._hidden.discard(node)
+        """Record that `node`, which may be this node, is alive in `site`, and whether other sites can dial it."""
+        self._undialable.discard(node)
         if not dialled:
-            self._hidden.add(node)
+            self._undialable.add(node)
         if node == self._me:
             self._site = site
             self._distances.clear()
             return
-        self._leave(node)
+        self._remove_from_site(node)
         self._sites[node] = site
         self._members.setdefault(site, {})[node] = None
 
     def remove(self, node: NodeId) -> None:
-        self._hidden.discard(node)
-        self._leave(node)
+        self._undialable.discard(node)
+        self._remove_from_site(node)
 
-    def _leave(self, node: NodeId) -> None:
+    def _remove_from_site(self, node: NodeId) -> None:
         site = self._sites.pop(node, None)
         if site is not None:
             del self._members[site][node]
@@ -66,60 +68,69 @@ class Neighbours:
 
     @property
     def has_mates(self) -> bool:
-        """Whether this node is not the only one of its site."""
+        """Whether this node's site has other nodes."""
         return self._site in self._members
 
     def distance(self, node: NodeId) -> int:
-        """That of a node nobody has told of is taken to be near. Beyond all groups are those that only a relay joins with this
-        node: what they have crosses the relay's link twice, and most often comes from a holder beside it."""
+        """Return the distance to `node`. A node whose site is unknown counts as near.
+
+        A remote node that can be reached only through a relay is farther away than any group. Its blocks
+        would cross the relay's link twice, and have usually come from a holder next to the relay anyway.
+        """
         site = self._sites.get(node)
         if site is None or site == self._site:
             return NEAR
-        hidden = node in self._hidden and self._me in self._hidden
-        return self._beyond if hidden else self._distance(site)
+        needs_relay = node in self._undialable and self._me in self._undialable
+        return self._relayed_distance if needs_relay else self._site_distance(site)
 
     @property
-    def _beyond(self) -> int:
+    def _relayed_distance(self) -> int:
         return len(groups_of(self._site))
 
-    def _distance(self, site: str) -> int:
+    def _site_distance(self, site: str) -> int:
+        """Return the level of the smallest group that contains both `site` and this node's site."""
         distance = self._distances.get(site)
         if distance is None:
-            theirs = groups_of(site)
-            shared = (number for number, group in enumerate(groups_of(self._site)) if group in theirs)
+            their_groups = groups_of(site)
+            shared = (level for level, group in enumerate(groups_of(self._site)) if group in their_groups)
             distance = self._distances[site] = next(shared)
         return distance
 
     def site(self, node: NodeId) -> str:
         return self._sites.get(node, self._site)
 
-    def agent(self, digest: Digest, below: int, but: Collection[NodeId]) -> NodeId | None:
-        """Whom this node asks for a block whose sources are `below` away: the agent of the lowest group that has another
-        agent than this node, `but` for these; None where it is to ask the sources itself."""
-        mine = mixed(digest, self._me)
-        for distance in range(below):
+    def agent(self, digest: Digest, source_distance: int, excluded: Collection[NodeId]) -> NodeId | None:
+        """Return the agent to ask for a block whose nearest source is at `source_distance`.
+
+        That is the agent of the smallest group, nearer than the source, whose agent is not this node.
+        Nodes in `excluded` are passed over. Returns None if this node must ask the sources itself.
+        """
+        my_weight = mixed(digest, self._me)
+        for distance in range(source_distance):
             near = (
                 node
                 for site, members in self._members.items()
-                if self._distance(site) <= distance
+                if self._site_distance(site) <= distance
                 for node in members
             )
-            best, weight = self._heaviest(digest, (node for node in near if node not in but))
-            if best is not None and weight > mine:
+            best, weight = self._heaviest(digest, (node for node in near if node not in excluded))
+            if best is not None and weight > my_weight:
                 return best
         return None
 
     def turn(self, digest: Digest, among: Iterable[NodeId]) -> int:
-        """How many of these nodes have a higher weight than this one."""
-        mine = mixed(digest, self._me)
-        return sum(mixed(digest, node) > mine for node in among)
+        """Return this node's rank for a block: the number of nodes in `among` that have a higher weight."""
+        my_weight = mixed(digest, self._me)
+        return sum(mixed(digest, node) > my_weight for node in among)
 
     def agents(self, digest: Digest, sites: Iterable[str]) -> list[NodeId]:
-        """The agent of each of these sites, as far as it is not this node."""
+        """Return the block's agent in each of these sites. In this node's own site, only the other nodes
+        are considered."""
         found = (self._heaviest(digest, self._members.get(site, ()))[0] for site in sites)
         return [node for node in found if node is not None]
 
     def _heaviest(self, digest: Digest, nodes: Iterable[NodeId]) -> tuple[NodeId | None, int]:
+        """Return the node with the highest weight for a block, and that weight. Without nodes, return (None, -1)."""
         best, highest = None, -1
         for node in nodes:
             weight = mixed(digest, node)

@@ -20,7 +20,7 @@ from mesh.wire.effects import Send, SetTimer
 EACH = 1024
 """Maximum pending blocks per requester. Further ones are refused."""
 SECONDS = 1.0
-_RECENT = 4096
+_MAX_RECENT = 4096
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,11 +29,13 @@ class ComingTimer:
 
 
 class PullThroughServer:
+    """The agent's side of pull-through: tracks which blocks this node owes to which requester."""
+
     def __init__(self) -> None:
         self._owed: dict[NodeId, dict[Digest, None]] = {}
         self._recent: dict[Digest, None] = {}
         """Recently stored blocks. A disk lookup may have missed them by a moment."""
-        self._ticking = False
+        self._timer_is_set = False
 
     def asked(self, swarm: Swarm, asker: NodeId, wanted: PullThrough) -> Iterator[Serve]:
         """Register the requester for blocks that are being fetched, and look up the others on disk."""
@@ -46,16 +48,19 @@ class PullThroughServer:
 
     def not_here(self, swarm: Swarm, asker: NodeId, wanted: PullThrough) -> Iterator[Serve | Send]:
         """Start fetching the requested blocks that are not on disk."""
-        again = [digest for digest in wanted.digests if digest in self._recent and digest not in swarm.wants]
-        for digest in again:
+        # These blocks were stored while the disk lookup ran. Look them up once more instead of fetching them.
+        just_stored = [
+            digest for digest in wanted.digests if digest in self._recent and digest not in swarm.wants
+        ]
+        for digest in just_stored:
             del self._recent[digest]
-        if again:
-            yield Serve(asker, PullThrough(wanted.blob, tuple(again), wanted.sources))
-        missing = [digest for digest in wanted.digests if digest not in again]
-        room = EACH - len(self._owed.get(asker, ()))
-        if missing[room:]:
-            yield Send(asker, BlockMissing(tuple(missing[room:])))
-        if not missing[:room]:
+        if just_stored:
+            yield Serve(asker, PullThrough(wanted.blob, tuple(just_stored), wanted.sources))
+        missing = [digest for digest in wanted.digests if digest not in just_stored]
+        free_slots = EACH - len(self._owed.get(asker, ()))
+        if missing[free_slots:]:
+            yield Send(asker, BlockMissing(tuple(missing[free_slots:])))
+        if not missing[:free_slots]:
             return
         blob = swarm.blobs.get(wanted.blob)
         if blob is None:
@@ -63,7 +68,7 @@ class PullThroughServer:
         if not blob.wanted:
             sources = [node for node in wanted.sources if node != asker and swarm.neighbours.is_there(node)]
             swarm.add_holders(blob, sources)
-        for digest in missing[:room]:
+        for digest in missing[:free_slots]:
             if digest not in swarm.wants:
                 swarm.add(blob, Part(digest, 0))
                 blob.for_others.add(digest)
@@ -76,7 +81,7 @@ class PullThroughServer:
     def stored(self, want: WantedBlock | None, digest: Digest, block: BlockData | None) -> Iterator[Send]:
         """Forward a block to all nodes that are waiting for it."""
         self._recent[digest] = None
-        if len(self._recent) > _RECENT:
+        if len(self._recent) > _MAX_RECENT:
             del self._recent[next(iter(self._recent))]
         if want is not None and block is not None:
             for asker in want.askers:
@@ -96,14 +101,15 @@ class PullThroughServer:
                 yield Send(asker, BlockMissing(tuple(digests[start : start + REQUEST_MAX])))
 
     def still_coming(self) -> Iterator[Send]:
-        self._ticking = False
+        """Tell every waiting requester that its blocks are still being fetched, so that it does not time out."""
+        self._timer_is_set = False
         for asker in self._owed:
             yield Send(asker, BlocksComing())
 
     def tick(self, now: float) -> Iterator[SetTimer]:
         """Keep the timer running while blocks are pending."""
-        if self._owed and not self._ticking:
-            self._ticking = True
+        if self._owed and not self._timer_is_set:
+            self._timer_is_set = True
             yield SetTimer(ComingTimer(), now + SECONDS)
 
     def lose(self, swarm: Swarm, asker: NodeId) -> None:
@@ -113,6 +119,7 @@ class PullThroughServer:
             del swarm.wants[digest].askers[asker]
 
     def _settle(self, asker: NodeId, digest: Digest) -> None:
+        """Record that `asker` no longer waits for a block."""
         owed = self._owed[asker]
         del owed[digest]
         if not owed:

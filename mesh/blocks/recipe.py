@@ -1,15 +1,16 @@
-"""The hash tree that puts a blob together from blocks. Pure bytes in, pure values out.
+"""The hash tree that lists the blocks of a blob. These functions do no I/O.
 
-A blob's name is the BLAKE3 digest of its root recipe. A recipe lists entries (digest, length): those of
-level 1 are blocks of the blob's bytes, those of level n are recipes of level n - 1. A blob of up to
-`INLINE_MAX` bytes is held by its root itself, level 0, which saves a round trip for every small file.
+A blob is named by the BLAKE3 digest of its root *recipe*. A recipe lists entries of (digest, length). At
+level 1 the entries are *leaves*, the blocks of the blob's bytes. At level n they are recipes of level n -
+1. A blob of up to `INLINE_MAX` bytes is stored inside its root, at level 0, which saves a round trip for
+every small file.
 
-Where a level is cut into recipes depends only on the digests in it (the idea of content-defined cutting,
-applied to entries; Noms and Dolt call it a prolly tree). So an edit changes one recipe of about 40 entries
-at each level, and re-submitting an edited scene sends a few kilobytes of recipes, not all of them.
+The boundaries between the recipes of a level depend only on the digests in it. This is content-defined
+chunking applied to entries, which Noms and Dolt call a prolly tree. An edit therefore changes one recipe
+of about 40 entries at each level, and resubmitting an edited scene sends only a few kilobytes of recipes.
 
-Layout, little-endian: magic `MRC1`, kind u8, level u8, count u32, size u64, then `count` times
-(digest 32 bytes, length u64); at level 0 `count` is 0 and `size` bytes follow.
+Layout, little-endian: magic `MRC1`, kind u8, level u8, count u32, size u64, then `count` times (digest 32
+bytes, length u64). At level 0, `count` is 0 and `size` bytes follow.
 """
 
 from __future__ import annotations
@@ -30,32 +31,32 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import DIGEST_SIZE, Digest
 
 BLOCK_MAX = 1 << 20
-"""Bytes in the longest block, recipes included."""
+"""The maximum size of a block in bytes. It applies to recipes too."""
 INLINE_MAX = 4096
-"""Bytes of the longest blob that its root recipe holds itself."""
+"""A blob of up to this many bytes is stored inside its root recipe."""
 LEVELS_MAX = 6
-"""16 entries at least in all but the last recipe of a level, so 6 levels hold 256 GiB in the worst case
-of blocks of 16 KiB and far more in any other."""
+"""Every recipe but the last of its level has at least 16 entries. Six levels therefore hold 256 GiB in the
+worst case, with blocks of 16 KiB, and usually far more."""
 SIZE_MAX = 1 << 48
-"""Bytes of the longest blob that is believed."""
+"""The largest size that a blob may declare, in bytes."""
 MIN_PACK = 1 << 20
-"""The fewest bytes under one recipe of a `.blend` that are received into a common file."""
+"""A lowest-level recipe of a `.blend` is received into a pack only if it covers at least this many bytes."""
 
 _MAGIC = b"MRC1"
 _HEADER = struct.Struct("<4sBBIQ")
 _ENTRY = struct.Struct(f"<{DIGEST_SIZE}sQ")
 _ENTRIES_MIN = 16
 _ENTRIES_MAX = 128
-_CLOSING = 24
-"""A recipe ends after an entry whose first digest bytes, as a number, divide by this."""
+_BOUNDARY_DIVISOR = 24
+"""A recipe ends after an entry whose first four digest bytes, read as a number, are divisible by this."""
 
 
 class BlobKind(IntEnum):
     BYTES = 0
     TREE = 1
-    """The bytes are a table of files (`tree.py`); the blob is whole when those files' blobs are."""
+    """The bytes are a table of files (`tree.py`). The blob is complete only if the blobs of those files are."""
     BLEND = 2
-    """The bytes are a Blender file taken apart (`blend.py`); who reads the blob gets the file."""
+    """The bytes are a rearranged Blender file (`blend.py`). Reading the blob restores the file."""
 
 
 _KINDS = frozenset(BlobKind)
@@ -95,10 +96,10 @@ def offset_in_file(runs: Sequence[FileRun], offset: int, length: int) -> int | N
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """A block that a blob needs, and what it must turn out to be.
+    """A reference to a block of a blob, with the level and length that the block must turn out to have.
 
-    `level` 0 is a block of the blob's bytes, above that a recipe of this level; None is a root, which says
-    itself what it is. `length` is None for a root, and for what is pulled through for others, who do not say what it is.
+    `level` is 0 for a leaf and higher for a recipe. It is None for a root, which declares its own level.
+    `length` is None for a root, and for a pulled-through block, because the request does not state it.
     """
 
     digest: Digest
@@ -129,7 +130,7 @@ class Recipe:
 
     @property
     def parts(self) -> tuple[Part, ...]:
-        """What the recipe needs next, in the order of the blob's bytes."""
+        """The recipe's children, in the order of the blob's bytes."""
         return tuple(Part(entry.digest, self.level - 1, entry.length) for entry in self.entries)
 
     def parts_of(self, part: Part) -> tuple[Part, ...]:
@@ -140,7 +141,9 @@ class Recipe:
         """
         place = part.place
         if self.level > 1 and (part.in_blend or (place is not None and self.kind is BlobKind.BLEND)):
-            return tuple(Part(one.digest, self.level - 1, one.length, in_blend=True) for one in self.entries)
+            return tuple(
+                Part(entry.digest, self.level - 1, entry.length, in_blend=True) for entry in self.entries
+            )
         if part.in_blend and self.size >= MIN_PACK:
             place = FilePosition(part.digest, self.size)
         if place is None or self.kind is not BlobKind.BYTES or part.size != self.size:
@@ -163,10 +166,10 @@ def encode_recipe(recipe: Recipe) -> bytes:
 
 
 def decode_recipe(data: bytes, part: Part) -> Recipe:
-    """The recipe in block `data`, which must be what `part` promised.
+    """Decode the recipe in `data`, and check it against `part`, the reference that led to it.
 
-    Raises BadRecipe when it is not a recipe, is not of the promised level or length, has entries that no
-    block can have, or does not add up.
+    Raises BadRecipe if it is malformed, has another level or length than `part`, lists impossible entries,
+    or if their lengths do not add up.
     """
 
     def refuse(reason: str) -> BadRecipe:
@@ -194,10 +197,11 @@ def decode_recipe(data: bytes, part: Part) -> Recipe:
 
 
 def build_recipes(leaves: Iterable[RecipeEntry], kind: BlobKind = BlobKind.BYTES) -> Iterator[bytes]:
-    """The recipe blocks over a blob's blocks, each after those it lists; the last one is the root.
+    """Yield the encoded recipes of a blob with these leaves, children before parents. The last one is the
+    root.
 
-    For at least one leaf; a blob without bytes is inline. Raises BadRecipe for a blob beyond `LEVELS_MAX`
-    levels, hundreds of gigabytes at least.
+    There must be at least one leaf, because an empty blob is inline. Raises BadRecipe if the blob needs
+    more than `LEVELS_MAX` levels, which takes hundreds of gigabytes.
     """
     entries = list(leaves)
     level = 1
@@ -207,19 +211,19 @@ def build_recipes(leaves: Iterable[RecipeEntry], kind: BlobKind = BlobKind.BYTES
             break
         if level == LEVELS_MAX:
             raise BadRecipe(digest="unnamed", reason="it is too long")
-        above = []
+        parent_entries = []
         for group in groups:
             size = sum(entry.length for entry in group)
             block = encode_recipe(Recipe(BlobKind.BYTES, level, size, group))
             yield block
-            above.append(RecipeEntry(digest_of(block), size))
-        entries = above
+            parent_entries.append(RecipeEntry(digest_of(block), size))
+        entries = parent_entries
         level += 1
     yield encode_recipe(Recipe(kind, level, sum(entry.length for entry in entries), groups[0]))
 
 
 def inline_recipe(data: bytes, kind: BlobKind = BlobKind.BYTES) -> bytes:
-    """The root of a blob of up to `INLINE_MAX` bytes."""
+    """Return the root recipe of a blob of up to `INLINE_MAX` bytes."""
     return encode_recipe(Recipe(kind, 0, len(data), (), data))
 
 
@@ -228,7 +232,9 @@ def group_entries(entries: Iterable[RecipeEntry]) -> Iterator[tuple[RecipeEntry,
     group = []
     for entry in entries:
         group.append(entry)
-        closes = len(group) >= _ENTRIES_MIN and int.from_bytes(entry.digest[:4], "little") % _CLOSING == 0
+        closes = (
+            len(group) >= _ENTRIES_MIN and int.from_bytes(entry.digest[:4], "little") % _BOUNDARY_DIVISOR == 0
+        )
         if closes or len(group) == _ENTRIES_MAX:
             yield tuple(group)
             group = []

@@ -17,7 +17,7 @@ Record = TypeVar("Record")
 
 
 class DamagedRecord(ValueError):
-    """A record is there, but cannot be read. The text is the reason."""
+    """A record file exists but cannot be read. The message gives the reason."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,16 +25,16 @@ class RecordFile(Generic[Record]):
     path: Path
     encode: Callable[[Record], bytes]
     decode: Callable[[bytes], Record]
-    """Whatever it raises means that the file is damaged."""
+    """Any exception that it raises means that the file is damaged."""
     checksum: Callable[[bytes], bytes] = lambda _data: b""
-    """Its results all have the same length."""
+    """It must always return the same number of bytes."""
     header: bytes = b""
-    """A file that begins otherwise belongs to something else, and counts as missing."""
+    """A file with a different header belongs to something else, and counts as missing."""
     is_cache: bool = False
     """A cache is neither private nor synced, and several processes may write it at once."""
 
     def read(self) -> Record | None:
-        """Return None if the file is missing. Raises DamagedRecord."""
+        """Return the record, or None if the file is missing or has a different header. Raises DamagedRecord."""
         try:
             content = self.path.read_bytes()
             if not content.startswith(self.header):

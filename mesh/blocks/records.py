@@ -1,8 +1,10 @@
-"""Small durable records of the node's machines: (job, key) -> bytes, in SQLite. Knows not what they mean.
+"""A durable key-value store in SQLite, (job, key) -> bytes, for the node's state machines. Values are
+opaque.
 
-Made for the scheduler's `Persist` effects: written in batches, one commit and one sync each, read back once
-at start-up. Each has a checksum, since SQLite has none and would hand out what a disk made of a value: where one does
-not hold, the whole database is made anew of those that do.
+It is designed for the scheduler's `Persist` effects. Records are written in batches, with one commit and
+one sync each, and are read once at start-up. Each record has a checksum, because SQLite has none and would
+return a value that the disk has corrupted. If a checksum fails, the database is rebuilt from the intact
+records.
 """
 
 from __future__ import annotations
@@ -26,8 +28,8 @@ _SCHEMA = """
 CREATE TABLE record (job BLOB NOT NULL, key BLOB NOT NULL, value BLOB NOT NULL, PRIMARY KEY (job, key))
 WITHOUT ROWID;
 """
-_CHECK = 8
-"""Bytes of a record's checksum, which are before it."""
+_CHECKSUM_SIZE = 8
+"""The size in bytes of the checksum that precedes each value."""
 
 Key = tuple[str, ...]
 
@@ -35,9 +37,11 @@ Key = tuple[str, ...]
 class RecordStore:
     """Safe for use by several threads."""
 
-    def __init__(self, path: Path, damaged: Callable[[str], None] = lambda _sentence: None) -> None:
-        """Opens or makes the database; its folder exists. `damaged` is called from any thread with a sentence for people
-        where records may be missing that were here. Raises DiskFault, as all of these do."""
+    def __init__(self, path: Path, damaged: Callable[[str], None] = lambda _message: None) -> None:
+        """Open or create the database, whose folder must exist. Like every method, this raises DiskFault.
+
+        `damaged(message)` is called, from any thread, when records may have been lost.
+        """
         self._path = path
         self._lock = threading.Lock()
         self._database = Database(path, _SCHEMA, FORMAT, "FULL", _refill, damaged)
@@ -55,43 +59,45 @@ class RecordStore:
             self._database.close()
 
     def write(self, records: Iterable[tuple[JobId, Key, bytes | None]]) -> None:
-        """Replaces the record of each (job, key), in this order; None deletes it, and with an empty key all
-        records of the job. All is on disk when this returns, and nothing when it raises."""
-        emptied, last = _final(records)
-        if not emptied and not last:
+        """Apply (job, key, value) writes in order, atomically. They are durable when this returns.
+
+        A value of None deletes the record. With an empty key, it deletes all records of the job.
+        """
+        cleared_jobs, final_values = _net_effect(records)
+        if not cleared_jobs and not final_values:
             return
-        gone: dict[JobId, list[tuple[bytes]]] = {}
-        kept: list[tuple[JobId, bytes, bytes]] = []
-        for (job, key), value in last.items():
+        deleted: dict[JobId, list[tuple[bytes]]] = {}
+        rows: list[tuple[JobId, bytes, bytes]] = []
+        for (job, key), value in final_values.items():
             if value is None:
-                gone.setdefault(job, []).append((key,))
+                deleted.setdefault(job, []).append((key,))
             else:
-                kept.append((job, key, _check(job, key, value) + value))
+                rows.append((job, key, _checksum(job, key, value) + value))
 
         def write(database: sqlite3.Connection) -> None:
-            for job in emptied:
+            for job in cleared_jobs:
                 database.execute("DELETE FROM record WHERE job = ?", (job,))
-            for job, keys in gone.items():
+            for job, keys in deleted.items():
                 execute_rows(database, "DELETE FROM record WHERE job = ? AND key IN (VALUES {})", keys, job)
-            execute_rows(database, "INSERT OR REPLACE INTO record VALUES {}", kept)
+            execute_rows(database, "INSERT OR REPLACE INTO record VALUES {}", rows)
 
         with self._lock:
             self._database.change(write)
 
     def jobs(self) -> tuple[JobId, ...]:
-        """Jobs that have records, in the order of their ids."""
+        """Return the jobs that have records, sorted by id."""
         query = "SELECT DISTINCT job FROM record ORDER BY job"
         with self._lock:
             rows = self._database.run(lambda database: database.execute(query).fetchall())
         return tuple(JobId(row[0]) for row in rows)
 
     def read(self, job: JobId) -> Iterator[tuple[Key, bytes]]:
-        """A job's records in the order of their keys."""
+        """Yield a job's records, sorted by key. A wrong checksum causes a rebuild, which drops that record."""
         query = "SELECT job, key, value FROM record WHERE job = ? ORDER BY key"
 
         def read(database: sqlite3.Connection) -> list[Values]:
             rows = database.execute(query, (job,)).fetchall()
-            if not all(map(_is_true, rows)):
+            if not all(map(_is_intact, rows)):
                 raise Corrupt
             return rows
 
@@ -99,10 +105,10 @@ class RecordStore:
             rows = self._database.run(read)
         for _, key, value in rows:
             assert isinstance(key, bytes) and isinstance(value, bytes)
-            yield tuple(key.decode().split("\0")), value[_CHECK:]
+            yield tuple(key.decode().split("\0")), value[_CHECKSUM_SIZE:]
 
     def set_aside(self, job: JobId) -> Path:
-        """Moves a job's records into a store of their own beside this one; says where that is."""
+        """Move a job's records into a separate database next to this one, and return its path."""
         aside = self._path.with_name(f"job-{short(job)}{ENDING}")
         with RecordStore(aside) as other:
             other.write((job, key, value) for key, value in self.read(job))
@@ -110,41 +116,41 @@ class RecordStore:
         return aside
 
 
-def _check(job: bytes, key: bytes, value: bytes) -> bytes:
-    return digest_of(b"%b%d %b%b" % (job, len(key), key, value))[:_CHECK]
+def _checksum(job: bytes, key: bytes, value: bytes) -> bytes:
+    return digest_of(b"%b%d %b%b" % (job, len(key), key, value))[:_CHECKSUM_SIZE]
 
 
-def _is_true(row: Values) -> bool:
-    """Whether this store wrote it as it is."""
+def _is_intact(row: Values) -> bool:
+    """Return whether a row has the right types and a correct checksum."""
     match row:
         case (bytes(job), bytes(key), bytes(value)):
-            return _check(job, key, value[_CHECK:]) == value[:_CHECK]
+            return _checksum(job, key, value[_CHECKSUM_SIZE:]) == value[:_CHECKSUM_SIZE]
     return False
 
 
-def _refill(database: sqlite3.Connection, found: Iterator[Values]) -> None:
-    for row in found:
-        if _is_true(row):
+def _refill(database: sqlite3.Connection, salvaged: Iterator[Values]) -> None:
+    for row in salvaged:
+        if _is_intact(row):
             database.execute("INSERT OR REPLACE INTO record VALUES (?, ?, ?)", row)
 
 
-def _final(
+def _net_effect(
     records: Iterable[tuple[JobId, Key, bytes | None]],
 ) -> tuple[set[JobId], dict[tuple[JobId, bytes], bytes | None]]:
-    """What a batch comes to: jobs all of whose records go first, then the last word on every key."""
-    emptied: set[JobId] = set()
-    last: dict[tuple[JobId, bytes], bytes | None] = {}
+    """Reduce a batch to its net effect: the jobs to clear first, and then the final value of each key."""
+    cleared_jobs: set[JobId] = set()
+    final_values: dict[tuple[JobId, bytes], bytes | None] = {}
     for job, key, value in records:
         if not key and value is None:
-            emptied.add(job)
-            last = {name: word for name, word in last.items() if name[0] != job}
+            cleared_jobs.add(job)
+            final_values = {name: earlier for name, earlier in final_values.items() if name[0] != job}
         else:
-            last[job, _pack(key)] = value
-    return emptied, last
+            final_values[job, _encode_key(key)] = value
+    return cleared_jobs, final_values
 
 
-def _pack(key: Key) -> bytes:
-    """Bytes that sort as the tuples do: NUL, which no part has, is below all other characters."""
+def _encode_key(key: Key) -> bytes:
+    """Encode a key so that the bytes sort as the tuples do. The separator NUL sorts first, and no part may contain it."""
     if not key or any("\0" in part for part in key):
         raise ValueError(f"{key!r} cannot be a record's key")
     return "\0".join(key).encode()

@@ -20,14 +20,14 @@ class BlockRequester:
         self,
         swarm: Swarm,
         announcer: BlockAnnouncer,
-        patience: PeerTimeouts,
+        timeouts: PeerTimeouts,
         config: FetchConfig,
         rng: Random,
     ) -> None:
         self._swarm = swarm
         self._picker = Picker(swarm, config)
         self._announcer = announcer
-        self._timeouts = patience
+        self._timeouts = timeouts
         self._config = config
         self._rng = rng
 
@@ -37,9 +37,9 @@ class BlockRequester:
         nodes |= dict.fromkeys(node for node, peer in self._swarm.peers.items() if not peer.idle)
         shuffled = list(nodes)
         self._rng.shuffle(shuffled)
-        for node, digests in self._share_out(shuffled, now).items():
-            self._begin_to_listen(node, len(digests), now)
-            yield from self._tell(node, digests, now)
+        for node, digests in self._assign_blocks(shuffled, now).items():
+            self._start_silence_clock(node, len(digests), now)
+            yield from self._announce_requests(node, digests, now)
             for start in range(0, len(digests), REQUEST_MAX):
                 yield Send(node, BlockRequest(tuple(digests[start : start + REQUEST_MAX])))
         for node in shuffled:
@@ -48,25 +48,26 @@ class BlockRequester:
             if timer is not None:
                 yield timer
 
-    def _share_out(self, nodes: list[NodeId], now: float) -> dict[NodeId, list[Digest]]:
+    def _assign_blocks(self, nodes: list[NodeId], now: float) -> dict[NodeId, list[Digest]]:
         """Assign batches to the peers in turn, so that even a few blocks are spread over several peers."""
         requests: dict[NodeId, list[Digest]] = {}
         peers = [(node, self._swarm.peer(node)) for node in nodes]
-        able = [(node, peer.room) for node, peer in peers if peer.rest_until <= now and peer.room]
-        while able:
-            left = []
-            for node, room in able:
-                taken = self._picker.take(node, min(room, self._config.batch), now)
+        with_capacity = [(node, peer.room) for node, peer in peers if peer.rest_until <= now and peer.room]
+        while with_capacity:
+            still_with_capacity = []
+            for node, free_slots in with_capacity:
+                taken = self._picker.take(node, min(free_slots, self._config.batch), now)
                 requests.setdefault(node, []).extend(taken)
                 used = len(taken)
+                # A window that has grown on small blocks is too large for other blocks.
                 if not all(self._swarm.wants[digest].is_small(self._config) for digest in taken):
                     used += self._swarm.peers[node].expect_large(self._config)
-                if taken and room > used:
-                    left.append((node, room - used))
-            able = left
+                if taken and free_slots > used:
+                    still_with_capacity.append((node, free_slots - used))
+            with_capacity = still_with_capacity
         return requests
 
-    def _tell(self, holder: NodeId, digests: list[Digest], now: float) -> Iterator[SetTimer]:
+    def _announce_requests(self, holder: NodeId, digests: list[Digest], now: float) -> Iterator[SetTimer]:
         """Announce the requested blocks, so that other nodes fetching the blob do not request them too."""
         for digest in digests:
             for blob in map(self._swarm.blobs.__getitem__, self._swarm.wants[digest].blobs):
@@ -74,20 +75,24 @@ class BlockRequester:
                     yield from self._announcer.asked(blob, digest, holder, now)
 
     def _request_pulls(self, agent: NodeId, now: float) -> Iterator[Send]:
+        """Ask `agent` to pull through the blocks queued for it, with one message for each blob.
+
+        To save messages, nothing is sent until half of the agent's limit is free.
+        """
         peer = self._swarm.peers[agent]
-        most = self._config.pulled_most
-        if not peer.to_pull or len(peer.pulled) > most // 2:
+        limit = self._config.pulled_most
+        if not peer.to_pull or len(peer.pulled) > limit // 2:
             return
         by_blob: dict[Digest, list[Digest]] = {}
-        taken = self._picker.take_pulls(agent, most - len(peer.pulled))
+        taken = self._picker.take_pulls(agent, limit - len(peer.pulled))
         for digest in taken:
             by_blob.setdefault(next(iter(self._swarm.wants[digest].blobs)), []).append(digest)
-        self._begin_to_listen(agent, len(taken), now)
+        self._start_silence_clock(agent, len(taken), now)
         for root, digests in by_blob.items():
             sources = tuple(self._swarm.blobs[root].holders)[:SOURCES_MAX]
             yield Send(agent, PullThrough(root, tuple(digests), sources))
 
-    def _begin_to_listen(self, node: NodeId, count: int, now: float) -> None:
+    def _start_silence_clock(self, node: NodeId, count: int, now: float) -> None:
         """Start measuring a peer's silence at the first request after an idle period."""
         peer = self._swarm.peers[node]
         if count and len(peer.asked) + len(peer.pulled) == count:

@@ -34,7 +34,7 @@ class Evictable(NamedTuple):
 
 
 class Retention:
-    """The caller holds the store's lock."""
+    """Computes what may be evicted. The caller holds the store's lock."""
 
     def __init__(self, source: BlockSource, index: BlockIndex, files: WholeFiles) -> None:
         self._source = source
@@ -44,18 +44,21 @@ class Retention:
         """Blocks and files that are being written."""
         self.held: dict[object, Collection[Digest]] = {}
         """The roots of blobs that no job has pinned yet, by holder. Other threads may add to the collections."""
-        self._unpinned: dict[Digest, float] = {}
+        self._awaiting_pin: dict[Digest, float] = {}
         """New results and scenes, and until when they wait for their pins."""
 
     def await_pin(self, root: Digest, seconds: float) -> None:
+        """Protect a blob until it is pinned, but for at most `seconds`. Also forgets the oldest
+        protections that have expired."""
         now = time.monotonic()
-        expired = list(takewhile(lambda old: self._unpinned[old] <= now, self._unpinned))
+        expired = list(takewhile(lambda old: self._awaiting_pin[old] <= now, self._awaiting_pin))
         self.pinned((*expired, root))
-        self._unpinned[root] = now + seconds
+        self._awaiting_pin[root] = now + seconds
 
     def pinned(self, roots: Iterable[Digest]) -> None:
+        """End the temporary protection that `await_pin` gave these blobs."""
         for root in roots:
-            self._unpinned.pop(root, None)
+            self._awaiting_pin.pop(root, None)
 
     def guard(self, digests: Collection[Digest]) -> None:
         self._guarded.update(digests)
@@ -99,15 +102,20 @@ class Retention:
         self._files.write_touches()
         with self._files.index() as index:
             files = index.all_files()
-        awaited = (root for root, until in self._unpinned.items() if until > time.monotonic())
+        awaited = (root for root, until in self._awaiting_pin.items() if until > time.monotonic())
         roots = chain(self._index.pinned(ignored), awaited, *map(tuple, self.held.values()))
         kept = present_blocks(self._source, roots, {file.root for file in files if file.whole})
         kept.update(self._guarded)
         blocks = (Evictable(*row) for row in self._index.uses() if row[1] not in kept)
-        return merge(blocks, self._spare(files, kept), key=attrgetter("used"))
+        return merge(blocks, self._evictable_files(files, kept), key=attrgetter("used"))
 
-    def _spare(self, files: list[FileRow], kept: set[Digest]) -> Iterator[Evictable]:
-        """Yield the files without the last copy of a kept block. All files from one Blender version share some blocks."""
+    def _evictable_files(self, files: list[FileRow], kept: set[Digest]) -> Iterator[Evictable]:
+        """Yield the whole files that may be evicted, least recently used first.
+
+        A file stays if it is kept itself, is linked into a scene folder, or has the last readable copy of
+        a kept block. The last case is common, because all files from one Blender version share some
+        blocks.
+        """
         evicted: set[Digest] = set()
         for file in sorted(files, key=attrgetter("used")):
             if file.root in kept or self._files.is_linked(file.root):
@@ -116,14 +124,16 @@ class Retention:
                 needed = kept.intersection(extent.digest for extent in index.extents(file.root))
             needed -= self._index.present(needed)
             with self._files.index() as index:
-                others = [
-                    one for one in index.copies(needed) if one.root != file.root and one.root not in evicted
+                other_copies = [
+                    copy
+                    for copy in index.copies(needed)
+                    if copy.root != file.root and copy.root not in evicted
                 ]
-            if needed <= {one.digest for one in others} and not self._files.unreadable(others):
+            if needed <= {copy.digest for copy in other_copies} and not self._files.unreadable(other_copies):
                 evicted.add(file.root)
                 yield Evictable(file.used, file.root, file.size, is_whole_file=True)
 
 
 def _is_generated(path: str) -> bool:
-    """The folder `.mesh-files` holds the user's own files."""
+    """Return whether the mesh generated this file of a scene. The folder `.mesh-files` holds the user's own files."""
     return path.startswith(".mesh-") and not path.startswith(".mesh-files/")

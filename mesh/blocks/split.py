@@ -29,6 +29,7 @@ class SplitScene:
     parts: tuple[Sequence[TreeEntry], ...] = ()
 
     def files_of(self, parts: int) -> list[TreeEntry]:
+        """Return the files of the parts that are selected by the bit mask `parts`."""
         numbers = numbers_in(parts & ((1 << len(self.parts)) - 1))
         return [entry for number in numbers for entry in self.parts[number]]
 
@@ -41,8 +42,12 @@ def encode_frame_list(files: Mapping[str, FrameRange]) -> bytes:
     unread, ranges = groups.pop(NO_FRAMES, []), sorted(groups)
     step = 1 + len(ranges) // (MAX_PARTS - 1)
     parts = [
-        [some[0][0], max(last for _, last in some), [name for one in some for name in groups[one]]]
-        for some in (ranges[start : start + step] for start in range(0, len(ranges), step))
+        [
+            merged[0][0],
+            max(last for _, last in merged),
+            [name for frame_range in merged for name in groups[frame_range]],
+        ]
+        for merged in (ranges[start : start + step] for start in range(0, len(ranges), step))
     ]
     if unread:
         parts.append([*NO_FRAMES, unread])
@@ -50,12 +55,17 @@ def encode_frame_list(files: Mapping[str, FrameRange]) -> bytes:
 
 
 def split_scene(entries: Sequence[TreeEntry], frame_list: bytes) -> SplitScene:
-    """Apply a list that any member may have written. If it is malformed, all files are common."""
+    """Divide a scene's files according to its frame list.
+
+    Any member may have written the list, so it is not trusted. If it is malformed, all files are common.
+    """
     common = {entry.path: entry for entry in entries}
     try:
         listed = json.loads(frame_list)["parts"]
         ranges = tuple((first, last) for first, last, _ in listed)
-        if len(ranges) > MAX_PARTS or not all(type(end) is int for one in ranges for end in one):
+        if len(ranges) > MAX_PARTS or not all(
+            type(end) is int for frame_range in ranges for end in frame_range
+        ):
             return SplitScene(entries)
         parts = tuple(
             [common.pop(name) for name in names if name in common and name not in (FRAMES_FILE, VOLUMES_FILE)]
@@ -78,7 +88,11 @@ def make_placeholder(path: str) -> None:
 
 
 def is_placeholder(path: str) -> bool:
-    """Links count as what they lead to. A real file that is empty has the time at which it was unpacked."""
+    """Return whether `path` is a placeholder: an empty file with a modification time of 0. Links are
+    followed.
+
+    A real empty file has the time at which it was unpacked.
+    """
     try:
         status = os.stat(path)
     except (OSError, ValueError):

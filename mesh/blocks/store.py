@@ -55,7 +55,8 @@ _RECALLED_AT_ONCE = 1024
 _SPLIT_SCENES = 4
 
 Saved = tuple[Part, ...] | WrongBytes | BadRecipe
-"""The parts under a block that are missing here; or that it is the peer's fault; or the blob's."""
+"""The outcome of saving a block: the missing parts under it, WrongBytes if the peer is at fault, or
+BadRecipe if the blob is."""
 
 
 def is_blend(head: bytes | bytearray) -> bool:
@@ -64,14 +65,14 @@ def is_blend(head: bytes | bytearray) -> bool:
 
 
 class BlockStore(DiskCache):
-    """Blobs by the digests of their roots. See DiskCache for blocks, pins and the size limit."""
+    """Stores blobs, each named by the digest of its root. `DiskCache` provides blocks, pins and the size limit."""
 
     def __init__(
         self,
         folder: Path,
         capacity: int,
         disk: Disk | None = None,
-        damaged: Callable[[str], None] = lambda _sentence: None,
+        damaged: Callable[[str], None] = lambda _message: None,
     ) -> None:
         self._unsynced_marks: dict[bytes, Stored] = {}
         super().__init__(folder, capacity, disk, damaged)
@@ -109,10 +110,11 @@ class BlockStore(DiskCache):
         chunks: Iterable[bytes],
         kind: BlobKind = BlobKind.BYTES,
     ) -> tuple[Digest, int]:
-        """Cut bytes into blocks, by their format where it is known, and store them durably, holding a few
-        megabytes at a time; a Blender file is on the disk meanwhile. Returns (root, bytes). Raises DiskFault.
+        """Chunk bytes into blocks and store them durably. Returns the root and the size. Raises DiskFault.
 
-        A compressed Blender file is read back uncompressed: other versions of zstd than Blender's give other bytes.
+        Only a few megabytes are in memory at a time, and a Blender file is copied to the disk meanwhile. A
+        compressed Blender file reads back uncompressed, because only Blender's own version of zstd would
+        reproduce its bytes.
         """
         stored = self.add_blob(chunks, kind)
         self.flush()
@@ -137,12 +139,12 @@ class BlockStore(DiskCache):
             recipe = inline_recipe(bytes(head), kind)
             self.add_blocks({digest_of(recipe): recipe})
             return digest_of(recipe), len(head)
-        whole = chain((bytes(head),), source)
+        all_chunks = chain((bytes(head),), source)
         if kind is BlobKind.BYTES and is_blend(head):
             from mesh.blocks.blend_storing import store_blend  # loads numpy, which many nodes never need
 
-            return store_blend(self, whole, lambda _fraction: None, keep_file=False)
-        return self._add_pieces(cut(whole, (REST,) if kind is BlobKind.TREE else None), kind)
+            return store_blend(self, all_chunks, lambda _fraction: None, keep_file=False)
+        return self._add_pieces(cut(all_chunks, (REST,) if kind is BlobKind.TREE else None), kind)
 
     def put_pieces(self, pieces: Iterable[bytes]) -> Stored:
         """Like `put_blob`, for a result that the caller has cut into at least one block. It is kept until its pin arrives."""
@@ -174,8 +176,7 @@ class BlockStore(DiskCache):
         return root
 
     def put_pinned(self, blocks: Mapping[Digest, bytes], pins: Sequence[tuple[bytes, Digest | None]]) -> None:
-        """Store blocks under their names, durably, many with one sync; pin before that, in order, roots for
-        owners (None lets all go that is pinned for one). Raises DiskFull."""
+        """Apply `pins` as `pin_all` does, and then store `blocks` durably with one sync. Raises DiskFull."""
         if pins:
             self.pin_all(pins)
         if blocks:
@@ -189,7 +190,7 @@ class BlockStore(DiskCache):
         durable before `flush`, or before `missing` finds their blob complete.
         """
         complete = self.complete
-        checked: list[Saved] = []
+        outcomes: list[Saved] = []
         rows: dict[Digest, Row] = {}
         placed: list[Placed] = []
         inline = []
@@ -197,9 +198,9 @@ class BlockStore(DiskCache):
             try:
                 data, recipe = unpack_block(part, block)
             except (WrongBytes, BadRecipe) as error:
-                checked.append(error)
+                outcomes.append(error)
                 continue
-            checked.append(() if recipe is None else recipe.parts_of(part))
+            outcomes.append(() if recipe is None else recipe.parts_of(part))
             if recipe is None and part.place is not None:
                 placed.append((part.place, part.digest, data))
             else:
@@ -212,13 +213,17 @@ class BlockStore(DiskCache):
                 inline.append(part.digest)
         self._add(list(rows.values()))
         self.add_placed(placed)
-        single = {place.root for place, _, data in placed if len(data) == place.size}
-        below = [part.digest for parts in checked if isinstance(parts, tuple) for part in parts]
-        absent = self.absent([*single, *below])
-        complete.update(inline, single - absent)
-        return [self._missing_under(each, absent) if isinstance(each, tuple) else each for each in checked]
+        one_block_files = {place.root for place, _, data in placed if len(data) == place.size}
+        children = [part.digest for parts in outcomes if isinstance(parts, tuple) for part in parts]
+        absent = self.absent([*one_block_files, *children])
+        complete.update(inline, one_block_files - absent)
+        return [
+            self._missing_under(outcome, absent) if isinstance(outcome, tuple) else outcome
+            for outcome in outcomes
+        ]
 
     def _missing_under(self, parts: tuple[Part, ...], absent: set[Digest]) -> Saved:
+        """Return what is missing at and under the children of a recipe, or the BadRecipe that the walk has found."""
         if not any(part.is_recipe for part in parts):
             return tuple(dict.fromkeys(part for part in parts if part.digest in absent))
         try:
@@ -265,6 +270,7 @@ class BlockStore(DiskCache):
                 index.forget_marks(list(map(_key, marks)))
 
     def flush(self) -> None:
+        """Make everything stored so far durable, and only then record the marks that were waiting for that."""
         marks = self._unsynced_marks.copy()
         super().flush()
         if marks:
@@ -300,11 +306,11 @@ class BlockStore(DiskCache):
         return root in complete
 
     def read_blob(self, root: Digest) -> Iterator[bytes]:
-        """The blob's bytes, each block checked. Raises BlockAbsent, BlockCorrupt, BadRecipe."""
+        """Yield the blob's bytes from verified blocks. Raises BlockAbsent, BlockCorrupt, BadRecipe."""
         return read_blob(self, root, get_all=self.get_all)
 
     def tree(self, root: Digest) -> tuple[TreeEntry, ...]:
-        """The files of scene `root`. Raises BadTree, BadRecipe, BlockAbsent, BlockCorrupt."""
+        """Return the files of the scene `root`. Raises BadTree, BadRecipe, BlockAbsent, BlockCorrupt."""
         last = self._last_tree
         if last is None or last[0] != root:
             self._last_tree = None

@@ -21,7 +21,7 @@ _UNREADABLE = (BadRecipe, BadTree, BlockAbsent, BlockCorrupt, DiskFault)
 
 
 class StoredFiles:
-    """Every method blocks."""
+    """Reads the files of some scenes from the store. Every method does blocking I/O."""
 
     def __init__(self, store: BlockStore, scenes: Sequence[Digest]) -> None:
         """If several scenes have a file of the same name, that of the first one counts."""
@@ -29,7 +29,7 @@ class StoredFiles:
 
     @cached_property
     def entries(self) -> dict[str, TreeEntry]:
-        """By name. The files of an evicted scene are left out."""
+        """The files by path. Those of an evicted scene are left out."""
         found: dict[str, TreeEntry] = {}
         for scene in reversed(self._scenes):
             with suppress(*_UNREADABLE):
@@ -45,13 +45,18 @@ class StoredFiles:
 
 
 def compressed_sha256(path: str, size: int, sha256: str) -> str:
-    """A compressed `.blend` is stored uncompressed. Return its own digest if it expands to these bytes, or else an empty string."""
-    own = hashlib.sha256()
+    """Return the SHA-256 of a compressed `.blend` if it expands to `size` bytes with the hash `sha256`, or
+    else "".
+
+    The store keeps such a file uncompressed, so the hash of the stored bytes differs from that of the
+    user's file.
+    """
+    compressed = hashlib.sha256()
     expanded = hashlib.sha256()
 
     class Source:
         def read(self, count: int) -> bytes:
-            own.update(chunk := file.read(count))
+            compressed.update(chunk := file.read(count))
             return chunk
 
     if not os.path.isfile(path):  # opening a pipe would block
@@ -64,5 +69,5 @@ def compressed_sha256(path: str, size: int, sha256: str) -> str:
                 expanded.update(chunk)
                 size -= len(chunk)
         if size == 0 and expanded.hexdigest() == sha256:
-            return own.hexdigest()
+            return compressed.hexdigest()
     return ""

@@ -24,9 +24,9 @@ class Stream:
         self._unread = memoryview(b"")
         self._offset = 0
 
-    def room(self, most: int, stop: int | None) -> int:
-        """Return `most`, or the distance to offset `stop` of the stream if that is less."""
-        return most if stop is None else max(0, min(most, stop - self._offset))
+    def room(self, limit: int, stop: int | None) -> int:
+        """Return `limit`, or the distance to offset `stop` of the stream if that is less."""
+        return limit if stop is None else max(0, min(limit, stop - self._offset))
 
     def peek(self, count: int) -> memoryview:
         """Return the next `count` bytes without consuming them, or fewer at the end of the stream."""
@@ -47,6 +47,7 @@ class Stream:
         return self.take(min(count, len(self._unread)))
 
     def take(self, count: int) -> bytes:
+        """Consume and return the next `count` bytes, or fewer at the end of the stream. A whole chunk is not copied."""
         view = self.peek(count)
         block = view.obj if isinstance(view.obj, bytes) and len(view.obj) == len(view) else bytes(view)
         self._unread = self._unread[len(block) :]

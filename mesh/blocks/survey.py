@@ -29,11 +29,13 @@ def survey(store: BlockStore, root: Digest, selection: FileSelection | None = No
     """
     scene, table = root if selection is None else selection.scene, list[Sequence[TreeEntry]]()
 
-    def lists(tree: Digest) -> Sequence[TreeEntry]:
+    # The first walk fetches only the scene's lists of files, because they determine which other files are
+    # selected.
+    def list_files(tree: Digest) -> Sequence[TreeEntry]:
         table.append(store.tree(tree))
         return [entry for name in (FRAMES_FILE, VOLUMES_FILE) if (entry := find_entry(table[0], name))]
 
-    if missing := missing_parts(store, scene, store.complete, lists):
+    if missing := missing_parts(store, scene, store.complete, list_files):
         return Survey(missing)
     if not table:
         store.flush()
@@ -42,12 +44,17 @@ def survey(store: BlockStore, root: Digest, selection: FileSelection | None = No
     files = table[0] if selection is None else split.common if part is None else split.files_of(1 << part)
     if missing := missing_parts(store, scene, store.complete, lambda _scene: files):
         return Survey(missing, files)
-    parts = SceneParts(split.ranges, _complete(store, split.parts)) if split.parts and part is None else None
+    parts = (
+        SceneParts(split.ranges, _complete_parts(store, split.parts))
+        if split.parts and part is None
+        else None
+    )
     store.flush()
     return Survey((), files, parts)
 
 
-def _complete(store: BlockStore, parts: Sequence[Sequence[TreeEntry]]) -> int:
+def _complete_parts(store: BlockStore, parts: Sequence[Sequence[TreeEntry]]) -> int:
+    """Return a bit mask of the parts whose files are all stored."""
     absent = store.absent([entry.root for part in parts for entry in part])
     return sum(
         1 << number

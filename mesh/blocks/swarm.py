@@ -1,7 +1,8 @@
-"""Where each block that is still to come may be had, and the steps that keep that consistent. Sends nothing.
+"""Tracks the sources of every wanted block, and keeps the blocks' queues consistent. It sends no messages.
 
-A waiting block is queued with the nearest of those who are said to have it. Where these are further away than some node whose
-business it is to get the block for all around it, it is queued with that one, its agent (`neighbours.py`).
+A *source* of a block is a holder of the whole blob, or a co-fetcher that has announced the block. A
+waiting block is queued for its nearest sources. If a nearer node is the block's agent (`neighbours.py`),
+the block is queued for that agent instead, which fetches it once for its whole group.
 """
 
 from __future__ import annotations
@@ -17,11 +18,13 @@ from mesh.blocks.wants import Blob, BlobState, BlockQueue, PeerState, WantedBloc
 from mesh.model.ids import Digest, NodeId
 from mesh.wire.blocks import BlockData
 
-_KNOWN_MOST = 1 << 18
-"""Blocks of one blob about which others are listened to."""
+_MAX_ANNOUNCED = 1 << 18
+"""Announcements are remembered for at most this many blocks of one blob."""
 
 
 class Swarm:
+    """The fetcher's state: the blobs that it fetches, the blocks that they want, and the peers that supply them."""
+
     def __init__(self, neighbours: Neighbours, config: FetchConfig) -> None:
         self.neighbours = neighbours
         self._config = config
@@ -29,14 +32,15 @@ class Swarm:
         self.wants: dict[Digest, WantedBlock] = {}
         self.peers: dict[NodeId, PeerState] = {}
         self.saving: dict[Digest, tuple[NodeId, BlockData]] = {}
-        """Blocks on their way to the disk, wanted still or not, and who sent them."""
+        """The blocks that are being written to disk, with their senders. They may no longer be wanted."""
         self.mute: dict[NodeId, None] = {}
-        """Nodes that did not answer when they were to pull something through."""
+        """Nodes that did not answer a pull-through request. They are not chosen as agents until they send a message."""
         self.waiting = 0
+        """The number of blocks in the state WAITING."""
         self.coming: dict[Digest, None] = {}
-        """Waiting blocks that are left to others for now."""
+        """Waiting blocks that a co-fetcher has requested, and that are left to it for now."""
         self.stuck: dict[Digest, None] = {}
-        """Waiting blocks that nobody is known to have."""
+        """Waiting blocks that have no source and no outstanding request."""
 
     def peer(self, node: NodeId) -> PeerState:
         if node not in self.peers:
@@ -46,7 +50,7 @@ class Swarm:
     # --- where a block waits ------------------------------------------------------------------------
 
     def add(self, blob: Blob, part: Part) -> WantedBlock:
-        """`part` is wanted for `blob`."""
+        """Record that `blob` needs `part`, and queue the block. Blobs that need the same block share one want."""
         want = self.wants.get(part.digest)
         if want is None:
             want = self.wants[part.digest] = WantedBlock(part, {blob.root: None})
@@ -61,16 +65,20 @@ class Swarm:
             if want.state is WantState.WAITING:
                 self.place(want)
         if want.part.length is None:
-            want.part = part  # who had it pulled through did not say what it is
+            want.part = part  # a pull-through request does not state the block's level or length
         blob.open[part.digest] = None
         blob.for_others.discard(part.digest)
         return want
 
     def place(self, want: WantedBlock) -> None:
-        """Queues a waiting block with those who may be asked for it."""
+        """Queue a waiting block for its agent, or else for its nearest sources. `lift` undoes this.
+
+        An agent is used only if other nodes want the blob too, and not too many agents have failed to get
+        the block. A block without any source or outstanding request is marked as stuck.
+        """
         self.waiting += 1
         digest = want.part.digest
-        sources = self.sources(want) or self._guess(want)
+        sources = self.sources(want) or self._guess_sources(want)
         if not sources:
             if not want.asked:
                 self.stuck[digest] = None
@@ -78,29 +86,29 @@ class Swarm:
         want.distance = min(map(self.neighbours.distance, sources))
         shared = any(self.blobs[root].shared for root in want.blobs)
         if shared and want.refusals < self._config.refusals_most:
-            but = want.lacking | self.mute.keys()
-            want.agent = self.neighbours.agent(digest, want.distance, but)
+            excluded = want.lacking | self.mute.keys()
+            want.agent = self.neighbours.agent(digest, want.distance, excluded)
         if want.agent is not None:
             self.peer(want.agent).to_pull[digest] = None
             return
-        known = [node for node in self.known(want) if self.may_give(node, want)]
-        for node in known:
+        announcers = [node for node in self.known(want) if self.may_give(node, want)]
+        for node in announcers:
             self.peer(node).offers[digest] = None
         for root in want.blobs:
             blob = self.blobs[root]
-            lot = blob.lots.setdefault(want.distance, BlockQueue())
+            queue = blob.lots.setdefault(want.distance, BlockQueue())
             if want.part.is_recipe:
-                lot.recipes[digest] = None
-            elif known:
-                lot.spread[digest] = None
+                queue.recipes[digest] = None
+            elif announcers:
+                queue.spread[digest] = None
             elif digest in blob.coming:
-                lot.coming[digest] = None
+                queue.coming[digest] = None
                 self.coming[digest] = None
             else:
-                lot.turns.setdefault(self.turn(want, blob), {})[digest] = None
+                queue.turns.setdefault(self.turn(want, blob), {})[digest] = None
 
     def lift(self, want: WantedBlock) -> None:
-        """Takes a waiting block out of its queues."""
+        """Remove a waiting block from every queue that `place` has put it in."""
         self.waiting -= 1
         digest = want.part.digest
         self.stuck.pop(digest, None)
@@ -112,12 +120,12 @@ class Swarm:
             if node in self.peers:
                 self.peers[node].offers.pop(digest, None)
         for root in want.blobs:
-            lot = self.blobs[root].lots.get(want.distance)
-            if lot is not None:
-                lot.drop(digest)
+            queue = self.blobs[root].lots.get(want.distance)
+            if queue is not None:
+                queue.drop(digest)
 
     def place_again(self, digests: Iterable[Digest]) -> None:
-        """Who may be asked for these blocks has changed."""
+        """Requeue those of the blocks that are waiting, because their sources have changed."""
         for digest in list(digests):
             want = self.wants[digest]
             if want.state is WantState.WAITING:
@@ -125,24 +133,34 @@ class Swarm:
                 self.place(want)
 
     def locate(self, node: NodeId, site: str, *, dialled: bool) -> None:
-        """Where somebody is nearer or farther than before, all is queued anew: else blocks would wait for who is not there."""
+        """Record a node's site. If that changes the site or distance of any peer or holder, requeue all
+        waiting blocks.
+
+        They would otherwise stay queued for a distance at which there is no source.
+        """
         if self.neighbours.is_at(node, site, dialled=dialled):
             return
-        before = self._whereabouts()
+        before = self._source_locations()
         self.neighbours.place(node, site, dialled=dialled)
-        if self._whereabouts() != before:
-            self._measure_again()
+        if self._source_locations() != before:
+            self._requeue_all()
 
-    def _whereabouts(self) -> list[tuple[str, int]]:
+    def _source_locations(self) -> list[tuple[str, int]]:
+        """Return the site and the distance of every peer and holder."""
         sources = chain(self.peers, *(blob.holders for blob in self.blobs.values()))
         return [(self.neighbours.site(node), self.neighbours.distance(node)) for node in sources]
 
-    def _measure_again(self) -> None:
+    def _requeue_all(self) -> None:
         for blob in self.blobs.values():
             regroup(blob)
         self.place_again(self.wants)
 
     def sources(self, want: WantedBlock) -> list[NodeId]:
+        """Return the nodes that should have a block: holders that are not banned, and nodes that have
+        announced it.
+
+        Nodes that have answered that they lack the block are left out.
+        """
         holders = (
             node
             for blob in map(self.blobs.__getitem__, want.blobs)
@@ -152,12 +170,16 @@ class Swarm:
         return [node for node in chain(holders, self.known(want)) if node not in want.lacking]
 
     def known(self, want: WantedBlock) -> list[NodeId]:
-        """Who has said that it has the block."""
+        """Return the nodes that have announced a block, or that `_guess_sources` expects to have it."""
         digest = want.part.digest
         return [node for root in want.blobs for node in self.blobs[root].known.get(digest, ())]
 
-    def _guess(self, want: WantedBlock) -> list[NodeId]:
-        """Where nobody is known to have it: who would have got it first, here and in the other sites that fetch the blob."""
+    def _guess_sources(self, want: WantedBlock) -> list[NodeId]:
+        """Find sources for a block that has none, as when the only holder has died.
+
+        In each site that fetches the blob, the block's agent would have received it first. Those agents
+        are recorded as if they had announced it.
+        """
         for blob in map(self.blobs.__getitem__, want.blobs):
             sites = dict.fromkeys(map(self.neighbours.site, blob.fellows))
             for node in self.neighbours.agents(want.part.digest, sites):
@@ -166,22 +188,28 @@ class Swarm:
         return self.sources(want)
 
     def turn(self, want: WantedBlock, blob: Blob) -> int:
-        """How many others are to ask the holders of the blob for it before this node."""
+        """Return how many co-fetchers rank before this node for requesting the block from the blob's holders."""
         return self.neighbours.turn(want.part.digest, rivals(self.neighbours, blob, want.distance))
 
     def may_give(self, node: NodeId, want: WantedBlock) -> bool:
+        """Return whether `node` is at the distance of the block's nearest source, and has not reported
+        that it lacks it."""
         return node not in want.lacking and self.neighbours.distance(node) == want.distance
 
     # --- what is asked for --------------------------------------------------------------------------
 
     def unask(self, want: WantedBlock) -> None:
+        """Forget all outstanding requests for a block."""
         for node in want.asked:
             self.peers[node].asked.pop(want.part.digest, None)
             self.peers[node].pulled.pop(want.part.digest, None)
         want.asked.clear()
 
     def take_back(self, node: NodeId, digest: Digest) -> None:
-        """Expects nothing more of `node` about a block, if it was asked."""
+        """Withdraw the request for a block from `node`, if there is one. A late answer is still accepted.
+
+        The block is queued again unless another peer has an outstanding request for it.
+        """
         want = self.wants.get(digest)
         if want is None or node not in want.asked:
             return
@@ -195,6 +223,7 @@ class Swarm:
             self.place_again((digest,))
 
     def take_all_back(self, node: NodeId) -> None:
+        """Withdraw all outstanding requests from `node`."""
         peer = self.peers.get(node)
         for digest in [*peer.asked, *peer.pulled] if peer else ():
             self.take_back(node, digest)
@@ -213,8 +242,11 @@ class Swarm:
             self.place_again(blob.open)
 
     def turn_to_mates_of(self, node: NodeId) -> None:
-        """A far holder fails. Word of a death takes half a minute to count at other sites, so those that fetch beside it are
-        asked too from now on: they had the short way."""
+        """When a remote holder stops answering, treat the co-fetchers in its site as holders too.
+
+        They had a fast link to it, so they probably have the blocks. Waiting for gossip is too slow,
+        because a death takes half a minute to be accepted at other sites.
+        """
         if self.neighbours.distance(node) == NEAR:
             return
         site = self.neighbours.site
@@ -223,28 +255,33 @@ class Swarm:
                 self.add_holders(blob, [mate for mate in blob.fellows if site(mate) == site(node)])
 
     def saved(self, digest: Digest) -> None:
+        """Record that the store has finished with a block, whether or not it was kept. That frees a slot
+        of its sender's window."""
         sender, _ = self.saving.pop(digest, (None, None))
         peer = self.peers.get(sender) if sender is not None else None
         if peer is not None:
             peer.saving -= 1
 
     def hear(self, blob: Blob, node: NodeId, digests: Iterable[Digest]) -> None:
-        """`node` has these blocks of `blob`."""
+        """Record that `node` has announced these blocks of `blob`, and requeue those that are waiting."""
         for digest in digests:
-            if digest in blob.held or len(blob.known) >= _KNOWN_MOST:
+            if digest in blob.held or len(blob.known) >= _MAX_ANNOUNCED:
                 continue
             blob.known.setdefault(digest, {})[node] = None
             want = self.wants.get(digest)
             if want is None or want.state is not WantState.WAITING:
                 continue
-            lot = blob.lots.get(want.distance)
-            if lot is not None and digest in lot.spread and self.may_give(node, want):
-                self.peer(node).offers[digest] = None  # one more, as most are: nothing else changes
+            queue = blob.lots.get(want.distance)
+            if queue is not None and digest in queue.spread and self.may_give(node, want):
+                self.peer(node).offers[digest] = None  # the usual case: only one more source
             else:
                 self.place_again((digest,))
 
     def hear_coming(self, blob: Blob, node: NodeId, digests: Iterable[Digest], now: float) -> None:
-        """`node` has asked for these."""
+        """Record that `node` has requested these blocks, so that this node leaves them to it for a while.
+
+        A block is ignored if this node has a source for it that is nearer than `node`.
+        """
         for digest in digests:
             want = self.wants.get(digest)
             if want is not None and digest in blob.open and self.neighbours.distance(node) <= want.distance:
@@ -253,7 +290,7 @@ class Swarm:
                     self.place_again((digest,))
 
     def lose(self, node: NodeId) -> None:
-        """It is gone, and with it all that it had."""
+        """Remove a dead or unresponsive node: withdraw its requests, and stop using it as a source or a co-fetcher."""
         peer = self.peers.get(node)
         if peer is not None:
             self.take_all_back(node)
@@ -261,38 +298,46 @@ class Swarm:
         for blob in self.blobs.values():
             blob.fellows.pop(node, None)
             blob.partners.pop(node, None)
-            self._bereave(blob, node)
+            self._remove_source(blob, node)
 
     def ban(self, blob: Blob, node: NodeId) -> None:
-        """It has sent wrong bytes, and counts for nothing in this blob."""
+        """Stop using `node` as a source for `blob`, because it has sent corrupt data.
+
+        A request to it stays only if it is a holder, and not banned, for some blob that wants that block.
+        """
         blob.banned.add(node)
-        self._bereave(blob, node)
+        self._remove_source(blob, node)
         peer = self.peers.get(node)
         for digest in [*peer.asked, *peer.pulled] if peer else ():
             if not any(self.blobs[root].serves(node) for root in self.wants[digest].blobs):
                 self.take_back(node, digest)
 
-    def _bereave(self, blob: Blob, node: NodeId) -> None:
+    def _remove_source(self, blob: Blob, node: NodeId) -> None:
+        """Forget what `node` has of `blob`, and requeue the waiting blocks for which it was a source.
+
+        A banned node stays in `holders`, but `Blob.serves` and `sources` skip it.
+        """
         regroup(blob)
         was_holder = node in blob.holders
-        had = [digest for digest, nodes in blob.known.items() if node in nodes]
-        if not (was_holder or had):
+        announced = [digest for digest, nodes in blob.known.items() if node in nodes]
+        if not (was_holder or announced):
             return
         waiting = [digest for digest in blob.open if self.wants[digest].state is WantState.WAITING]
-        affected = waiting if was_holder else [digest for digest in had if digest in blob.open]
+        affected = waiting if was_holder else [digest for digest in announced if digest in blob.open]
+        # Dequeue first, because `lift` finds a block's queues through the sources that are about to change.
         for digest in affected:
             if self.wants[digest].state is WantState.WAITING:
                 self.lift(self.wants[digest])
         if node not in blob.banned:
             blob.holders.pop(node, None)
-        for digest in had:
+        for digest in announced:
             del blob.known[digest][node]
         for digest in affected:
             if self.wants[digest].state is WantState.WAITING:
                 self.place(self.wants[digest])
 
     def drop(self, blob: Blob, want: WantedBlock) -> None:
-        """A block is not wanted for this blob any more."""
+        """Record that `blob` no longer needs a block. The want is deleted unless another blob needs it."""
         digest = want.part.digest
         if want.state is WantState.WAITING:
             self.lift(want)
@@ -305,7 +350,11 @@ class Swarm:
             self.place(want)
 
     def forget(self, root: Digest) -> None:
-        """Nobody here wants the blob any more. Blocks that others have this node pull through are still fetched."""
+        """Stop fetching a blob for this node. Blocks that other nodes wait for by pull-through are still
+        fetched.
+
+        Once no block is left, the blob is deleted, and so are the idle peers that hold no other blob.
+        """
         blob = self.blobs[root]
         blob.backlog.clear()
         for digest in list(blob.open):
@@ -321,10 +370,10 @@ class Swarm:
                 del self.peers[node]
 
     def check(self) -> None:
-        """The invariants. Raises AssertionError."""
+        """Check the invariants. Raises AssertionError."""
         waiting = 0
         for root, blob in self.blobs.items():
-            queued = set().union(*(lot.all() for lot in blob.lots.values()))
+            queued = set().union(*(queue.all() for queue in blob.lots.values()))
             for digest in blob.open:
                 want = self.wants[digest]
                 assert root in want.blobs

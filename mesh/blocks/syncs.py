@@ -1,6 +1,7 @@
-"""Makes what was put into the store survive a power cut: many files, their folders and the index with one sync.
+"""Makes writes to the store survive a power cut, by syncing many files, their folders and the index
+together.
 
-Threads that want it while another one syncs need one more sync between them, not one each.
+This is a group commit: all threads that call `flush` during one sync share the next one.
 """
 
 from __future__ import annotations
@@ -14,42 +15,45 @@ from pathlib import Path
 from mesh.blocks.disk import Disk
 
 _THREADS = 16
-_MANY = 256
+_VOLUME_SYNC_FROM = 256
 """From this number of files on, one sync of the whole file system is cheaper than one for each file."""
 
 
 class Syncs:
     def __init__(self, disk: Disk, folder: Path, log: Path) -> None:
-        """`folder` holds the folders of the files; `log` is the index's, to which every change appends."""
+        """`folder` contains the folders of the block files. `log` is the index's write-ahead log, to which
+        every change appends."""
         self._disk = disk
         self._folder = folder
         self._log = log
         self._lock = threading.Lock()
         self._syncing = threading.Lock()
         self._unsynced: dict[str, None] = {}
-        self._placed = 1
-        """How often something was put in its place; 1 for what an earlier use of this store left."""
-        self._synced = 0
-        """So much of it is durable."""
+        self._write_count = 1
+        """Counts the calls of `placed`. It starts at 1, so that the first flush covers what an earlier
+        process has left."""
+        self._synced_count = 0
+        """The value of `_write_count` up to which everything is durable."""
 
     def placed(self, files: Iterable[str]) -> None:
-        """These files, and rows in the index, are in their places now."""
+        """Note that these files, and some rows of the index, have been written and need a sync."""
         with self._lock:
             self._unsynced |= dict.fromkeys(files)
-            self._placed += 1
+            self._write_count += 1
 
     def flush(self) -> None:
-        """Returns once all that was placed before is durable. Raises OSError."""
+        """Return once everything that was `placed` before this call is durable. Raises OSError."""
         with self._lock:
-            wanted = self._placed
+            wanted = self._write_count
         with self._syncing:
-            if self._synced >= wanted:
+            # Another thread's flush may have covered our writes while we waited for the lock.
+            if self._synced_count >= wanted:
                 return
             with self._lock:
                 files, self._unsynced = list(self._unsynced), {}
-                reached = self._placed
+                reached = self._write_count
             try:
-                if len(files) < _MANY or not self._disk.sync_volume(self._log.parent):
+                if len(files) < _VOLUME_SYNC_FROM or not self._disk.sync_volume(self._log.parent):
                     self._sync(list(map(Path, files)))
                     self._sync(list(map(Path, dict.fromkeys(map(os.path.dirname, files)))))
                     self._sync([self._folder, self._log] if files else [self._log])
@@ -57,10 +61,10 @@ class Syncs:
                 with self._lock:
                     self._unsynced |= dict.fromkeys(files)
                 raise
-            self._synced = reached
+            self._synced_count = reached
 
     def _sync(self, paths: Sequence[Path]) -> None:
-        """Many at once, so that the file system can commit them together."""
+        """Sync paths. Many paths are synced concurrently, so that the file system can commit them together."""
         if len(paths) <= _THREADS:
             self._sync_in_turn(paths)
             return

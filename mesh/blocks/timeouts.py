@@ -39,7 +39,8 @@ class PeerTimeouts:
         self._serial = 0
 
     def unsent(self, to: NodeId, message: Message, now: float) -> None:
-        """Handle a request that could not be sent to `to`."""
+        """Handle a request that could not be sent to `to`: pass over an agent, or requeue the blocks and
+        back the peer off."""
         if to not in self._swarm.peers:
             return
         if isinstance(message, PullThrough):
@@ -51,15 +52,20 @@ class PeerTimeouts:
                 self._strike(to, now)
 
     def time_passed(self, token: PeerTimer, now: float) -> None:
+        """Handle a peer's timer, according to how long the peer has been silent.
+
+        After a short silence, its blocks are queued for other peers too, but its requests stay open. After
+        a long one, the requests are withdrawn and the peer gets a strike. A silent agent is passed over.
+        """
         peer = self._swarm.peers.get(token.peer)
         if peer is None or peer.timer != token.serial:
             return
         peer.timer = 0
         silence = now - peer.heard
-        allowed = self._allowed(token.peer)
+        allowed = self._allowed_silence(token.peer)
         if peer.pulled and silence >= self._config.timeout:
             self._pass_over(token.peer)
-        if peer.asked and silence >= self._allowed(token.peer, _USUAL_BLOCK) + self._config.timeout:
+        if peer.asked and silence >= self._allowed_silence(token.peer, _USUAL_BLOCK) + self._config.timeout:
             for digest in list(peer.asked):
                 self._swarm.take_back(token.peer, digest)
             self._strike(token.peer, now)
@@ -79,21 +85,25 @@ class PeerTimeouts:
         peer.timer = self._serial
         if not peer.busy:
             return SetTimer(PeerTimer(node, self._serial), peer.rest_until)
-        allowed = self._allowed(node) if peer.asked else self._config.timeout
-        over = peer.heard + allowed
-        return SetTimer(PeerTimer(node, self._serial), over if over > now else now + self._config.timeout)
+        allowed = self._allowed_silence(node) if peer.asked else self._config.timeout
+        deadline = peer.heard + allowed
+        return SetTimer(
+            PeerTimer(node, self._serial), deadline if deadline > now else now + self._config.timeout
+        )
 
-    def _allowed(self, node: NodeId, unknown: int = 0) -> float:
-        """Return how long a peer may be silent. Blocks of unknown length count as `unknown` bytes."""
+    def _allowed_silence(self, node: NodeId, assumed_size: int = 0) -> float:
+        """Return how long a peer may be silent. Blocks of unknown length count as `assumed_size` bytes."""
         peer = self._swarm.peers[node]
         # Count only the initial window. A peer with a larger one has proven to be fast.
         first = islice(peer.asked, self._config.window_first)
-        size = sum(self._swarm.wants[digest].part.length or unknown for digest in first)
+        size = sum(self._swarm.wants[digest].part.length or assumed_size for digest in first)
         near = self._swarm.neighbours.distance(node) == NEAR
         slowest = self._config.slowest_near if near else self._config.slowest_far
         return self._config.patience + 2 * peer.wait + size / slowest
 
     def _strike(self, node: NodeId, now: float) -> None:
+        """Count a failure of a peer: halve its window, and back it off exponentially. Too many in a row
+        remove it as a source."""
         peer = self._swarm.peers[node]
         peer.strikes += 1
         peer.window = max(1, peer.window // 2)

@@ -1,7 +1,8 @@
-"""A scene's table of files: (path, blob, size), sorted, as the bytes of a blob of kind TREE.
+"""A scene's table of files: sorted entries of (path, blob, size), stored as a blob of kind TREE.
 
-A path is what every system can have as a file and none can misread: relative, `/` between names, no
-`.` or `..`, no backslash, colon or control character, no two paths equal but for case, none inside another file.
+A path must be valid and unambiguous on every operating system. It is relative and uses `/` between names.
+It has no `.` or `..`, and no backslash, colon or control character. No two paths differ only in case, and
+no path lies inside another file.
 
 Layout, little-endian: magic `MTR1`, count u32, then `count` times (path length u16, path UTF-8, root 32
 bytes, size u64).
@@ -26,10 +27,10 @@ FILES_MAX_RELEASED = 100_000
 BYTES_MAX = 2 * 1000**4
 """The largest total size of a scene that can be submitted."""
 PATH_MAX = 1024
-"""Bytes of the longest path, in UTF-8."""
+"""The maximum length of a path, in bytes of UTF-8."""
 NAME_MAX = 255
 TABLE_MAX = 64 << 20
-"""Bytes of the longest table that is read."""
+"""The maximum size of an encoded table, in bytes."""
 
 _MAGIC = b"MTR1"
 _HEADER = struct.Struct("<4sI")
@@ -48,13 +49,14 @@ class TreeEntry:
 
 
 def check_path(path: str) -> None:
-    """Raises BadTree when `path` could leave its folder, or cannot be a file's path everywhere."""
-    reason = _path_fault(path)
+    """Raise BadTree if `path` could leave the scene folder, or is not valid on every operating system."""
+    reason = _path_problem(path)
     if reason:
         raise BadTree(reason=f"the path {path[:80]!r} {reason}")
 
 
-def _path_fault(path: str) -> str:
+def _path_problem(path: str) -> str:
+    """Return why a path is not acceptable, or an empty string if it is."""
     try:
         length = len(path.encode())
     except UnicodeEncodeError:
@@ -63,6 +65,7 @@ def _path_fault(path: str) -> str:
         return "is empty or too long"
     if _FORBIDDEN.search(path):
         return "contains a character that some operating systems do not allow"
+    # Most paths pass here, without a check of each name.
     if length <= NAME_MAX and not _SUSPECT.search(f"/{path}/"):
         return ""
     for name in path.split("/"):
@@ -111,7 +114,7 @@ def check_tree(entries: Iterable[TreeEntry]) -> tuple[TreeEntry, ...]:
 
 
 def encode_tree(entries: Iterable[TreeEntry]) -> bytes:
-    """Equal sets of files give equal bytes. Raises BadTree."""
+    """Encode a table. The same set of files always gives the same bytes. Raises BadTree."""
     ordered = check_tree(entries)
     table = bytearray(_HEADER.pack(_MAGIC, len(ordered)))
     for entry in ordered:
@@ -121,23 +124,23 @@ def encode_tree(entries: Iterable[TreeEntry]) -> bytes:
 
 
 def decode_tree(data: bytes) -> tuple[TreeEntry, ...]:
-    """Raises BadTree for anything that `encode_tree` would not have written."""
+    """Decode a table. Raises BadTree for anything that `encode_tree` would not have written."""
     entries = []
     try:
         magic, count = _HEADER.unpack_from(data)
         if magic != _MAGIC or count > FILES_MAX:
             raise BadTree(reason="it is malformed")
-        at = _HEADER.size
+        offset = _HEADER.size
         for _ in range(count):
-            (length,) = _LENGTH.unpack_from(data, at)
-            at += _LENGTH.size
-            path = data[at : at + length].decode()
-            at += length
-            root, size = _TAIL.unpack_from(data, at)
-            at += _TAIL.size
+            (length,) = _LENGTH.unpack_from(data, offset)
+            offset += _LENGTH.size
+            path = data[offset : offset + length].decode()
+            offset += length
+            root, size = _TAIL.unpack_from(data, offset)
+            offset += _TAIL.size
             entries.append(TreeEntry(path, Digest(root), size))
     except (struct.error, UnicodeDecodeError) as error:
         raise BadTree(reason="it is truncated or damaged") from error
-    if at != len(data) or check_tree(entries) != tuple(entries):
+    if offset != len(data) or check_tree(entries) != tuple(entries):
         raise BadTree(reason="it is unsorted or has trailing data")
     return tuple(entries)

@@ -61,9 +61,9 @@ class Unpacker:
         Without `link`, unchanged files are still shared with the version whose folder and files `earlier()` returns.
         """
         with self._temporary_beside(folder) as temporary:
-            longer = max(str(temporary), str(folder), key=len)
+            longest_prefix = max(str(temporary), str(folder), key=len)
             for entry in (*files, *placeholders):
-                if reason := paths.problem(longer, entry.path):
+                if reason := paths.problem(longest_prefix, entry.path):
                     raise NameRefused(path=entry.path, reason=reason)
             prefix = f"{temporary}{os.sep}"
             link = link and self._can_link(temporary)
@@ -96,6 +96,10 @@ class Unpacker:
 
     @contextmanager
     def _temporary_beside(self, folder: Path) -> Iterator[Path]:
+        """Yield a staging folder next to `folder`, and convert an OSError into a DiskFault.
+
+        If a block turns out to be missing or corrupt, the store stops assuming that any file is complete.
+        """
         try:
             make_folder(folder.parent)
             with staging_folder(folder.parent, ".") as temporary:
@@ -111,6 +115,8 @@ class Unpacker:
         self._cache.with_room(partial(self._link_or_copy if link else self._copy, entry, path), entry.size)
 
     def _link_or_copy(self, entry: TreeEntry, path: str) -> None:
+        """Hard-link a file from the store, after assembling or verifying it if necessary. Copy it if it is
+        inline or linking fails."""
         if entry.size <= INLINE_MAX:
             self._copy(entry, path)
         elif self._files.was_verified(entry.root) and self._link(entry, path):
@@ -136,7 +142,12 @@ class Unpacker:
         return False
 
     def _assemble(self, entry: TreeEntry) -> None:
-        """Compare the store's file with the blob's verified blocks, and write whatever is missing or different."""
+        """Compare the store's file with the blob's verified blocks, and write whatever is missing or
+        different.
+
+        The file then counts as verified. If the index does not list all of its blocks, it is reported for
+        compaction.
+        """
         path = self._files.path(entry.root)
         if self._files.is_intact(entry.root):
             return
@@ -214,7 +225,12 @@ class Unpacker:
     def _check_room(
         self, files: Sequence[TreeEntry], folder: Path, *, link: bool, empty: Sequence[TreeEntry] = ()
     ) -> None:
-        """Raise NoRoomToUnpack if the files do not fit. A few kilobytes of blocks may describe terabytes of files."""
+        """Raise NoRoomToUnpack if the files do not fit. A few kilobytes of blocks may describe terabytes
+        of files.
+
+        Files that can be linked, and data that can be evicted from the same disk, count as available
+        space.
+        """
         folders = {entry.path[: entry.path.rfind("/") + 1] for entry in (*files, *empty)}
         size = sum(entry.size for entry in files) + _FOLDER_BYTES * sum(path.count("/") for path in folders)
         room = resources.disk_usage(folder).free

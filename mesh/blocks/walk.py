@@ -1,4 +1,4 @@
-"""Walking hash trees over any source of blocks: the disk store, or a dict in the simulator. Holds no state."""
+"""Stateless walks over hash trees. They work on any source of blocks: the disk store, or a dict in the simulator."""
 
 from __future__ import annotations
 
@@ -14,7 +14,8 @@ from mesh.model.ids import Digest
 from mesh.wire.blocks import BlockData
 
 _TABLE_BLOCKS = TABLE_MAX // 8192
-"""No table has more, unless it was cut to keep its readers busy."""
+"""The maximum number of blocks that are read of a scene's table. Only a table that was chunked to waste
+its readers' time has more."""
 _LEAVES_AT_ONCE = 64
 
 GetAll = Callable[[Sequence[Digest]], Iterable[bytes]]
@@ -22,16 +23,16 @@ GetAll = Callable[[Sequence[Digest]], Iterable[bytes]]
 
 class BlockSource(Protocol):
     def get(self, digest: Digest) -> bytes:
-        """The block's plain, checked bytes. Raises BlockAbsent, BlockCorrupt."""
+        """Return a block's verified plain bytes. Raises BlockAbsent, BlockCorrupt."""
         ...
 
     def absent(self, digests: Collection[Digest]) -> set[Digest]:
-        """Those of `digests` that are not here."""
+        """Return those of `digests` that are not stored."""
         ...
 
 
 def open_recipe(source: BlockSource, part: Part) -> Recipe:
-    """Raises BlockAbsent, BlockCorrupt, BadRecipe."""
+    """Read and decode the recipe that `part` refers to. Raises BlockAbsent, BlockCorrupt, BadRecipe."""
     return decode_recipe(source.get(part.digest), part)
 
 
@@ -55,16 +56,18 @@ def missing_parts(
     absent = source.absent([entry.root for entry in unknown])
     seen: set[Part] = set()
     for entry in unknown:
-        top = Part(entry.root, place=FilePosition(entry.root, entry.size))
-        below: dict[Part, None] = {}
+        file_root = Part(entry.root, place=FilePosition(entry.root, entry.size))
+        missing_of_file: dict[Part, None] = {}
         skipped: list[Part] = []
         if entry.root in absent:
-            below[top] = None
-        elif _descend(source, top, below, seen, skipped.append) is BlobKind.TREE:
+            missing_of_file[file_root] = None
+        elif _descend(source, file_root, missing_of_file, seen, skipped.append) is BlobKind.TREE:
             raise BadTree(reason=f"the file {entry.path!r} is itself a list of files")
-        if not below and not (skipped and missing):  # what is missing may lie under a skipped recipe
+        if not missing_of_file and not (
+            skipped and missing
+        ):  # what is missing may lie under a skipped recipe
             complete.add(entry.root)
-        missing |= below
+        missing |= missing_of_file
     return tuple(missing)
 
 
@@ -104,7 +107,8 @@ def _descend(
     seen: set[Part],
     skip: Callable[[Part], None] = lambda _part: None,
 ) -> BlobKind | None:
-    """Add what is missing at and under the recipe `top`. Returns the blob's kind if `top` is a stored root."""
+    """Add to `missing` what the source lacks at and under the recipe `top`. Returns the blob's kind if
+    `top` is a stored root."""
     kind = None
     stack = [top]
     for part in _each_once(stack, seen, skip):
@@ -187,7 +191,7 @@ def read_blob(
         found(FileRun(0, 0, recipe.size))
         yield from _read_from(source, root, recipe, 0, get_all)
         return
-    from mesh.blocks.blend import put_together  # here, as most nodes should not pay for numpy
+    from mesh.blocks.blend import put_together  # loads numpy, which many nodes never need
 
     try:
         yield from put_together(
@@ -233,7 +237,7 @@ def _read_from(
 
 
 def read_tree(source: BlockSource, root: Digest) -> tuple[TreeEntry, ...]:
-    """The files of the scene `root`. Raises BadTree, BadRecipe, BlockAbsent, BlockCorrupt."""
+    """Return the files of the scene `root`. Raises BadTree, BadRecipe, BlockAbsent, BlockCorrupt."""
     recipe = open_recipe(source, Part(root))
     if recipe.kind is not BlobKind.TREE or recipe.size > TABLE_MAX:
         raise BadTree(reason="it is malformed or too long")
@@ -241,10 +245,11 @@ def read_tree(source: BlockSource, root: Digest) -> tuple[TreeEntry, ...]:
 
 
 def unpack_block(part: Part, block: BlockData) -> tuple[bytes, Recipe | None]:
-    """The plain bytes of a block from a peer, and the recipe they are when `part` is one.
+    """Decompress and verify a block from a peer. Returns its plain bytes, and the decoded recipe if `part`
+    is one.
 
-    Raises WrongBytes (the peer's fault) when they do not have the name that was asked for, and BadRecipe
-    (the blob's fault) when they do but are not what the recipe above promised.
+    Raises WrongBytes if the bytes do not match the requested digest, which is the peer's fault. Raises
+    BadRecipe if they match but are not what the parent recipe declared, which is the blob's fault.
     """
     data = from_form(block.form, block.data)
     if block.digest != part.digest or digest_of(data) != part.digest:

@@ -1,4 +1,4 @@
-"""What is remembered of each blob, block and peer while blocks are fetched. Decides nothing."""
+"""The fetcher's records of each blob, wanted block and peer. `swarm.py` keeps them consistent with each other."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ from mesh.model.scene_parts import FileSelection
 
 class BlobState(Enum):
     LOOKING = "looking"
-    """AskLocal is under way."""
+    """The fetcher waits for the store's answer to `AskLocal`."""
     FETCHING = "fetching"
     SERVING = "serving"
-    """Not wanted here: others have this node pull blocks of it through."""
+    """This node does not want the blob itself. It only pulls blocks through for other nodes."""
 
 
 class WantState(Enum):
     WAITING = "waiting"
-    """To be asked for: it is queued where it may be had."""
+    """The block is queued for its sources or its agent."""
     ASKED = "asked"
     SAVING = "saving"
 
@@ -35,7 +35,7 @@ BLOB_MOVES = frozenset(
         (BlobState.LOOKING, BlobState.FETCHING),
         (BlobState.FETCHING, BlobState.LOOKING),
         (BlobState.SERVING, BlobState.LOOKING),  # now wanted here as well
-        (BlobState.LOOKING, BlobState.SERVING),  # no longer
+        (BlobState.LOOKING, BlobState.SERVING),  # no longer wanted here
         (BlobState.FETCHING, BlobState.SERVING),
     }
 )
@@ -43,16 +43,16 @@ BLOB_MOVES = frozenset(
 WANT_MOVES = frozenset(
     {
         (WantState.WAITING, WantState.ASKED),
-        (WantState.WAITING, WantState.SAVING),  # a block that came after its time
+        (WantState.WAITING, WantState.SAVING),  # the block arrived after its request had timed out
         (WantState.ASKED, WantState.WAITING),
         (WantState.ASKED, WantState.SAVING),
-        (WantState.SAVING, WantState.WAITING),  # what came was wrong
+        (WantState.SAVING, WantState.WAITING),  # the data was corrupt
     }
 )
 
 
 class IllegalMove(Exception):
-    """A bug of ours: a state that cannot follow another."""
+    """A state transition that is not allowed. It indicates a bug in the fetcher."""
 
 
 @dataclass(slots=True)
@@ -60,14 +60,15 @@ class BlockQueue:
     """The blocks of a blob that are waiting to be requested from its holders, in blob order."""
 
     recipes: dict[Digest, None] = field(default_factory=dict)
-    """They tell what else is needed."""
+    """Recipes are requested first, because they reveal which other blocks are needed."""
     turns: dict[int, dict[Digest, None]] = field(default_factory=dict)
-    """What nobody who fetches the blob is known to have yet, by how many of them are to have it before this node. They
-    will hand it on, so it is asked for only once there is nothing of an earlier turn."""
+    """Blocks that no co-fetcher is known to have yet, grouped by how many co-fetchers rank before this
+    node for the block. Those nodes will pass it on, so it is requested only when no block of an
+    earlier turn is left."""
     coming: dict[Digest, None] = field(default_factory=dict)
-    """Another one has just asked for them."""
+    """Blocks that a co-fetcher has requested."""
     spread: dict[Digest, None] = field(default_factory=dict)
-    """Others have them already."""
+    """Blocks that co-fetchers already have."""
 
     def drop(self, digest: Digest) -> None:
         for queue in (self.recipes, self.coming, self.spread, *self.turns.values()):
@@ -78,51 +79,56 @@ class BlockQueue:
 
     @property
     def has_more(self) -> bool:
-        """Whether there is anything that nobody else has yet."""
+        """Whether any block other than a recipe is still available only from holders."""
         return bool(self.coming) or any(self.turns.values())
 
     def fresh(self) -> Iterator[Digest]:
-        """The blocks of `turns`: this node's own in order, and of the others' first what they will come to last."""
+        """Yield the blocks of `turns`: this node's share in order, then the others' shares from the end,
+        which they reach last."""
         for turn in sorted(self.turns):
             yield from reversed(self.turns[turn]) if turn else self.turns[turn]
 
 
 @dataclass(slots=True)
 class Blob:
+    """The state of one blob that is being fetched."""
+
     root: Digest
     holders: dict[NodeId, None]
-    """Nodes that are believed to have all of it."""
+    """Nodes that are believed to have the whole blob, like BitTorrent's seeds."""
     fellows: dict[NodeId, None] = field(default_factory=dict)
-    """Nodes that want it too."""
+    """The co-fetchers: other nodes that want the blob too."""
     state: BlobState = BlobState.LOOKING
     looks: int = 1
+    """How often the store has been checked for the blob."""
     open: dict[Digest, None] = field(default_factory=dict)
-    """Every block that is wanted for it."""
+    """The blocks that are being fetched for it. Each has a `WantedBlock`."""
     backlog: dict[Digest, Part] = field(default_factory=dict)
     """Missing parts that are not open yet. The last one is next."""
     received: int = 0
     """The bytes of its content that have arrived."""
     for_others: set[Digest] = field(default_factory=set)
-    """Those of them that only somebody's word makes a part of it. It neither waits for them nor fails with them."""
+    """The open blocks that belong to the blob only according to a pull-through request. This node's
+    own fetch neither waits for them nor fails with them."""
     lots: dict[int, BlockQueue] = field(default_factory=dict)
-    """By the distance of those who may be asked."""
+    """The queues of waiting blocks, by the distance of their nearest source."""
     held: dict[Digest, None] = field(default_factory=dict)
-    """What has come of it."""
+    """The blocks that have arrived."""
     known: dict[Digest, dict[NodeId, None]] = field(default_factory=dict)
-    """Who else has which of the blocks that have not come."""
+    """For each block that has not arrived, the nodes that have announced it."""
     coming: dict[Digest, float] = field(default_factory=dict)
-    """When another one was last heard to have asked for a block."""
+    """For each block, when a co-fetcher last announced that it had requested it."""
     rivals: dict[int, tuple[NodeId, ...]] = field(default_factory=dict)
     sites: tuple[str, ...] | None = None
-    """What `co_fetchers.py` has found out of those who fetch it."""
+    """`rivals` and `sites` cache the results of `co_fetchers.py`."""
     partners: dict[NodeId, None] = field(default_factory=dict)
-    """Nodes of this site that are told of every block that comes."""
+    """Co-fetchers in this site, to which every arriving block is announced."""
     met: set[NodeId] = field(default_factory=set)
-    """Nodes that have said that they fetch it."""
+    """Nodes that have sent an announcement for the blob."""
     banned: set[NodeId] = field(default_factory=set)
-    """Nodes that sent wrong bytes for it."""
+    """Nodes that have sent corrupt data for the blob."""
     tentative: bool = True
-    """All who want it here may take that back."""
+    """Whether every local request for the blob may be cancelled with `DropBlob`."""
     forecast: Forecast = field(default_factory=Forecast)
     selection: FileSelection | None = None
     """The files that are wanted of a scene, unless some caller wants all of them."""
@@ -138,33 +144,35 @@ class Blob:
 
     @property
     def shared(self) -> bool:
-        """Whether others want it too, so that it is to come from afar once for all."""
+        """Whether other nodes want the blob too, so that its remote blocks should go through agents."""
         return bool(self.fellows) or not self.wanted
 
     def serves(self, peer: NodeId) -> bool:
+        """Return whether `peer` is a holder that is not banned."""
         return peer in self.holders and peer not in self.banned
 
 
 @dataclass(slots=True)
 class WantedBlock:
-    """One block, for all blobs that need it."""
+    """A block that is being fetched. All blobs that need it share this record."""
 
     part: Part
     blobs: dict[Digest, None]
     state: WantState = WantState.WAITING
     asked: dict[NodeId, None] = field(default_factory=dict)
+    """Peers that have an outstanding request for it."""
     tried: set[NodeId] = field(default_factory=set)
-    """Peers that were asked and fell silent; what comes from them all the same is welcome."""
+    """Peers whose request was withdrawn. The block is still accepted from them."""
     lacking: set[NodeId] = field(default_factory=set)
-    """Peers that said they do not have it."""
+    """Peers that have answered that they do not have it."""
     refusals: int = 0
-    """Agents among them."""
+    """How many of those were asked as agents."""
     askers: dict[NodeId, None] = field(default_factory=dict)
-    """Nodes that have this one pull it through."""
+    """Nodes that wait for this node to pull the block through."""
     distance: int = 0
-    """Of the nearest node that is said to have it."""
+    """The distance of its nearest source."""
     agent: NodeId | None = None
-    """Who is to pull it through, where it waits for that."""
+    """The agent for which it is queued, if any."""
 
     def is_small(self, config: FetchConfig) -> bool:
         return self.part.is_recipe or 0 < self.part.size <= config.small_block
@@ -177,29 +185,34 @@ class WantedBlock:
 
 @dataclass(slots=True)
 class PeerState:
+    """The requests to one peer, and the measurements that size its request window."""
+
     window: int
     asked: dict[Digest, float] = field(default_factory=dict)
-    """Blocks that it should have, and when it was asked for them."""
+    """The blocks that are requested from it, with the time of each request."""
     pulled: dict[Digest, None] = field(default_factory=dict)
-    """Blocks that it pulls through."""
+    """The blocks that it has been asked to pull through."""
     offers: dict[Digest, None] = field(default_factory=dict)
-    """Waiting blocks that it is known to have."""
+    """Waiting blocks that it has announced."""
     to_pull: dict[Digest, None] = field(default_factory=dict)
-    """Waiting blocks that it is to pull through."""
+    """Waiting blocks for which it is the agent."""
     saving: int = 0
-    """Blocks that came from it and are not on disk yet: a slow disk slows the asking down."""
+    """How many of its blocks are not on disk yet. They count against the window, so a slow disk
+    throttles the requests."""
     strikes: int = 0
+    """Its timeouts and broken connections in a row."""
     rest_until: float = 0.0
+    """The end of its back-off."""
     heard: float = 0.0
-    """When it last answered, or was first asked after a pause."""
+    """When it last answered, or got its first request after an idle period."""
     wait: float = 0.0
-    """How long a block takes from it, about."""
+    """The moving average of the time from a request until the block arrives."""
     round_trip: float = math.inf
-    """The least that one has taken: what is not spent in any queue."""
+    """The shortest such time, which is taken to include no queueing."""
     block_size: float = 0.0
     """The moving average of its blocks' sizes."""
     timer: int = 0
-    """Serial of the timer that is expected; 0 for none."""
+    """The serial number of its current timer, or 0 if none is set."""
 
     @property
     def busy(self) -> bool:
@@ -211,17 +224,18 @@ class PeerState:
 
     @property
     def room(self) -> int:
-        """How many blocks to ask of it now; none until half the window is free, to spare messages."""
+        """How many blocks may be requested from it now. To save messages, that is 0 until half of the window is free."""
         busy = len(self.asked) + self.saving
         return self.window - busy if busy <= self.window // 2 else 0
 
     def expect_large(self, config: FetchConfig) -> int:
         """Shrink a window that has grown on small blocks, and return by how much."""
-        excess = max(0, self.window - config.window_for(self._way(config)))
+        excess = max(0, self.window - config.window_for(self._path_delay(config)))
         self.window -= excess
         return excess
 
-    def _way(self, config: FetchConfig) -> float:
+    def _path_delay(self, config: FetchConfig) -> float:
+        """Return the round-trip time, capped and rounded down to a whole step."""
         return min(self.round_trip, config.way_most) // config.way_step * config.way_step
 
     def answered(
@@ -233,15 +247,22 @@ class PeerState:
         small: bool = False,
         size: int = 0,
     ) -> None:
-        """A block has come from it: as many are asked for at once as it sends in about a second."""
+        """Update the estimates with a block that arrived `waited` seconds after its request, and adapt the
+        window.
+
+        The window grows while blocks spend little time in queues, and shrinks when they spend long there.
+        It settles at about the number of blocks that the peer sends in a second. Its limit is lower for
+        large blocks, which wait in memory, and higher after a `small` one. `only_way` is true for a remote
+        peer whose blocks no other site passes on.
+        """
         self.wait = 0.7 * self.wait + 0.3 * waited if self.wait else waited
         self.round_trip = min(self.round_trip, waited)
         self.block_size += (size - self.block_size) / 16
-        way = self._way(config)
+        path_delay = self._path_delay(config)
         factor = config.only_way_factor if only_way else 1
-        if waited - way < factor * config.wait_short:
+        if waited - path_delay < factor * config.wait_short:
             share = config.usual_block / max(config.usual_block, self.block_size)
-            limit = max(math.ceil(share * config.window_for(way)), config.window_small if small else 0)
+            limit = max(math.ceil(share * config.window_for(path_delay)), config.window_small if small else 0)
             self.window = min(self.window + factor, limit)
-        elif waited - way > factor * config.wait_long:
+        elif waited - path_delay > factor * config.wait_long:
             self.window = max(self.window - 1, config.window_least)

@@ -25,7 +25,7 @@ from mesh.config.aside import make_folder
 from mesh.model.ids import DIGEST_SIZE, Digest
 from mesh.system.changes import version_of
 
-_TOUCHES = 1000
+_MAX_PENDING_TOUCHES = 1000
 _ONE_BLOCK = 64 << 10
 """Files up to this size are usually one block, so their versions have nothing in common."""
 
@@ -58,7 +58,7 @@ class WholeFiles:
         self._verified_earlier: dict[Digest, int] = {}
         self._filling: dict[Digest, tuple[int, dict[int, int]]] = {}
         """For incomplete files that this process created: their latest stamp, and the length written at each offset."""
-        self._fresh: set[Digest] = set()
+        self._changed: set[Digest] = set()
         self._touched: dict[Digest, int] = {}
 
     @property
@@ -95,7 +95,7 @@ class WholeFiles:
         return True
 
     def unreadable(self, extents: Sequence[Extent]) -> list[Extent]:
-        """Return the damaged ones of these extents. Verified files are not read."""
+        """Return those of the extents that are damaged. Verified files are not read."""
         intact = set(filter(self.is_intact, {extent.root for extent in extents}))
         return [extent for extent in extents if extent.root not in intact and not self.holds(extent)]
 
@@ -109,20 +109,25 @@ class WholeFiles:
     # --- writing --------------------------------------------------------------------------------------
 
     def write(self, blocks: Iterable[Placed]) -> None:
-        """Write blocks to their positions, creating files as needed."""
+        """Write blocks to their positions, creating files as needed. After an error, the files written so
+        far are still indexed."""
         by_file: dict[Digest, list[Placed]] = {}
         for block in blocks:
             by_file.setdefault(block[0].root, []).append(block)
         with self._lock:
-            before = self._index.files(by_file)
+            old_rows = self._index.files(by_file)
         rows, extents = [], []
         try:
-            for root, some in by_file.items():
-                whole = self._write_file(root, some)
-                size = some[0][0].size
-                stored = sum(len(data) for _, _, data in some) + (before[root].size if root in before else 0)
+            for root, file_blocks in by_file.items():
+                whole = self._write_file(root, file_blocks)
+                size = file_blocks[0][0].size
+                stored = sum(len(data) for _, _, data in file_blocks) + (
+                    old_rows[root].size if root in old_rows else 0
+                )
                 rows.append(FileRow(root, min(stored, size), self._clock(), whole))
-                extents += [Extent(digest, root, place.offset, len(data)) for place, digest, data in some]
+                extents += [
+                    Extent(digest, root, place.offset, len(data)) for place, digest, data in file_blocks
+                ]
         finally:
             self._record(rows, extents)
 
@@ -163,14 +168,15 @@ class WholeFiles:
     def take_fresh(self) -> list[FileRow]:
         """Return the files of several blocks that have changed since the previous call."""
         with self._lock:
-            fresh, self._fresh = self._fresh, set()
+            fresh, self._changed = self._changed, set()
             return list(self._index.files(fresh).values())
 
     def _record(self, rows: Sequence[FileRow], extents: Sequence[Extent]) -> None:
+        """Add files and extents to the index, and note them for compaction and for the next sync."""
         if rows:
             with self._lock:
                 self._index.add(rows, extents)
-                self._fresh.update(row.root for row in rows if row.size > _ONE_BLOCK)
+                self._changed.update(row.root for row in rows if row.size > _ONE_BLOCK)
             self._written(
                 [
                     *map(self.path, dict.fromkeys(extent.root for extent in extents)),
@@ -243,7 +249,7 @@ class WholeFiles:
         if self.total:
             with self._lock:
                 self._touched.update((root, self._clock()) for root in roots)
-            if len(self._touched) > _TOUCHES:
+            if len(self._touched) > _MAX_PENDING_TOUCHES:
                 self.write_touches()
 
     def write_touches(self) -> None:
@@ -272,7 +278,7 @@ class WholeFiles:
         """Drop the rows of files that no longer exist, and return the names in the folder that have no row."""
         with self._lock:
             rows = self._index.all_files()
-            self._fresh.update(row.root for row in rows if row.size > _ONE_BLOCK)
+            self._changed.update(row.root for row in rows if row.size > _ONE_BLOCK)
         known = {row.root.hex(): row.root for row in rows}
         names = set(os.listdir(self.folder))
         self.remove([root for name, root in known.items() if name not in names])
@@ -280,4 +286,5 @@ class WholeFiles:
 
 
 def _stamp(status: os.stat_result) -> int:
+    """Return a number that changes if a file is replaced, resized or modified."""
     return hash(version_of(status))
