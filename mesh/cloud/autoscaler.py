@@ -87,7 +87,7 @@ class SlotState(Enum):
     STOPPING = "stopping"
 
 
-_NEXT = {
+_TRANSITIONS = {
     SlotState.UNKNOWN: (SlotState.OFF, SlotState.QUEUED, SlotState.BOOTING, SlotState.UP, SlotState.STOPPING),
     SlotState.OFF: (SlotState.UNKNOWN, SlotState.STARTING, SlotState.UP),
     SlotState.STARTING: (SlotState.BOOTING, SlotState.STOPPING),
@@ -103,6 +103,8 @@ _RUNNING = (*_COMING, SlotState.UP)
 
 @dataclass(slots=True)
 class _Slot:
+    """The state of one of the pool's machine names."""
+
     state: SlotState = SlotState.UNKNOWN
     since: float = 0.0
     not_before: float = 0.0
@@ -113,7 +115,7 @@ class _Slot:
     """The jobs that were waiting at its start. It is emptied when the machine finishes some work."""
 
     def become(self, state: SlotState, now: float) -> None:
-        assert state in _NEXT[self.state], f"{self.state} cannot become {state}"
+        assert state in _TRANSITIONS[self.state], f"{self.state} cannot become {state}"
         self.state, self.since = state, now
 
 
@@ -124,11 +126,14 @@ class Autoscaler:
         self._period = period
         self._patience = patience
         self._is_leader = False
-        self._boot = 0.0
+        self._boot_seconds = 0.0
+        """How many seconds the latest machine took from its start until it joined."""
         self._backoff = 0.0
         self._paused_until = 0.0
         self._passed_over: set[JobId] = set()
+        """The jobs for which no more machines are started."""
         self._wanted_at = 0.0
+        """When work for the pool was last seen, or when this node became the leader."""
 
     @property
     def is_at_rest(self) -> bool:
@@ -136,19 +141,23 @@ class Autoscaler:
         return self._is_leader and all(slot.state is SlotState.OFF for slot in self._slots.values())
 
     def handle(self, event: PoolSurvey | PoolCommandEnded, now: float) -> list[object]:
+        """Apply an event, and return the effects. Only the leader acts on a survey: it checks each
+        machine, and then starts more."""
         if isinstance(event, PoolCommandEnded):
-            return self._on_ended(event, now)
+            return self._on_command_ended(event, now)
         if event.is_leader and not self._is_leader:
             self._take_over(now)
         self._is_leader = event.is_leader
         if not event.is_leader:
             return []
-        if any(one.job not in self._passed_over for one in event.demands):
+        if any(demand.job not in self._passed_over for demand in event.demands):
             self._wanted_at = now
-        effects = [effect for name in self._slots for effect in self._check(name, event, now)]
+        effects = [effect for name in self._slots for effect in self._check_machine(name, event, now)]
         return effects + self._start_more(event, now)
 
     def _take_over(self, now: float) -> None:
+        """Become the leader. Another node may have acted meanwhile, so every machine without a running
+        command becomes unknown."""
         self._wanted_at = now
         for slot in self._slots.values():
             if slot.state is SlotState.UNKNOWN:
@@ -156,7 +165,9 @@ class Autoscaler:
             elif slot.state not in _IN_COMMAND:
                 slot.become(SlotState.UNKNOWN, now)
 
-    def _on_ended(self, ended: PoolCommandEnded, now: float) -> list[object]:
+    def _on_command_ended(self, ended: PoolCommandEnded, now: float) -> list[object]:
+        """Handle the end of a start or stop command. A failed stop is retried later, and a failed start is
+        followed by a stop."""
         slot = self._slots[ended.name]
         if slot.state is SlotState.STOPPING:
             slot.become(SlotState.OFF if ended.succeeded else SlotState.UNKNOWN, now)
@@ -168,7 +179,8 @@ class Autoscaler:
             return self._stop(ended.name, now)
         return []
 
-    def _check(self, name: str, survey: PoolSurvey, now: float) -> list[object]:
+    def _check_machine(self, name: str, survey: PoolSurvey, now: float) -> list[object]:
+        """Update one machine's state from the survey, and stop it if it has left, is lost or never joined."""
         slot, seen = self._slots[name], survey.seen.get(name)
         if slot.state in _IN_COMMAND:
             return []
@@ -200,6 +212,7 @@ class Autoscaler:
     def _check_allocation(
         self, name: str, allocation: Allocation, survey: PoolSurvey, now: float
     ) -> list[object]:
+        """Handle a machine whose allocation is queued or has ended. A queued one is cancelled once no work is waiting."""
         slot = self._slots[name]
         if slot.state is SlotState.OFF or now < slot.not_before:
             return []
@@ -218,6 +231,12 @@ class Autoscaler:
     def _on_allocation_ended(
         self, name: str, allocation: Allocation, survey: PoolSurvey, now: float
     ) -> list[object]:
+        """Stop a machine whose allocation has ended, and decide what that means for further starts.
+
+        An interruption is not held against the pool or the jobs. Otherwise, an end before the machine
+        joined causes a back-off, and an end without finished work passes over the jobs that it was started
+        for.
+        """
         state = self._slots[name].state
         if state is SlotState.UNKNOWN:
             return self._stop(name, now)
@@ -233,11 +252,13 @@ class Autoscaler:
         return self._pass_over(name, survey) + self._stop(name, now, problem)
 
     def _check_present(self, name: str, seen: Sighting, survey: PoolSurvey, now: float) -> list[object]:
+        """Handle a machine whose node is online: mark it as up, and stop it if it stays idle well beyond a
+        billing period."""
         slot = self._slots[name]
         if slot.state is SlotState.OFF and now - slot.since < self._patience:
             return []  # gossip has not yet noticed the stop
         if slot.state is SlotState.BOOTING:
-            self._boot, self._backoff = now - slot.since, 0.0
+            self._boot_seconds, self._backoff = now - slot.since, 0.0
         if slot.state is not SlotState.UP:
             slot.become(SlotState.UP, now)
             slot.worked_at = now
@@ -258,8 +279,12 @@ class Autoscaler:
         return [StopMachine(name, problem)]
 
     def _pass_over(self, name: str, survey: PoolSurvey) -> list[object]:
-        """Without this, machines that cannot render a job would be started for it for ever."""
-        waiting = {one.job for one in survey.demands} - self._passed_over
+        """Start no more machines for the waiting jobs that this machine was started for, if it has
+        finished no work.
+
+        Without this, machines that cannot render a job would be started for it for ever.
+        """
+        waiting = {demand.job for demand in survey.demands} - self._passed_over
         jobs = tuple(job for job in self._slots[name].started_for if job in waiting)
         self._passed_over.update(jobs)
         return [JobsPassedOver(name, jobs)] if jobs else []
@@ -270,17 +295,18 @@ class Autoscaler:
             self._paused_until = now + self._backoff
 
     def _start_more(self, survey: PoolSurvey, now: float) -> list[object]:
-        self._passed_over &= {one.job for one in survey.demands}
-        demands = [one for one in survey.demands if one.job not in self._passed_over]
+        """Start as many more machines as the waiting work justifies, within the free names and any back-off."""
+        self._passed_over &= {demand.job for demand in survey.demands}
+        demands = [demand for demand in survey.demands if demand.job not in self._passed_over]
         running = sum(
             slot.state in _RUNNING or (slot.state is SlotState.UNKNOWN and name in survey.believed_running)
             for name, slot in self._slots.items()
         )
         count = more_machines(
-            demands, local=survey.local, cloud=running, period=self._period, boot=self._boot
+            demands, local=survey.local, cloud=running, period=self._period, boot=self._boot_seconds
         )
         if survey.allocations is not None and not running:  # a cluster bills no minimum period
-            count = max(count, int(any(one.is_stranded and one.machines for one in demands)))
+            count = max(count, int(any(demand.is_stranded and demand.machines for demand in demands)))
         if self._backoff:  # try one machine at a time until one has joined
             is_trying = any(slot.state in _COMING for slot in self._slots.values())
             count = 0 if is_trying or now < self._paused_until else min(count, 1)
@@ -292,5 +318,5 @@ class Autoscaler:
         for name in free[:count]:
             self._slots[name].become(SlotState.STARTING, now)
             self._slots[name].not_before = 0.0
-            self._slots[name].started_for = tuple(one.job for one in demands)
+            self._slots[name].started_for = tuple(demand.job for demand in demands)
         return [StartMachine(name) for name in free[:count]]

@@ -25,14 +25,24 @@ class JobDemand:
 
 
 def more_machines(demands: Sequence[JobDemand], *, local: int, cloud: int, period: float, boot: float) -> int:
-    """`local` machines are rendering, and `cloud` ones are running or starting. A new one needs `boot` seconds to join."""
+    """Return how many more cloud machines the waiting work would keep busy for a whole billing `period`.
+
+    `local` machines are rendering, and `cloud` ones are running or starting. A new one needs `boot`
+    seconds to join, during which those continue to work. If no cloud machine runs, one is also started for
+    an unmeasured job that no node may render.
+    """
     working = local + cloud
-    measured = [one for one in demands if one.seconds is not None]
+    measured = [demand for demand in demands if demand.seconds is not None]
     # The long work of a job that one machine must do alone is no reason to start machines for other jobs.
-    left = sum(min(one.seconds or 0.0, one.machines * (period + boot)) for one in measured) - working * boot
-    wanted = min(int((left + _ROUNDING) // period), sum(one.machines for one in measured)) - working
+    seconds_left = (
+        sum(min(demand.seconds or 0.0, demand.machines * (period + boot)) for demand in measured)
+        - working * boot
+    )
+    wanted = (
+        min(int((seconds_left + _ROUNDING) // period), sum(demand.machines for demand in measured)) - working
+    )
     # Nothing is known about a job until one machine has begun it.
     must_measure = cloud == 0 and any(
-        one.seconds is None and one.is_stranded and one.machines for one in demands
+        demand.seconds is None and demand.is_stranded and demand.machines for demand in demands
     )
     return max(wanted, int(must_measure))

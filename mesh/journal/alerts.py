@@ -28,7 +28,7 @@ def receipt_key(alert: bytes, group: int) -> bytes:
 
 
 def is_open(entry: JournalEntry | None) -> bool:
-    """Return whether the alert exists and its cause has not gone away."""
+    """Return whether the alert exists and its cause has not gone away. Odd versions are open, and even ones closed."""
     return entry is not None and entry.version % 2 == 1
 
 
@@ -44,13 +44,14 @@ def cleared(entry: JournalEntry) -> JournalEntry:
 
 
 def receipt(alert: JournalEntry, group: int, sender: str, at_ms: int) -> JournalEntry:
-    """A receipt outlives its alert, whatever the difference between the two machines' clocks."""
+    """Return the entry that records that `group` has sent an alert. It outlives the alert, even if the
+    machines' clocks differ."""
     key, body = receipt_key(alert.key, group), encode_record(AlertReceipt(sender))
     return JournalEntry(EntryKind.RECEIPT.value, key, 1, max(at_ms, alert.at_ms), 2 * KEPT_DAYS, body)
 
 
 def read_alert(entry: JournalEntry) -> Alert | None:
-    """Return None if the entry is malformed."""
+    """Decode the alert in an entry, or return None if it is malformed."""
     try:
         return decode_record(Alert, entry.body, _MAX_ALERT) if len(entry.key) == KEY_SIZE else None
     except BadMessage:

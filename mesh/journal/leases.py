@@ -24,7 +24,11 @@ class SendLeases:
         self._leases: dict[int, _Lease] = {}
 
     def acquire(self, group: int, node: NodeId, attempt: int, now: float) -> bool:
-        self._leases = {each: lease for each, lease in self._leases.items() if lease.until > now}
+        """Grant or renew a group's lease for `node`. Returns False if another node holds it, or if too
+        many groups have leases."""
+        self._leases = {
+            leased_group: lease for leased_group, lease in self._leases.items() if lease.until > now
+        }
         held = self._leases.get(group)
         if held.holder != node if held else len(self._leases) >= _MAX_GROUPS:
             return False
@@ -37,6 +41,7 @@ class SendLeases:
             del self._leases[group]
 
     def holder_gone(self, node: NodeId, now: float) -> None:
+        """Shorten the leases of a node that has left or restarted to a grace period."""
         for lease in self._leases.values():
             if lease.holder == node:
                 lease.until = min(lease.until, now + _GRACE_SECONDS)

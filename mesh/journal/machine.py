@@ -47,7 +47,7 @@ class Journal:
         """The open alerts whose cause can go away, by key."""
         self._context = JournalContext(me, table, rng, by_age=[me])
         self._leases = SendLeases()
-        self._replica = JournalReplica(self._context, self._changed)
+        self._replica = JournalReplica(self._context, self._on_entry_changed)
         self.notifier = Notifier(self._context, config, self._replica, self._leases)
 
     @property
@@ -59,6 +59,7 @@ class Journal:
         return node == self._context.me.node or node in self._context.peers
 
     def handle(self, event: object, now: float) -> list[object]:
+        """Apply an event, let the notifier take its next step, and return the effects."""
         context = self._context
         context.now = now
         match event:
@@ -67,7 +68,7 @@ class Journal:
                 self._replica.start()
                 self.notifier.start(expects_peers=expects_peers)
                 for entry in self.table.of_kind(EntryKind.ALERT):
-                    self._changed(entry)
+                    self._on_entry_changed(entry)
             case TimeOfDay(unix_ms=unix_ms):
                 context.unix_offset_ms = unix_ms - round(now * 1000)
             case JournalPeers(peers=peers):
@@ -87,7 +88,9 @@ class Journal:
         effects, context.effects = context.effects, []
         return effects
 
-    def _changed(self, changed: JournalEntry) -> None:
+    def _on_entry_changed(self, changed: JournalEntry) -> None:
+        """Re-evaluate an alert after its entry or one of its receipts has changed: is it still open, and
+        still to be sent?"""
         if changed.kind not in (EntryKind.ALERT, EntryKind.RECEIPT):
             return
         key = changed.key[: alerts.KEY_SIZE]
@@ -102,6 +105,7 @@ class Journal:
             self.notifier.consider(entry, alert, event)
 
     def _set_peers(self, peers: tuple[JournalPeer, ...]) -> None:
+        """Replace the list of peers. A peer that has restarted or changed its settings counts as both gone and new."""
         context, before = self._context, self._context.peers
         context.set_peers(peers)
         gone = [node for node, peer in before.items() if context.peers.get(node) != peer]
@@ -111,6 +115,8 @@ class Journal:
         self.notifier.peers_changed(gone)
 
     def _receive(self, sender: NodeId, message: Message) -> None:
+        """Pass a peer's message to the replica, the notifier or the leases. Entries that come with a lease
+        message are merged first."""
         match message:
             case JournalSummary():
                 self._replica.on_summary(sender, message)
@@ -128,6 +134,8 @@ class Journal:
                 self._leases.release(message.group, sender, message.attempt)
 
     def _arbitrate(self, sender: NodeId, request: LeaseRequest) -> None:
+        """Grant or refuse a lease. The answer includes this node's receipts and entries for the alerts, in
+        case they are sent or closed."""
         context, table = self._context, self.table
         receipts = [
             table.get(EntryKind.RECEIPT, alerts.receipt_key(key, request.group)) for key in request.alerts

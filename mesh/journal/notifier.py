@@ -33,13 +33,13 @@ from mesh.wire.journal import (
 )
 
 BACKLOG_DAYS = 7
-"""Older news about jobs is not sent any more."""
+"""An alert about a one-time event is not sent if it is older than this."""
 CANDIDATES = 3
 STEP_IN_SECONDS = 30.0
 ALONE_SECONDS = 30.0
 """How long a node that starts waits for its former peers."""
 MEETING_SECONDS = 3.0
-"""How long it waits after it has met the first one, to learn of the others."""
+"""How long it then waits after it has met the first peer, to learn of the others."""
 ANSWER_SECONDS = 15.0
 """An arbiter that is silent for this long is treated as being on the other side of a partition."""
 _ASK_AGAIN_SECONDS = 3.0
@@ -103,6 +103,7 @@ class Notifier:
         self._batch: list[_Unsent] = []
         self._arbiters: list[NodeId] = []
         self._silent: list[NodeId] = []
+        """The arbiters that have not answered yet."""
         self._deadline = self._ask_at = 0.0
 
     def start(self, *, expects_peers: bool) -> None:
@@ -125,6 +126,8 @@ class Notifier:
             self._unsent[key] = _Unsent(entry, alert, event, context.now + wait)
 
     def peers_changed(self, gone: list[NodeId]) -> None:
+        """Shorten the wait at start-up once a peer is known, and abandon a lease request if one of its
+        arbiters is gone."""
         if self._awaits_peers and self._context.peers:
             self._awaits_peers = False
             self._not_before = self._context.now + MEETING_SECONDS
@@ -138,11 +141,13 @@ class Notifier:
                 self._abandon()
 
     def on_ended(self, *, accepted: bool) -> None:
+        """Finish an attempt to send and release the lease. Write receipts if it was `accepted`, or else
+        back off exponentially."""
         context = self._context
         self.state = TRANSITIONS[self.state, _Step.ENDED]
         receipts = tuple(
-            alerts.receipt(one.entry, context.me.group, self._config.name, context.unix_ms)
-            for one in (self._batch if accepted else ())
+            alerts.receipt(unsent.entry, context.me.group, self._config.name, context.unix_ms)
+            for unsent in (self._batch if accepted else ())
         )
         self._replica.write(receipts)
         self._release(receipts)
@@ -153,38 +158,47 @@ class Notifier:
     def decide(self) -> None:
         """Take the next step. This runs after every event."""
         if self.state is NotifierState.IDLE and self._unsent and not self.leaving:
-            self._begin()
+            self._begin_attempt()
         if self.state is NotifierState.ASKING:
-            self._continue()
+            self._collect_leases()
 
     def senders(self, event: AlertEvent) -> list[NodeId]:
         """Return the nodes of this node's group that may send `event`, in the order in which they try."""
         context = self._context
-        able = (one for one in context.by_age if one.group == context.me.group and one.events & event.bit)
-        return [one.node for one in able][:CANDIDATES]
+        candidates = (
+            peer for peer in context.by_age if peer.group == context.me.group and peer.events & event.bit
+        )
+        return [peer.node for peer in candidates][:CANDIDATES]
 
-    def _begin(self) -> None:
+    def _begin_attempt(self) -> None:
+        """If it is this node's turn to send an alert, choose the batch and start to collect leases.
+        Otherwise set a timer.
+
+        A node's turn comes `STEP_IN_SECONDS` later for each sender that ranks before it.
+        """
         context, me = self._context, self._context.me.node
         ranks = {event: nodes.index(me) for event in AlertEvent if me in (nodes := self.senders(event))}
         turns = [
-            (max(self._not_before, one.due + ranks[one.event] * STEP_IN_SECONDS), one)
-            for one in self._unsent.values()
-            if one.event in ranks
+            (max(self._not_before, unsent.due + ranks[unsent.event] * STEP_IN_SECONDS), unsent)
+            for unsent in self._unsent.values()
+            if unsent.event in ranks
         ]
-        due = sorted((one for at, one in turns if at <= context.now), key=lambda one: one.entry.at_ms)
+        due = sorted(
+            (unsent for at, unsent in turns if at <= context.now), key=lambda unsent: unsent.entry.at_ms
+        )
         if not due:
             if turns:
                 context.wake(JournalTimer.NOTIFY, min(at for at, _ in turns))
             return
         # A digest includes what is about to be due, because machines that fail together are found dead one by one.
         soon = context.now + min(_DIGEST_SECONDS, self._config.delays.get(due[0].event, 0.0) / 2)
-        alike = [
-            one
-            for at, one in sorted(turns, key=lambda turn: turn[0])
-            if one.event is due[0].event and at <= soon
+        same_event = [
+            unsent
+            for at, unsent in sorted(turns, key=lambda turn: turn[0])
+            if unsent.event is due[0].event and at <= soon
         ]
         self.state = TRANSITIONS[self.state, _Step.DUE]
-        self._batch = alike[:MAX_BATCH] if len(alike) >= _DIGEST_FROM else due[:1]
+        self._batch = same_event[:MAX_BATCH] if len(same_event) >= _DIGEST_FROM else due[:1]
         self._attempt += 1
         arbiters = dict.fromkeys((*context.elders, *self.senders(due[0].event)))
         self._arbiters = [node for node in arbiters if node != me]
@@ -194,19 +208,24 @@ class Notifier:
             self._arbiters = []
             self._abandon()
 
-    def _continue(self) -> None:
+    def _collect_leases(self) -> None:
+        """Send the batch once every arbiter has granted the lease or timed out. Until then, ask the silent
+        ones again and again.
+
+        The attempt is abandoned if all of its alerts have been sent by another node or closed meanwhile.
+        """
         context = self._context
-        self._batch = [one for one in self._batch if one.entry.key in self._unsent]
+        self._batch = [unsent for unsent in self._batch if unsent.entry.key in self._unsent]
         if not self._batch:
             self._abandon()
         elif not self._silent or context.now >= self._deadline:
             self.state = TRANSITIONS[self.state, _Step.GRANTED]
             at_ms = self._batch[0].entry.at_ms
-            context.effects.append(SendAlerts(tuple(one.alert for one in self._batch), at_ms))
+            context.effects.append(SendAlerts(tuple(unsent.alert for unsent in self._batch), at_ms))
         else:
             if context.now >= self._ask_at:
                 self._ask_at = context.now + _ASK_AGAIN_SECONDS
-                keys = tuple(one.entry.key for one in self._batch)
+                keys = tuple(unsent.entry.key for unsent in self._batch)
                 for node in self._silent:
                     context.send(node, LeaseRequest(self._attempt, context.me.group, keys))
             context.wake(JournalTimer.NOTIFY, self._ask_at)
@@ -220,6 +239,7 @@ class Notifier:
         context.wake(JournalTimer.NOTIFY, self._not_before)
 
     def _release(self, receipts: tuple[JournalEntry, ...]) -> None:
+        """Release the lease here and at every arbiter, pass on the `receipts`, and clear the attempt."""
         context = self._context
         self._leases.release(context.me.group, context.me.node, self._attempt)
         for node in self._arbiters:

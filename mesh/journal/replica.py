@@ -1,7 +1,8 @@
 """Replicates the journal to every node.
 
-A new entry is pushed to the elders and a few random peers, and each node that learns it does the same. Anti-entropy repairs
-what that misses: nodes compare checksums when they meet, and with a random peer at intervals (Demers et al., 1987).
+A new entry is pushed to the elders and a few random peers, and each node that learns it pushes it to a few
+more. Anti-entropy repairs what that misses: nodes compare checksums when they meet, and with a random peer
+at intervals (Demers et al., 1987).
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ def within_limits(entries: Iterable[JournalEntry]) -> tuple[JournalEntry, ...]:
     return tuple(taken)
 
 
-def _split(data: bytes) -> list[bytes]:
+def _split_fingerprints(data: bytes) -> list[bytes]:
     return [data[at : at + FINGERPRINT] for at in range(0, len(data), FINGERPRINT)]
 
 
@@ -51,7 +52,7 @@ class JournalReplica:
         """`changed` is called with each entry that was added, replaced or removed."""
         self._context = context
         self._changed = changed
-        self._behind: dict[NodeId, None] = {}
+        self._catch_up_with: dict[NodeId, None] = {}
         """Peers whose last repair brought news, and which may have more."""
 
     def start(self) -> None:
@@ -64,14 +65,19 @@ class JournalReplica:
         self._spread(self._store(entries), self._context.me.node)
 
     def receive(self, sender: NodeId, entries: Sequence[JournalEntry], *, repair: bool = False) -> None:
+        """Merge a peer's entries, and push the new ones on to other peers.
+
+        Entries from an anti-entropy `repair` are not pushed on. If any was new, this node soon compares
+        with that peer again.
+        """
         context = self._context
         # An entry from the future would never expire, and would push out all others.
-        current = [one for one in entries if one.at_ms < context.unix_ms + DAY_MS]
+        current = [entry for entry in entries if entry.at_ms < context.unix_ms + DAY_MS]
         news = self._store(current)
         if not repair:
             self._spread(news, sender)
         elif news and sender in context.peers:
-            self._behind[sender] = None
+            self._catch_up_with[sender] = None
             context.wake(JournalTimer.CATCH_UP, context.now + _CATCH_UP_SECONDS)
 
     def greet(self, newcomers: Sequence[NodeId]) -> None:
@@ -83,9 +89,14 @@ class JournalReplica:
             self._compare(node)
 
     def on_timer(self, timer: JournalTimer) -> None:
+        """Start a round of anti-entropy: with the peers that may have more news, or regularly with a
+        random peer.
+
+        The regular round also removes expired entries.
+        """
         context = self._context
         if timer is JournalTimer.CATCH_UP:
-            nodes, self._behind = list(self._behind), {}
+            nodes, self._catch_up_with = list(self._catch_up_with), {}
         else:
             context.wake(JournalTimer.COMPARE, context.now + COMPARE_SECONDS)
             self._forget(context.table.expire(context.unix_ms))
@@ -94,15 +105,19 @@ class JournalReplica:
             self._compare(node)
 
     def on_summary(self, sender: NodeId, summary: JournalSummary) -> None:
+        """Compare a peer's bucket checksums with ours, and send it our fingerprints for some of the
+        buckets that differ."""
         context = self._context
-        pairs = zip(context.table.checksums(), _split(summary.checksums), strict=False)
+        pairs = zip(context.table.checksums(), _split_fingerprints(summary.checksums), strict=False)
         differing = [bucket for bucket, (mine, theirs) in enumerate(pairs) if mine != theirs]
         for bucket in context.rng.sample(differing, min(len(differing), _BUCKETS_AT_ONCE)):
             self._send_index(sender, bucket, answer=True)
 
     def on_index(self, sender: NodeId, index: JournalIndex) -> None:
+        """Send a peer the entries of a bucket that it lacks. If it has some that we lack, and allows an
+        answer, send our fingerprints too."""
         context = self._context
-        mine, theirs = context.table.buckets[index.bucket], set(_split(index.fingerprints))
+        mine, theirs = context.table.buckets[index.bucket], set(_split_fingerprints(index.fingerprints))
         missing = [entry for fingerprint, entry in mine.items() if fingerprint not in theirs]
         context.rng.shuffle(missing)  # entries that the peer refuses must not always fill the message
         if missing:
@@ -120,7 +135,7 @@ class JournalReplica:
     def _store(self, entries: Sequence[JournalEntry]) -> list[JournalEntry]:
         """Merge entries into the table, and return those that were new and are kept."""
         context, table = self._context, self._context.table
-        merged = [one for one in entries if not is_expired(one, context.unix_ms) and table.merge(one)]
+        merged = [entry for entry in entries if not is_expired(entry, context.unix_ms) and table.merge(entry)]
         self._forget(table.trim())
         news = [entry for entry in merged if table.get(*name_of(entry)) is entry]
         for entry in news:
@@ -134,6 +149,8 @@ class JournalReplica:
             self._changed(entry)
 
     def _spread(self, news: Sequence[JournalEntry], source: NodeId) -> None:
+        """Push new entries to a few random peers other than `source`. Entries that this node wrote also go
+        to the elders."""
         if not news:
             return
         context = self._context

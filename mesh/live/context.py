@@ -25,7 +25,7 @@ class LiveContext:
         self.farm = farm
         self.now = 0.0
         self.numbers = count(1)
-        """For loans, transfers and attempts."""
+        """The source of unique numbers for loans, transfers and attempts."""
         self.out: list[LiveEffect] = []
         self.loopback: deque[Message] = deque()
         """Messages from one role of this node to another."""
@@ -47,6 +47,7 @@ class LiveContext:
         return self.now >= time
 
     def wake(self, time: float) -> None:
+        """Set the timer for `time`, unless it is already set to fire by then."""
         if time < self._timer_at:
             self._timer_at = time
             self.out.append(SetTimer(time, time))

@@ -39,6 +39,8 @@ class Lender:
 
 @dataclass(frozen=True, slots=True)
 class LenderSupply:
+    """The machines that could render a session, and how many of them it may use."""
+
     lenders: tuple[Lender, ...]
     due: int
     """How many of them are the session's fair share."""

@@ -36,16 +36,21 @@ class LinkEstimate:
         return min(self.window // 4, MAX_BAND)
 
     def format_for(self, values: int) -> BandFormat:
+        """Choose the precision for a picture of this many `values`: the slower the link, the more compact the format."""
         rate = min(self.rate, self._max_rate)
         if 4 * values <= rate * _FREE_SECONDS:
             return BandFormat.FLOAT
         return BandFormat.PACKED if rate < _PACK_BELOW else BandFormat.HALF
 
     def sent(self, size: int, now: float) -> None:
+        """Charge a band against the configured rate limit, which delays the next band."""
         self.free_at = max(self.free_at, now - _QUEUE_SECONDS) + size / self._max_rate
 
     def confirmed(self, size: int, seconds: float, *, window_full: bool) -> None:
-        """Take note of the receipt for a band that was sent `seconds` ago."""
+        """Adapt the window to the receipt for a band that was sent `seconds` ago.
+
+        The window shrinks if the delay shows a queue. Otherwise it grows, but only if it was full.
+        """
         self._round_trip = min(self._round_trip, seconds)
         if seconds > self._round_trip + _QUEUE_SECONDS:
             self.window = max(_MIN_WINDOW, self.window - size // 2)
@@ -53,7 +58,8 @@ class LinkEstimate:
             self.window = min(_MAX_WINDOW, self.window + size // 2)
 
     def completed(self, size: int, seconds: float) -> None:
-        """Take note of a whole transfer. A small one measures only the round trip."""
+        """Update the rate from a finished transfer. A small transfer is ignored, because it measures only
+        the round trip."""
         if size >= _FIRST_WINDOW:
             measured = size / max(seconds - self._round_trip, seconds / 2, 1e-6)
             self.rate = max(measured, self.rate / 2)  # a busy peer is not a slow link

@@ -18,6 +18,8 @@ _MAX_PARTIAL = 8
 
 @dataclass(slots=True, eq=False)
 class _Partial:
+    """A picture of which only some bands have arrived. `offset` is the number of values received."""
+
     transfer: int
     label: PictureLabel
     values: Values
@@ -33,7 +35,10 @@ class PictureReceiver:
         self._partial: dict[tuple[NodeId, LiveId, PictureRole], _Partial] = {}
 
     def on_band(self, sender: NodeId, band: LiveBand) -> LivePicture | None:
-        """Answer the band, and return its picture if that is now whole."""
+        """Add a band to its picture and send a receipt. Returns the picture if it is now complete.
+
+        A band that is not accepted also discards the earlier bands of its picture.
+        """
         label = band.label
         key = sender, label.session, label.role
         verdict = self._judge(sender, label) if is_sound(label) else BandVerdict.UNWANTED
@@ -57,15 +62,20 @@ class PictureReceiver:
                 del self._partial[key]
 
     def _has_room(self, label: PictureLabel) -> bool:
+        """Return whether another picture may begin to arrive. Only sums are limited, and partial sums of
+        earlier epochs are dropped."""
         if label.role is not PictureRole.SUMS:
             return True
-        others = {key: one for key, one in self._partial.items() if key[1:] == (label.session, label.role)}
-        outdated = [key for key, one in others.items() if one.label.epoch < label.epoch]
+        others = {
+            key: partial for key, partial in self._partial.items() if key[1:] == (label.session, label.role)
+        }
+        outdated = [key for key, partial in others.items() if partial.label.epoch < label.epoch]
         for key in outdated:
             del self._partial[key]
         return len(others) - len(outdated) < _MAX_PARTIAL
 
     def _add(self, partial: _Partial, band: LiveBand) -> BandVerdict:
+        """Decode a band into its picture, if it is the next one and is valid. Returns the verdict for the receipt."""
         if (partial.transfer, partial.offset, partial.label) != (band.transfer, band.offset, band.label):
             return BandVerdict.LATER  # a band was lost with its connection
         values = decode_band(band.data, band.format, band.label.samples.count)

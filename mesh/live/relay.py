@@ -26,6 +26,11 @@ class SumsRelay:
         """Each session's latest request, and when it came."""
 
     def on_merge(self, merge: LiveMerge) -> None:
+        """Record or renew a viewer's request to merge an epoch, and drop unsent sums of earlier epochs.
+
+        An outdated request is ignored. So is a new session if there are too many, or if its viewer may not
+        submit jobs.
+        """
         session = merge.session
         if session in self._merges:
             if merge.epoch < self._merges[session][0].epoch:
@@ -36,6 +41,7 @@ class SumsRelay:
         self._sender.drop(session, (PictureRole.SUMS,), merge.epoch)
 
     def judge(self, sender: NodeId, label: PictureLabel) -> BandVerdict:
+        """Decide whether to accept a worker's sums. They must match the viewer's latest request."""
         if label.session not in self._merges:
             return BandVerdict.LATER
         merge, _ = self._merges[label.session]
@@ -48,6 +54,7 @@ class SumsRelay:
         self._sender.send(picture.session.viewer, picture)
 
     def advance(self) -> None:
+        """Forget the sessions whose viewer has gone silent, and drop their unsent sums."""
         for session, (_, heard_at) in list(self._merges.items()):
             if self._context.reached(heard_at + SILENCE_SECONDS):
                 del self._merges[session]

@@ -54,7 +54,7 @@ class _Destination:
 
     @property
     def is_full(self) -> bool:
-        in_flight = sum(size for one in self.transfers.values() for size, _ in one.in_flight)
+        in_flight = sum(size for transfer in self.transfers.values() for size, _ in transfer.in_flight)
         return in_flight >= self.link.window
 
 
@@ -66,6 +66,7 @@ class PictureSender:
         """Pictures for another role of this node."""
 
     def send(self, to: NodeId, picture: LivePicture) -> None:
+        """Put a picture into its slot for `to`, combined with any picture that waits there. `advance` transmits it."""
         context = self._context
         if to == context.me:
             self.local.append(picture)
@@ -86,6 +87,7 @@ class PictureSender:
                     del destination.transfers[slot]
 
     def on_receipt(self, sender: NodeId, receipt: LiveReceipt) -> None:
+        """Handle the receipt for a band: abandon the transfer, restart it later, or confirm its oldest band in flight."""
         found = self._find(sender, receipt.transfer)
         if found is None:
             return
@@ -109,13 +111,18 @@ class PictureSender:
             self._retry(to, found[1], _RELAY_REFUSALS)
 
     def advance(self) -> None:
+        """Retry timed-out transfers, start waiting pictures, fill each link's window, and forget idle links."""
         context = self._context
         for to, destination in list(self._destinations.items()):
             for slot, transfer in list(destination.transfers.items()):
                 if transfer.in_flight and context.reached(transfer.in_flight[0][1] + SILENCE_SECONDS):
                     self._retry(to, slot, _RELAY_REFUSALS)
         for to, destination in list(self._destinations.items()):
-            for slot in [one for one in destination.waiting if one not in destination.transfers]:
+            for slot in [
+                waiting_slot
+                for waiting_slot in destination.waiting
+                if waiting_slot not in destination.transfers
+            ]:
                 self._begin(destination, slot, destination.waiting.pop(slot), context.now)
             if destination.transfers:
                 destination.used_at = context.now
@@ -137,6 +144,7 @@ class PictureSender:
         destination.transfers[slot] = _Transfer(picture, next(self._context.numbers), form, at, refusals)
 
     def _retry(self, to: NodeId, slot: _Slot, refusals: int) -> None:
+        """Restart a transfer after a pause. Sums that a relay has refused too often go straight to the viewer instead."""
         destination = self._destinations[to]
         picture = destination.transfers.pop(slot).picture
         viewer = picture.session.viewer
@@ -146,17 +154,20 @@ class PictureSender:
             self._begin(destination, slot, picture, self._context.now + _RETRY_SECONDS, refusals)
 
     def _fill_window(self, to: NodeId, destination: _Destination) -> None:
+        """Send bands while the window and the rate limit allow. The transfer with the least left to send goes first."""
         context, link = self._context, destination.link
         while not destination.is_full:
             ready = [
-                one
-                for one in destination.transfers.values()
+                candidate
+                for candidate in destination.transfers.values()
                 # After a refusal, a single band asks whether the receiver has room.
-                if one.values_left and not (one.refusals and one.in_flight) and context.reached(one.begins_at)
+                if candidate.values_left
+                and not (candidate.refusals and candidate.in_flight)
+                and context.reached(candidate.begins_at)
             ]
             if not ready or not context.reached(link.free_at):
                 return
-            transfer = min(ready, key=lambda one: one.values_left)
+            transfer = min(ready, key=lambda candidate: candidate.values_left)
             start, picture = transfer.offset, transfer.picture
             transfer.offset += min(transfer.values_left, link.band_bytes // value_bytes(transfer.format))
             data = encode_band(picture.sums, start, transfer.offset, transfer.format)
@@ -167,7 +178,11 @@ class PictureSender:
 
 
 def _combined(waiting: LivePicture, new: LivePicture) -> LivePicture:
-    """Sums that cannot be added are dropped. The viewer then has their samples rendered again."""
+    """Return the picture that should wait in a slot: sums of one epoch are added, and any other new
+    picture wins.
+
+    New sums that cannot be added are dropped. The viewer then has their samples rendered again.
+    """
     if new.role is not PictureRole.SUMS or new.epoch != waiting.epoch:
         return new
     old = waiting.sums

@@ -29,12 +29,14 @@ from mesh.wire.live import (
 
 STANDBY_SECONDS = 240.0
 """How long a scene stays open after its machine was given back, unless a job needs the machine."""
-_SENTENCE = 1024
-_SENT = (PictureRole.COARSE, PictureRole.SUMS, PictureRole.DENOISED)
+_MAX_MESSAGE_BYTES = 1024
+_SENT_ROLES = (PictureRole.COARSE, PictureRole.SUMS, PictureRole.DENOISED)
 
 
 @dataclass(slots=True)
 class _Scene:
+    """What a worker knows about one session: the viewer's latest offer, the open scene, and the running tasks."""
+
     offer: LiveOffer
     opening: Attempt
     heard_at: float
@@ -43,6 +45,7 @@ class _Scene:
     stage: LoanStage = LoanStage.FETCHING
     outline: SceneOutline | None = None
     tasks: int = 0
+    """The number of the last task that was accepted under the current loan."""
     target: LiveTarget | None = None
     deltas: Deltas = ()
     running: dict[Attempt, tuple[int, PictureRole]] = field(default_factory=dict)
@@ -69,6 +72,11 @@ class LiveWorker:
     # --- messages -------------------------------------------------------------------------------------
 
     def on_offer(self, offer: LiveOffer) -> None:
+        """Accept, renew or refuse a viewer's request to borrow this machine, and answer with a report.
+
+        Offers are repeated as heartbeats. A new loan number cancels the running tasks, and a new manifest
+        also opens the new scene. An offer for an earlier loan is ignored.
+        """
         context, session = self._context, offer.session
         scene = self._scenes.get(session)
         if scene is not None and offer.loan < scene.offer.loan:
@@ -86,9 +94,17 @@ class LiveWorker:
         scene.offer, scene.heard_at = offer, context.now
         if not offer.standby:
             scene.lent_at = context.now
+        # If the viewer has sent more tasks than have arrived, one was lost with its deltas, and the loan must
+        # restart.
         self._report(scene, broken=offer.tasks > scene.tasks)
 
     def on_task(self, task: LiveTask) -> None:
+        """Apply a task's deltas and start rendering its samples. A new epoch first cancels the running
+        tasks.
+
+        Each task carries only the deltas since the previous one. If it is out of sequence or exceeds a
+        limit, the loan is reported as broken, so that the viewer restarts it.
+        """
         scene = self._scenes.get(task.session)
         if scene is None or task.loan != scene.offer.loan:
             return
@@ -107,14 +123,14 @@ class LiveWorker:
         if task.start < task.stop:
             if task.coarse:
                 target = replace(target, view=replace(target.view, width=width, height=height), denoise=False)
-            attempt = self._attempt(scene, PictureRole.COARSE if task.coarse else PictureRole.SUMS)
+            attempt = self._new_attempt(scene, PictureRole.COARSE if task.coarse else PictureRole.SUMS)
             self._context.out.append(
                 ev.RenderLive(task.session, attempt, target, deltas, task.start, task.stop)
             )
 
     def on_end(self, session: LiveId) -> None:
         if self._scenes.pop(session, None) is not None:
-            self._sender.drop(session, _SENT, math.inf)
+            self._sender.drop(session, _SENT_ROLES, math.inf)
             self._context.out.append(ev.CloseLiveScene(session))
 
     def judge(self, label: PictureLabel) -> BandVerdict:
@@ -128,9 +144,10 @@ class LiveWorker:
         return BandVerdict.TAKEN if len(scene.running) < MAX_QUEUED else BandVerdict.LATER
 
     def on_picture(self, picture: LivePicture) -> None:
+        """Start denoising a picture that `judge` has accepted."""
         scene = self._scenes[picture.session]
         assert scene.target is not None
-        attempt = self._attempt(scene, PictureRole.DENOISED)
+        attempt = self._new_attempt(scene, PictureRole.DENOISED)
         self._context.out.append(
             ev.DenoiseLive(picture.session, attempt, scene.target, scene.deltas, picture.sums)
         )
@@ -138,13 +155,18 @@ class LiveWorker:
     # --- the renderer ---------------------------------------------------------------------------------
 
     def on_renderer(self, event: ev.RendererEvent) -> None:
+        """Report the renderer's progress, warnings and results to the viewer. Answers to cancelled
+        attempts are ignored.
+
+        A failure ends the loan, unless only denoising has failed.
+        """
         scene = self._scenes.get(event.session)
         if scene is None:
             return
         match event:
             case ev.LiveWarned(text=text):
                 notes = scene.refused_deltas if event.about_delta else scene.warnings
-                if len(notes) < MAX_NOTES and (text := shortened(text, _SENTENCE)) not in notes:
+                if len(notes) < MAX_NOTES and (text := shortened(text, _MAX_MESSAGE_BYTES)) not in notes:
                     notes[text] = None
                     self._report(scene)
             case ev.LiveSceneFetched(attempt=scene.opening):
@@ -156,7 +178,7 @@ class LiveWorker:
             case ev.LiveRendered(attempt=attempt) if attempt in scene.running:
                 self._on_rendered(scene, event)
             case ev.LiveFailed(attempt=attempt) if attempt == scene.opening or attempt in scene.running:
-                reason = shortened(event.reason, _SENTENCE) or "the renderer failed"
+                reason = shortened(event.reason, _MAX_MESSAGE_BYTES) or "the renderer failed"
                 if attempt != scene.opening and scene.running.pop(attempt)[1] is PictureRole.DENOISED:
                     scene.denoise_error = reason
                     self._report(scene)
@@ -164,6 +186,7 @@ class LiveWorker:
                     self._end(scene.offer, LoanStage.FAILED, reason)
 
     def _on_rendered(self, scene: _Scene, event: ev.LiveRendered) -> None:
+        """Report a finished task, and send its picture. Sums go through the site's relay if there is one."""
         assert scene.target is not None
         _, role = scene.running.pop(event.attempt)
         session, epoch, to = event.session, scene.target.epoch, event.session.viewer
@@ -177,6 +200,7 @@ class LiveWorker:
     # --- time -----------------------------------------------------------------------------------------
 
     def advance(self) -> None:
+        """Close the scenes whose viewer has gone silent."""
         context = self._context
         for session, scene in list(self._scenes.items()):
             if context.reached(scene.heard_at + SILENCE_SECONDS):
@@ -189,11 +213,13 @@ class LiveWorker:
                 self._end(scene.offer, LoanStage.REFUSED, reason)
 
     def _refusal(self, offer: LiveOffer, *, is_new: bool) -> str:
+        """Return why this machine does not accept or keep a loan, or an empty string if it does."""
         context, farm = self._context, self._context.farm
         if not farm.may_submit(offer.session.viewer):
             return "it does not know the viewer's machine as one that may submit jobs"
         if is_new and len(self._scenes) >= MAX_SESSIONS:
             return f"it already renders {MAX_SESSIONS} live views"
+        # Standby only keeps an open scene open, for a limited time, and while no job needs the machine.
         if offer.standby and (
             is_new
             or farm.renders_jobs()
@@ -202,25 +228,29 @@ class LiveWorker:
             return "it has closed the scene"
         return farm.refusal(offer.manifest)
 
-    def _attempt(self, scene: _Scene, role: PictureRole) -> Attempt:
+    def _new_attempt(self, scene: _Scene, role: PictureRole) -> Attempt:
         attempt = Attempt(next(self._context.numbers))
         scene.running[attempt] = scene.tasks, role
         return attempt
 
     def _cancel(self, scene: _Scene, before_epoch: float) -> None:
+        """Stop all running tasks of a scene, and drop its unsent pictures from before `before_epoch`."""
         session = scene.offer.session
         self._context.out += [ev.StopLive(session, attempt) for attempt in scene.running]
         scene.running.clear()
-        self._sender.drop(session, _SENT, before_epoch)
+        self._sender.drop(session, _SENT_ROLES, before_epoch)
 
     def _end(self, offer: LiveOffer, stage: LoanStage, reason: str) -> None:
+        """Close the scene, and tell the viewer why the loan has ended."""
         self.on_end(offer.session)
-        report = LoanReport(offer.session, offer.loan, stage, shortened(reason, _SENTENCE))
+        report = LoanReport(offer.session, offer.loan, stage, shortened(reason, _MAX_MESSAGE_BYTES))
         self._context.send(offer.session.viewer, report)
 
     def _report(
         self, scene: _Scene, *, broken: bool = False, rendered: tuple[int, RenderedRange] | None = None
     ) -> None:
+        """Send the viewer the state of a loan. `broken` asks it to restart the loan, and `rendered` names
+        a finished range."""
         report = LoanReport(
             scene.offer.session,
             scene.offer.loan,

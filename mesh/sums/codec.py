@@ -126,6 +126,7 @@ def decode_sums(data: bytes, size: tuple[int, int], max_planes: int = MAX_PLANES
 
 
 def _header_end(data: bytes) -> int:
+    """Return the offset at which the header ends. Raises BadSums if the mark or the header's length is wrong."""
     if len(data) >= _PREFIX.size:
         mark, length = _PREFIX.unpack_from(data)
         if mark == MARK and _PREFIX.size + length <= min(len(data), MAX_HEADER):

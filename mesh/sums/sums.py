@@ -93,11 +93,12 @@ def merge(first: Sums, *others: Sums) -> Sums:
 
 
 def _add(a: Sums, b: Sums) -> Sums:
+    """Add two sums. Raises BadSums if they belong to different pictures or share a sample."""
     if _picture_of(a) != _picture_of(b):
         raise BadSums(reason="they belong to different pictures")
     if a.samples.overlaps(b.samples):
         raise BadSums(reason="a sample would be counted twice")
-    controls = [one.control for one in (a, b) if one.control is not None]
+    controls = [sums.control for sums in (a, b) if sums.control is not None]
     return replace(
         a,
         samples=a.samples | b.samples,

@@ -17,7 +17,7 @@ from mesh.wire.live import LiveId, LiveTarget, PictureRole
 _FIRST_SAMPLES = 16
 """The picture is denoised at this many samples, at four times as many and so on, and at the total."""
 _PATIENCE_SECONDS = 15.0
-"""Another machine races the first after this long, and a third after twice as long again."""
+"""A second machine is asked after this long without a result, and a third after twice as long again."""
 
 
 class Denoising:
@@ -33,11 +33,11 @@ class Denoising:
         self._context, self._sender, self._loans = context, sender, loans
         self._session, self._target, self._deltas = session, target, deltas
         self._noisy: Sums | None = None
-        """What is being denoised."""
+        """The sums that are being denoised."""
         self._asked: list[Loan] = []
         self._overdue_at = 0.0
         self.samples = 0
-        """Those of the last denoised picture."""
+        """The number of samples in the last denoised picture."""
         self.error = ""
         """Set while no machine is able to denoise."""
 
@@ -49,6 +49,7 @@ class Denoising:
         return loan in self._asked
 
     def expects(self, sender: NodeId, samples: SampleSet) -> bool:
+        """Return whether `sender` was asked to denoise exactly these samples."""
         return (
             self._noisy is not None
             and self._noisy.samples == samples
@@ -56,12 +57,17 @@ class Denoising:
         )
 
     def arrived(self) -> None:
-        """Take note of a picture that was expected."""
+        """Record that the expected picture has arrived, and stop sending the noisy one to other machines."""
         assert self._noisy is not None
         self.samples, self._noisy, self._asked = self._noisy.count, None, []
         self._sender.drop(self._session, (PictureRole.NOISY,), math.inf)
 
     def advance(self, merged: Sums | None, ready: list[Loan]) -> None:
+        """Send the merged sums to a worker if a denoised picture is due, or to one more worker if it is
+        overdue.
+
+        Near workers are preferred. If every worker in `ready` has failed to denoise, `error` is set.
+        """
         context, total = self._context, self._target.total
         if merged is None or not self._target.denoise:
             return
@@ -77,10 +83,10 @@ class Denoising:
             self._noisy = merged if is_due else None
         if self._noisy is None or (self._asked and not context.reached(self._overdue_at)):
             return
-        able = [loan for loan in ready if not loan.denoise_error and loan not in self._asked]
-        self.error = "" if able or self._asked else ready[0].denoise_error
-        if able:
-            loan = min(able, key=lambda one: not context.farm.is_near(one.node))
+        candidates = [loan for loan in ready if not loan.denoise_error and loan not in self._asked]
+        self.error = "" if candidates or self._asked else ready[0].denoise_error
+        if candidates:
+            loan = min(candidates, key=lambda candidate: not context.farm.is_near(candidate.node))
             self._overdue_at = context.now + math.ldexp(_PATIENCE_SECONDS, len(self._asked))
             self._asked.append(loan)
             self._loans.send_task(loan, self._target, self._deltas)

@@ -20,24 +20,26 @@ _MAX_PAUSE_SECONDS = 60.0
 
 @dataclass(slots=True, eq=False)
 class Loan:
+    """The viewer's record of one borrowed machine."""
+
     lender: Lender
     number: int
     heard_at: float
     pixel_seconds: float
-    """How long it takes for one sample of one pixel."""
+    """How long the machine takes for one sample of one pixel."""
     is_timed: bool = False
-    """Until then, `pixel_seconds` is a guess."""
+    """Whether `pixel_seconds` has been measured under this loan."""
     offer: LiveOffer | None = None
-    """The last one that was sent."""
+    """The last offer that was sent to it."""
     stage: LoanStage | None = None
     """None until it has answered."""
     tasks: int = 0
     queued: list[int] = field(default_factory=list)
     """The numbers of its unfinished tasks."""
     epoch: int = 0
-    """That of its last task."""
+    """The epoch of its last task."""
     deltas: Deltas = ()
-    """Those that it has."""
+    """The deltas that it has been sent."""
     turnaround: float | None = None
     """The seconds from its last range being granted until it was merged."""
     is_slow: bool = False
@@ -51,7 +53,7 @@ class Loan:
 
 @dataclass(frozen=True, slots=True)
 class Setback:
-    """Why a machine is left alone for a while."""
+    """A back-off: why a machine is not borrowed again before `until`. `count` is the number of back-offs in a row."""
 
     name: str
     reason: str
@@ -89,13 +91,15 @@ class Loans:
         return node in self._loans or node in self._merges
 
     def ready(self, pixels: int) -> list[Loan]:
-        """Return the machines that have the scene open, the one that would deliver so many pixels first."""
+        """Return the machines that have the scene open, sorted by how soon they would deliver one sample
+        of `pixels` pixels."""
         ready = (loan for loan in self if loan.stage is LoanStage.READY)
         return sorted(ready, key=lambda loan: (loan.is_slow, delay_of(loan, pixels)))
 
     # --- events ---------------------------------------------------------------------------------------
 
     def replace_scene(self, scene: SetScene) -> None:
+        """Restart every loan with a new scene, and clear the back-offs."""
         self._scene = scene
         self.setbacks.clear()
         for loan in list(self._loans.values()):
@@ -105,25 +109,31 @@ class Loans:
     def retry_soon(self) -> None:
         """Shorten the pauses after failures, because the view or a value that has now changed may have caused them."""
         soon = self._context.now + HEARTBEAT_SECONDS
-        for node, one in self.setbacks.items():
-            if one.failed and one.until > soon:
-                self.setbacks[node] = replace(one, until=soon)
+        for node, setback in self.setbacks.items():
+            if setback.failed and setback.until > soon:
+                self.setbacks[node] = replace(setback, until=soon)
 
     def review_soon(self) -> None:
         self._must_review = True
 
     def on_report(self, loan: Loan, report: LoanReport) -> None:
+        """Update a loan from its worker's report.
+
+        A broken loan is restarted. A refused or failed one ends, and its machine is backed off unless it
+        was only on standby.
+        """
         loan.heard_at, loan.is_slow = self._context.now, False
         if report.stage is LoanStage.BROKEN:
             self._renew(loan)
         elif report.stage in (LoanStage.REFUSED, LoanStage.FAILED):
             del self._loans[loan.node]
             if loan.offer is not None and not loan.offer.standby:
-                self._set_back(loan, report.reason, failed=report.stage is LoanStage.FAILED)
+                self._back_off(loan, report.reason, failed=report.stage is LoanStage.FAILED)
             self.review_soon()
         else:
             loan.stage, loan.denoise_error = report.stage, report.denoise_error
-            loan.queued = [one for one in loan.queued if one > report.tasks or one in report.queued]
+            # A task is unfinished if it has not reached the worker yet, or if the worker still lists it.
+            loan.queued = [task for task in loan.queued if task > report.tasks or task in report.queued]
             if report.rendered is not None:
                 self.setbacks.pop(loan.node, None)
 
@@ -170,7 +180,12 @@ class Loans:
     # --- choosing machines ----------------------------------------------------------------------------
 
     def advance(self, *, at_rest: bool, has_work: bool) -> None:
-        """A session `at_rest` uses only machines that nobody else needs, and only while it `has_work`."""
+        """Review the loans at each heartbeat and after a change: drop lost machines, rebalance, and send
+        offers.
+
+        A session `at_rest` uses only machines that no job or other session needs. If it has no work
+        either, its machines go on standby: they are given back, but keep the scene open.
+        """
         context = self._context
         standby = at_rest and not has_work
         is_heartbeat = context.reached(self._heartbeat_at)
@@ -187,16 +202,17 @@ class Loans:
                 self._release(node)
             elif context.now >= loan.heard_at + SILENCE_SECONDS:
                 self._release(node)
-                self._set_back(loan, "it does not answer", failed=False)
+                self._back_off(loan, "it does not answer", failed=False)
             else:
                 loan.lender = lenders[node]
-        self.setbacks = {node: one for node, one in self.setbacks.items() if node in lenders}
+        self.setbacks = {node: setback for node, setback in self.setbacks.items() if node in lenders}
         if not standby:
             self._balance(min(self.supply.spare if at_rest else self.supply.due, MAX_MACHINES))
         self._choose_relays()
         self._send_offers(repeat=is_heartbeat)
 
     def _balance(self, count: int) -> None:
+        """Borrow the best `count` machines that are not backed off, and release all others."""
         now = self._context.now
         usable = [
             lender
@@ -208,11 +224,17 @@ class Loans:
             self._release(node)
         for node, lender in chosen.items():
             if node not in self._loans:
-                speed = _ASSUMED_SECONDS / max(1, lender.threads)
-                self._loans[node] = Loan(lender, next(self._context.numbers), now, speed)
+                pixel_seconds = _ASSUMED_SECONDS / max(1, lender.threads)
+                self._loans[node] = Loan(lender, next(self._context.numbers), now, pixel_seconds)
 
     def _rank(self, lender: Lender) -> tuple[bool, bool, bool, int, bool, int, NodeId]:
-        """If two sessions share a machine, only the one with the higher number moves away, so they cannot chase each other."""
+        """Sort key for machines to borrow, best first.
+
+        It prefers, in this order: machines that need not be left to another session, those already
+        borrowed, those not lent to others, those that few jobs want, near ones, and those with many
+        threads. If two sessions share a machine, only the one with the higher number moves away, so they
+        cannot chase each other.
+        """
         is_mine = lender.node in self._loans
         gives_way = any(not is_mine or other < self._session.number for other in lender.lent_to)
         is_far = not self._context.farm.is_near(lender.node)
@@ -227,15 +249,17 @@ class Loans:
         )
 
     def _choose_relays(self) -> None:
-        """A site with a single worker needs no relay."""
+        """Choose a relay to merge the sums of each other site. A site with a single worker needs none."""
         sites = [loan.lender.site for loan in self]
         relays = {
             site: self._context.farm.relay_for(site) for site in dict.fromkeys(sites) if sites.count(site) > 1
         }
         self._relays = {site: relay for site, relay in relays.items() if relay is not None}
-        self._merges = {node: one for node, one in self._merges.items() if node in self._relays.values()}
+        self._merges = {node: merge for node, merge in self._merges.items() if node in self._relays.values()}
 
     def _send_offers(self, *, repeat: bool) -> None:
+        """Send an offer to each machine whose loan is new or has changed. With `repeat`, resend all offers
+        and merge requests."""
         if repeat:
             for node, merge in self._merges.items():
                 self._context.send(node, merge)
@@ -256,7 +280,8 @@ class Loans:
             self._context.send(loan.node, loan.offer)
 
     def _renew(self, loan: Loan) -> None:
-        """Start a machine over with the next offer. It keeps its renderer, and is sent all deltas again."""
+        """Restart a loan under a new number, with the next offer. The machine keeps its renderer, and is
+        sent all deltas again."""
         self._loans[loan.node] = Loan(
             loan.lender, next(self._context.numbers), loan.heard_at, loan.pixel_seconds
         )
@@ -265,12 +290,13 @@ class Loans:
         del self._loans[node]
         self._context.send(node, LiveEnd(self._session))
 
-    def _set_back(self, loan: Loan, reason: str, *, failed: bool) -> None:
+    def _back_off(self, loan: Loan, reason: str, *, failed: bool) -> None:
+        """Back a machine off, for twice as long with each failure in a row."""
         count = 1 + (self.setbacks[loan.node].count if loan.node in self.setbacks else 0)
         pause = min(_MAX_PAUSE_SECONDS, HEARTBEAT_SECONDS * (1 << min(count - 1, 10)))
         self.setbacks[loan.node] = Setback(loan.lender.name, reason, failed, count, self._context.now + pause)
 
 
 def delay_of(loan: Loan, pixels: int) -> float:
-    """Return the expected seconds until a machine delivers one sample of so many pixels."""
+    """Return the expected seconds until a machine delivers one sample of `pixels` pixels."""
     return loan.lender.round_trip + loan.pixel_seconds * pixels

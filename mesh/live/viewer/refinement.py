@@ -23,7 +23,7 @@ from mesh.wire.live import LiveId, LiveTarget, PictureLabel, PictureRole, Render
 _TASKS_AHEAD = 2
 """A machine holds this many tasks, so that it never waits for the next one."""
 _MIN_RANGE_SECONDS, _MAX_RANGE_SECONDS = 0.15, 2.0
-_MIN_PATIENCE, _FIRST_TURNAROUND = 2.0, 5.0
+_MIN_TIMEOUT, _FIRST_TURNAROUND = 2.0, 5.0
 
 
 @dataclass(slots=True, eq=False)
@@ -52,7 +52,7 @@ class Refinement:
         deltas: Deltas,
         divisor: int,
     ) -> None:
-        """`divisor` is that of the coarse picture that is shown."""
+        """`divisor` is the factor by which the coarse picture that is shown was reduced."""
         self._context, self._loans = context, loans
         self.target, self._deltas = target, deltas
         self._pixels = target.view.width * target.view.height
@@ -61,6 +61,7 @@ class Refinement:
         self._coarse_sizes = [coarse_size(target.view, 1 << power) for power in powers]
         self._has_begun = False
         self._free = SampleSet.of(0, target.total)
+        """The samples that are neither merged nor handed out."""
         self._ranges: list[_Range] = []
         self.denoising = Denoising(context, sender, loans, session, target, deltas)
         self.merged: Sums | None = None
@@ -82,13 +83,15 @@ class Refinement:
     def check(self) -> None:
         assert not self._free.overlaps(self.samples), "merged samples would be rendered again"
         known = self._free | self.samples
-        for one in self._ranges:
-            known |= one.samples
+        for granted in self._ranges:
+            known |= granted.samples
         assert known == SampleSet.of(0, self.target.total), "samples were lost"
 
     # --- events ---------------------------------------------------------------------------------------
 
     def wants(self, sender: NodeId, label: PictureLabel) -> bool:
+        """Return whether a picture is still useful: it has this epoch, comes from one of the session's
+        machines, and fits its role."""
         target, size = self.target, (label.width, label.height)
         if label.epoch != target.epoch or not self._loans.is_source(sender):
             return False
@@ -105,37 +108,45 @@ class Refinement:
         )
 
     def on_sums(self, sums: Sums) -> None:
-        """Merge sums, unless a sample would count twice. Their other samples must then be rendered again."""
+        """Merge sums into the picture, unless a sample would count twice.
+
+        In that case the sums are dropped, and the rendered ranges that they cover are handed out again.
+        """
         if sums.samples.overlaps(self.samples):
-            for one in [one for one in self._ranges if one.samples.overlaps(sums.samples)]:
-                if one.is_rendered:
-                    self._take_back(one)
+            for granted in [granted for granted in self._ranges if granted.samples.overlaps(sums.samples)]:
+                if granted.is_rendered:
+                    self._take_back(granted)
             return
         self.merged = sums if self.merged is None else merge(self.merged, sums)
         self._free -= sums.samples
-        self._settle()
+        self._retire_merged_ranges()
 
     def on_rendered(self, loan: Loan, rendered: RenderedRange) -> None:
-        """Time the machine, and take back the samples that it has left out."""
+        """Record that a machine has rendered a range: measure its speed, and free the samples that it has left out."""
         if rendered.start >= rendered.stop:
             return
         loan.pixel_seconds = max(1e-12, rendered.seconds / (rendered.stop - rendered.start) / self._pixels)
         loan.is_timed, self.rendered_by[loan.node] = True, loan.lender.name
-        for one in self._ranges:
-            if one.loan is loan and one.start == rendered.start and rendered.stop <= one.stop:
-                if rendered.stop < one.stop:
-                    self._free |= SampleSet.of(rendered.stop, one.stop) - self.samples
-                one.stop, one.is_rendered = rendered.stop, True
-        self._settle()
+        for granted in self._ranges:
+            if granted.loan is loan and granted.start == rendered.start and rendered.stop <= granted.stop:
+                if rendered.stop < granted.stop:
+                    self._free |= SampleSet.of(rendered.stop, granted.stop) - self.samples
+                granted.stop, granted.is_rendered = rendered.stop, True
+        self._retire_merged_ranges()
 
     # --- handing out work -----------------------------------------------------------------------------
 
     def advance(self) -> None:
+        """Reclaim the ranges of lost machines, start denoising if it is due, and keep every ready machine
+        supplied with ranges.
+
+        Overdue ranges are reclaimed only once no free samples are left.
+        """
         if self.is_done:
             return
-        for one in [one for one in self._ranges if not one.is_rendered]:
-            if not self._loans.is_current(one.loan):
-                self._take_back(one)
+        for granted in [granted for granted in self._ranges if not granted.is_rendered]:
+            if not self._loans.is_current(granted.loan):
+                self._take_back(granted)
         ready = self._loans.ready(self._pixels)
         if not ready:
             return
@@ -153,16 +164,22 @@ class Refinement:
                     self._grant(loan, len(ready))
 
     def _load(self, loan: Loan) -> int:
+        """Return how many unfinished tasks of this epoch a machine has."""
         return len(loan.queued) if loan.epoch == self.target.epoch else 0
 
     def _request_coarse(self, ready: list[Loan]) -> None:
-        """Bridge the time until the first full-size sample with pictures of twice the size each."""
+        """Request coarse pictures, each twice the size of the last, unless a full-size sample is known to be quick."""
         if not ready[0].is_timed or ready[0].pixel_seconds * self._pixels > _MIN_RANGE_SECONDS:
             for place, size in enumerate(self._coarse_sizes):
                 self._loans.send_task(ready[place % len(ready)], self.target, self._deltas, (0, 1), size)
 
     def _grant(self, loan: Loan, machines: int) -> None:
-        """Ranges grow as the picture converges, because each costs a transfer, and shrink again towards the total."""
+        """Give a machine the next range of free samples. A machine that has not been timed gets one
+        sample.
+
+        Ranges grow as the picture converges, because each costs a transfer. They shrink again towards the
+        total, so that all `machines` get a share.
+        """
         now = self._context.now
         seconds = min(max((now - self._began_at) / 4, _MIN_RANGE_SECONDS), _MAX_RANGE_SECONDS)
         share = math.ceil(self._free.count / machines / _TASKS_AHEAD)
@@ -177,18 +194,21 @@ class Refinement:
         """Free the ranges that an idle machine would have delivered several times over."""
         idle = [loan.turnaround or _FIRST_TURNAROUND for loan in ready if not self._load(loan)]
         if idle:
-            patience = _MIN_PATIENCE + 3 * min(idle)
-            for one in [one for one in self._ranges if self._context.reached(one.granted_at + patience)]:
-                self._take_back(one)
-                if not one.is_rendered:  # it is at least this slow
-                    late = patience / (one.stop - one.start) / self._pixels
-                    one.loan.pixel_seconds = max(one.loan.pixel_seconds, late)
+            timeout = _MIN_TIMEOUT + 3 * min(idle)
+            for granted in [
+                granted for granted in self._ranges if self._context.reached(granted.granted_at + timeout)
+            ]:
+                self._take_back(granted)
+                if not granted.is_rendered:  # it is at least this slow
+                    min_pixel_seconds = timeout / (granted.stop - granted.start) / self._pixels
+                    granted.loan.pixel_seconds = max(granted.loan.pixel_seconds, min_pixel_seconds)
 
     def _take_back(self, taken: _Range) -> None:
         self._ranges.remove(taken)
         self._free |= taken.samples - self.samples
 
-    def _settle(self) -> None:
-        for one in [one for one in self._ranges if not (one.samples - self.samples).count]:
-            one.loan.turnaround = self._context.now - one.granted_at
-            self._ranges.remove(one)
+    def _retire_merged_ranges(self) -> None:
+        """Forget the ranges that are completely merged, and record their machines' turnaround."""
+        for granted in [granted for granted in self._ranges if not (granted.samples - self.samples).count]:
+            granted.loan.turnaround = self._context.now - granted.granted_at
+            self._ranges.remove(granted)

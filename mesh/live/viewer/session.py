@@ -72,6 +72,7 @@ class ViewerSession:
 
     @property
     def notice(self) -> LiveNotice:
+        """The summary of this session that the node gossips, so that other nodes can compute fair shares."""
         policy = self.scene.policy
         wanted = min(len(self.loans.supply.lenders), MAX_MACHINES)
         name = shortened(self.scene.manifest.name, NOTICE_NAME)
@@ -93,6 +94,7 @@ class ViewerSession:
     # --- the client -----------------------------------------------------------------------------------
 
     def replace_scene(self, scene: ev.SetScene) -> None:
+        """Switch to a new scene. This discards the deltas and warnings, and begins a new epoch."""
         self.scene, self.deltas = scene, ()
         self._warnings.clear()
         self._refused_deltas.clear()
@@ -101,7 +103,10 @@ class ViewerSession:
         self._next_epoch()
 
     def change(self, change: ev.ChangeView) -> None:
-        """The caller has checked that the view and the resulting deltas are within their limits."""
+        """Apply a client's change, and begin a new epoch if anything differs.
+
+        The caller has checked that the view and the resulting deltas are within their limits.
+        """
         self.keep_alive()
         old = self._request
         request = _Request(
@@ -124,6 +129,9 @@ class ViewerSession:
         self._context.out.append(Notify(ev.SessionChanged(self.id.number)))
 
     def _next_epoch(self) -> None:
+        """Begin a new epoch, and abandon the refinement of the previous one."""
+        # The stall clock restarts only if the picture was current, so that constant changes cannot hide a
+        # stall.
         if self._shown_epoch == self.epoch:
             self._progress_at = self._context.now
         self.epoch += 1
@@ -135,6 +143,8 @@ class ViewerSession:
     # --- workers --------------------------------------------------------------------------------------
 
     def on_report(self, sender: NodeId, report: LoanReport) -> None:
+        """Take a worker's report: its stage, the scene's outline, warnings and any rendered range. Reports
+        of earlier loans are ignored."""
         loan = self.loans.get(sender)
         if loan is None or loan.number != report.loan:
             return
@@ -159,7 +169,8 @@ class ViewerSession:
         return self._refinement is not None and self._refinement.wants(sender, label)
 
     def on_picture(self, sender: NodeId, picture: LivePicture) -> None:
-        """Take a picture that the session `wants`."""
+        """Show or merge a picture that the session `wants`. A coarse one is shown only if it is newer, or
+        larger in the same epoch."""
         refinement, shown = self._refinement, self.picture
         self._progress_at = self._context.now
         if picture.role is PictureRole.COARSE:
@@ -180,6 +191,11 @@ class ViewerSession:
     # --- deciding -------------------------------------------------------------------------------------
 
     def advance(self) -> None:
+        """Review the loans, and then request a preview of the current epoch, or refine it once the view
+        has settled.
+
+        Clients are notified if the picture or the status has changed.
+        """
         context = self._context
         target = self._target()
         self.loans.advance(at_rest=self._is_at_rest(), has_work=self._has_work())
@@ -201,7 +217,11 @@ class ViewerSession:
             context.out.append(Notify(ev.SessionChanged(self.id.number)))
 
     def _cancel_refinement(self, target: LiveTarget) -> None:
-        """Only the first change after a rest goes to all machines. The following ones go to those that render previews."""
+        """Stop the outdated work of an abandoned refinement on all machines.
+
+        This happens only for the first change of a movement. The following ones go only to the machines
+        that render previews.
+        """
         if self._must_cancel:
             self._must_cancel = False
             self.loans.direct_relays(target)
@@ -210,6 +230,7 @@ class ViewerSession:
                     self.loans.send_task(loan, target, self.deltas)
 
     def _refine(self, target: LiveTarget) -> None:
+        """Start or continue refining the current epoch, and show the merged sums if they have changed."""
         if self._refinement is None:
             self._refinement = Refinement(
                 self._context, self._sender, self.loans, self.id, target, self.deltas, self._previews.divisor
@@ -222,6 +243,8 @@ class ViewerSession:
             self._show(LivePicture(self.id, self.epoch, PictureRole.SUMS, merged))
 
     def _target(self) -> LiveTarget | None:
+        """Return what to render now, with the scene's own settings as defaults. It is None until the view
+        and the outline are known."""
         request, outline = self._request, self.outline
         if request.view is None or outline is None:
             return None
@@ -285,11 +308,14 @@ class ViewerSession:
                 return LiveState.DENOISING, ""
             is_stalled = self._shown_epoch < self.epoch and now >= self._progress_at + _STALLED_SECONDS
             return LiveState.RENDERING, "The machines are slow to deliver the new picture." * is_stalled
-        setbacks = sorted(self.loans.setbacks.values(), key=lambda one: not one.failed)
+        setbacks = sorted(self.loans.setbacks.values(), key=lambda setback: not setback.failed)
         if setbacks and setbacks[0].failed:
             return LiveState.FAILED, f"It failed on {setbacks[0].name}: {setbacks[0].reason.rstrip('.')}."
         if loans:
-            loan = max(loans, key=lambda one: (one.stage is LoanStage.OPENING, one.stage is not None))
+            loan = max(
+                loans,
+                key=lambda candidate: (candidate.stage is LoanStage.OPENING, candidate.stage is not None),
+            )
             if loan.stage is None:
                 return LiveState.LOADING, f"Waiting for {loan.lender.name} to answer."
             return LiveState.LOADING, f"{loan.lender.name} is {loan.stage} the scene."
