@@ -42,5 +42,15 @@ files. Equal content gives equal blocks, so an edited scene transfers only what 
     announcements, pull_through        sharing received blocks, and fetching once for a whole site
     forecast                           the estimated time until a blob is complete
 
+A *holder* has a whole blob, like a seed in BitTorrent. A *co-fetcher* is another node that is fetching the same blob, and
+announces the blocks that it has. Both are *sources*. A site's *agent* for a block fetches it from outside for the whole
+site, which is called *pulling it through*. This is the path of one block:
+
+1. On a `Fetch` event, the fetcher asks the store which blocks are missing (`survey.py`). Each becomes a *want*.
+2. `swarm.py` queues the want for its nearest sources, or for its agent.
+3. When a source has room in its *request window*, `picking.py` chooses the block and `requests.py` requests it.
+4. The block arrives, and `store.py` verifies and stores it. If it is a recipe, its missing children become wants.
+5. `announcements.py` notifies the co-fetchers. After the last block, a new check of the store declares the blob ready.
+
 `errors.py` has the errors of all three parts.
 """

@@ -46,7 +46,8 @@ class FetchConfig:
     """After this much silence, a peer's blocks are also requested from other peers. The peer may still
     answer, but gets no new requests meanwhile."""
     timeout: float = 10.0
-    """After this much further silence, a peer's requests are withdrawn and it is backed off."""
+    """After this much further silence, a peer's requests are withdrawn and it is backed off. An agent
+    is passed over after this much silence in all."""
     slowest_near: float = 1 << 20
     slowest_far: float = 64 << 10
     """The lowest expected rates in bytes per second, within a site and between sites. A peer's
@@ -56,8 +57,8 @@ class FetchConfig:
     strikes_most: int = 4
     """After this many timeouts and broken connections in a row, a peer no longer counts as a holder."""
     looks_most: int = 20
-    """How often the disk is checked for a blob before the fetch fails. A faulty disk may lose blocks
-    as fast as they arrive."""
+    """How many times the store is checked for a blob before the fetch fails. A faulty disk may lose
+    blocks as fast as they arrive."""
     partners: int = 16
     """How many co-fetchers of this site a node chooses to announce its blocks to. It accepts up to twice as many."""
     gather: float = 0.25

@@ -46,9 +46,10 @@ def rows(path: Path) -> Iterator[Values]:
 
 
 def declared_format(path: Path) -> int | None:
-    """The database's `user_version`, or None if its header is missing or damaged.
+    """Return the database's `user_version`, or None if its header is missing or damaged.
 
-    This only reads the files. SQLite would write to them: it merges the log into the database when it closes.
+    This only reads the files. SQLite would write to them: it merges the log into the database when it
+    closes.
     """
     with ExitStack() as stack:
         main, log = (_open(stack, file) for file in (path, path.with_name(f"{path.name}-wal")))

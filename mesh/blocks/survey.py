@@ -29,8 +29,7 @@ def survey(store: BlockStore, root: Digest, selection: FileSelection | None = No
     """
     scene, table = root if selection is None else selection.scene, list[Sequence[TreeEntry]]()
 
-    # The first walk fetches only the scene's lists of files, because they determine which other files are
-    # selected.
+    # The first walk checks only the scene's table and its lists of files, which determine the other files to select.
     def list_files(tree: Digest) -> Sequence[TreeEntry]:
         table.append(store.tree(tree))
         return [entry for name in (FRAMES_FILE, VOLUMES_FILE) if (entry := find_entry(table[0], name))]

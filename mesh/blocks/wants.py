@@ -100,7 +100,7 @@ class Blob:
     """The co-fetchers: other nodes that want the blob too."""
     state: BlobState = BlobState.LOOKING
     looks: int = 1
-    """How often the store has been checked for the blob."""
+    """How many times the store has been checked for the blob."""
     open: dict[Digest, None] = field(default_factory=dict)
     """The blocks that are being fetched for it. Each has a `WantedBlock`."""
     backlog: dict[Digest, Part] = field(default_factory=dict)

@@ -168,8 +168,8 @@ class WholeFiles:
     def take_fresh(self) -> list[FileRow]:
         """Return the files of several blocks that have changed since the previous call."""
         with self._lock:
-            fresh, self._changed = self._changed, set()
-            return list(self._index.files(fresh).values())
+            changed, self._changed = self._changed, set()
+            return list(self._index.files(changed).values())
 
     def _record(self, rows: Sequence[FileRow], extents: Sequence[Extent]) -> None:
         """Add files and extents to the index, and note them for compaction and for the next sync."""

@@ -28,8 +28,8 @@ def more_machines(demands: Sequence[JobDemand], *, local: int, cloud: int, perio
     """Return how many more cloud machines the waiting work would keep busy for a whole billing `period`.
 
     `local` machines are rendering, and `cloud` ones are running or starting. A new one needs `boot`
-    seconds to join, during which those continue to work. If no cloud machine runs, one is also started for
-    an unmeasured job that no node may render.
+    seconds to join, during which those continue to work. If no cloud machine runs, an unmeasured job that
+    no node may render gets at least one.
     """
     working = local + cloud
     measured = [demand for demand in demands if demand.seconds is not None]
