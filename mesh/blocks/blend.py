@@ -114,11 +114,17 @@ def take_apart(file: memoryview, release: Callable[[], None] = lambda: None) -> 
     for block in visit(long_blocks):
         runs.append(FileRun(in_blob, block.start, block.length))
         in_blob += block.length + -block.length % 8
-        grain = Grain.WHOLE if is_image(bytes(file[block.start : block.start + 16])) else Grain.PLAIN
-        if block.code == b"TEST":  # the file's thumbnail, of which an edit changes a few lines
-            grain = Grain.FINE
-        sizes.append((block.length + -block.length % 8, grain))
+        sizes.append((block.length + -block.length % 8, _grain_of(file, block)))
     return Parts(tuple(_segments(sizes)), chunks(), tuple(runs))
+
+
+def _grain_of(file: memoryview, block: FileBlock) -> Grain:
+    """Choose how finely to chunk the long data of a file block."""
+    if block.code == b"TEST":  # the file's thumbnail, of which an edit changes a few lines
+        return Grain.FINE
+    if is_image(bytes(file[block.start : block.start + 16])):
+        return Grain.WHOLE
+    return Grain.PLAIN
 
 
 def _dna(file: memoryview, blocks: list[FileBlock]) -> Dna:

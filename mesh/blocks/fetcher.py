@@ -118,17 +118,11 @@ class Fetcher:
             case Fetch():
                 effects += self._want_blob(event)
             case DropBlob(root):
-                blob = self._swarm.blobs.get(root)
-                if blob is not None and blob.wanted and blob.tentative:
-                    self._swarm.forget(root)
+                self._cancel_tentative(root)
             case LocalAnswer():
                 effects += self._on_local_answer(event)
-            case LocalFailed(root, reason, is_postponed):
-                blob = self._swarm.blobs.get(root)
-                if is_postponed and blob is not None and blob.selection is None:
-                    effects.append(AskLocal(root))  # a client has asked for the whole scene meanwhile
-                else:
-                    effects += self._fail([root], reason, is_postponed=is_postponed)
+            case LocalFailed():
+                effects += self._on_local_failed(event)
             case BlockStored(digest, missing):
                 effects += self._on_block_stored(digest, missing, now)
             case BlockRejected(digest, sender):
@@ -149,15 +143,22 @@ class Fetcher:
                 self._neighbours.remove(node)
                 self._pull_through.lose(self._swarm, node)
                 self._swarm.lose(node)
-            case TimerFired(ComingTimer()):
-                effects += self._pull_through.still_coming()
-            case TimerFired(AnnounceTimer()):
-                effects += self._announcer.tell()
-            case TimerFired(GraceTimer()):
-                self._grace_timer_is_set = False
-            case TimerFired(PeerTimer() as token):
-                self._timeouts.time_passed(token, now)
+            case TimerFired(token):
+                effects += self._on_timer(token, now)
         return effects
+
+    def _on_timer(self, token: object, now: float) -> Iterator[FetcherEffect]:
+        """Pass a timer to the part of the fetcher that has set it."""
+        match token:
+            case ComingTimer():
+                yield from self._pull_through.still_coming()
+            case AnnounceTimer():
+                yield from self._announcer.tell()
+            case GraceTimer():
+                # `handle` refills the request windows next, which takes over any overdue blocks.
+                self._grace_timer_is_set = False
+            case PeerTimer():
+                self._timeouts.time_passed(token, now)
 
     def begin_anew(self, _now: float) -> list[FetcherEffect]:
         """Recover after `handle` has raised: discard the state, and restart the fetch of every wanted blob."""
@@ -201,6 +202,20 @@ class Fetcher:
         blob.fellows |= dict.fromkeys(node for node in fetch.fellows if node != self._me)
         regroup(blob)
         self._swarm.add_holders(blob, holders)
+
+    def _cancel_tentative(self, root: Digest) -> None:
+        """Stop fetching a blob, unless some request for it was not tentative."""
+        blob = self._swarm.blobs.get(root)
+        if blob is not None and blob.wanted and blob.tentative:
+            self._swarm.forget(root)
+
+    def _on_local_failed(self, failure: LocalFailed) -> Iterator[FetcherEffect]:
+        """Fail a blob that the store could not check, or whose fetch the store has postponed."""
+        blob = self._swarm.blobs.get(failure.root)
+        if failure.is_postponed and blob is not None and blob.selection is None:
+            yield AskLocal(failure.root)  # a client has asked for the whole scene meanwhile
+        else:
+            yield from self._fail([failure.root], failure.reason, is_postponed=failure.is_postponed)
 
     def _on_local_answer(self, answer: LocalAnswer) -> Iterator[FetcherEffect]:
         """Act on the store's list of missing parts: report the blob as ready, fetch those parts, or give up."""
