@@ -194,6 +194,11 @@ class Autoscaler:
                 seen = None
         if seen in (Sighting.IDLE, Sighting.WORKING):
             return self._check_present(name, seen, survey, now)
+        return self._check_absent(name, seen, survey, now)
+
+    def _check_absent(self, name: str, seen: Sighting | None, survey: PoolSurvey, now: float) -> list[object]:
+        """Handle a machine whose node is not online: stop it if it has left, or has had enough time to appear."""
+        slot = self._slots[name]
         match slot.state:
             case SlotState.UNKNOWN:
                 may_boot = name in survey.believed_running and seen is not Sighting.LEFT

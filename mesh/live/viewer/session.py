@@ -297,17 +297,23 @@ class ViewerSession:
     def state(self) -> tuple[LiveState, str]:
         """Return the state, and a sentence about it for the user."""
         now, refinement = self._context.now, self._refinement
-        at_rest, loans = now >= self._changed_at + REST_SECONDS, list(self.loans)
+        at_rest = now >= self._changed_at + REST_SECONDS
         if not self._has_work():
             if refinement is None:
                 return LiveState.RESTING if at_rest else LiveState.WAITING, "No view has been chosen yet."
             error = refinement.denoising.error.rstrip(".")
             return LiveState.RESTING if at_rest else LiveState.DONE, error and f"It is not denoised: {error}."
-        if any(loan.stage is LoanStage.READY for loan in loans):
+        if any(loan.stage is LoanStage.READY for loan in self.loans):
             if refinement is not None and refinement.is_sampled:
                 return LiveState.DENOISING, ""
-            is_stalled = self._shown_epoch < self.epoch and now >= self._progress_at + _STALLED_SECONDS
-            return LiveState.RENDERING, "The machines are slow to deliver the new picture." * is_stalled
+            if self._shown_epoch < self.epoch and now >= self._progress_at + _STALLED_SECONDS:
+                return LiveState.RENDERING, "The machines are slow to deliver the new picture."
+            return LiveState.RENDERING, ""
+        return self._state_without_ready_machine()
+
+    def _state_without_ready_machine(self) -> tuple[LiveState, str]:
+        """Explain why no machine has the scene open. A failure is reported first, and then the most advanced loan."""
+        loans = list(self.loans)
         setbacks = sorted(self.loans.setbacks.values(), key=lambda setback: not setback.failed)
         if setbacks and setbacks[0].failed:
             return LiveState.FAILED, f"It failed on {setbacks[0].name}: {setbacks[0].reason.rstrip('.')}."
