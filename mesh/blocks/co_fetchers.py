@@ -26,12 +26,12 @@ def rivals(neighbours: Neighbours, blob: Blob, distance: int) -> tuple[NodeId, .
     """
     found = blob.rivals.get(distance)
     if found is None:
-        sites_with_holder = {neighbours.site(node) for node in blob.holders} if distance > NEAR else set()
+        holder_sites = {neighbours.site(node) for node in blob.holders} if distance > NEAR else set()
         candidates = [
             node
             for node in blob.fellows
             if node not in blob.holders
-            and neighbours.site(node) not in sites_with_holder
+            and neighbours.site(node) not in holder_sites
             and neighbours.distance(node) <= distance
         ]
         if len(candidates) > _MAX_RIVALS:
@@ -49,13 +49,11 @@ def other_sites(neighbours: Neighbours, blob: Blob) -> tuple[str, ...]:
     if blob.sites is None:
         holders = list(filter(blob.serves, blob.holders))
         nearest = min(map(neighbours.distance, holders), default=math.inf)
-        sites_with_holder = set(map(neighbours.site, holders))
-        remote_sites = (
+        holder_sites = set(map(neighbours.site, holders))
+        remote = (
             neighbours.site(node) for node in blob.fellows if NEAR < neighbours.distance(node) <= nearest
         )
-        blob.sites = tuple(dict.fromkeys(site for site in remote_sites if site not in sites_with_holder))[
-            :_MAX_SITES
-        ]
+        blob.sites = tuple(dict.fromkeys(site for site in remote if site not in holder_sites))[:_MAX_SITES]
     return blob.sites
 
 
