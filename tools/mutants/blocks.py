@@ -15,14 +15,14 @@ MUTANTS = (
     Mutant(
         "everybody-fetches-from-afar",
         "blocks/neighbours",
-        "if best is not None and weight > mine:",
+        "if best is not None and weight > my_weight:",
         "if False:",
         f"{_SITES} -k once",
     ),
     Mutant(
         "requests-in-a-circle",
         "blocks/neighbours",
-        "if best is not None and weight > mine:",
+        "if best is not None and weight > my_weight:",
         "if best is not None:",
         _NEIGHBOURS,
     ),
@@ -36,8 +36,8 @@ MUTANTS = (
     Mutant(
         "floors-cross-the-same-link",
         "blocks/neighbours",
-        "for distance in range(below):",
-        "for distance in range(min(below, 1)):",
+        "for distance in range(source_distance):",
+        "for distance in range(min(source_distance, 1)):",
         f"{_SITES} {_NEIGHBOURS}",
     ),
     Mutant(
@@ -72,22 +72,22 @@ MUTANTS = (
     Mutant(
         "lost-with-the-submitter",
         "blocks/swarm",
-        "self.sources(want) or self._guess(want)",
+        "self.sources(want) or self._guess_sources(want)",
         "self.sources(want)",
         f"{_SITES} -k another_site",
     ),
     Mutant(
         "traded-through-relays",
         "blocks/neighbours",
-        "return self._beyond if hidden else self._distance(site)",
-        "return self._distance(site)",
+        "return self._relayed_distance if needs_relay else self._site_distance(site)",
+        "return self._site_distance(site)",
         f"{_SITES} -k relay",
     ),
     Mutant(
         "holders-kept-busy",
         "blocks/picking",
-        "for lot in lots if not lot.has_more",
-        "for lot in lots",
+        "for queue in queues if not queue.has_more",
+        "for queue in queues",
         f"{_TRADING} -k near_the_optimum",
     ),
     Mutant("gains-kept-secret", "blocks/announcements", ").held.append(digest)", ")", _TRADING),
@@ -95,7 +95,7 @@ MUTANTS = (
     Mutant(
         "everybody-asks-for-the-same-first",
         "blocks/neighbours",
-        "return sum(mixed(digest, node) > mine for node in among)",
+        "return sum(mixed(digest, node) > my_weight for node in among)",
         "return 0",
         _TRADING,
     ),
@@ -116,7 +116,7 @@ MUTANTS = (
     Mutant(
         "asked-of-all-behind-one-link",
         "blocks/picking",
-        "or (far and neighbours.site(other) == neighbours.site(node))",
+        "or (is_remote and neighbours.site(other) == neighbours.site(node))",
         "",
         f"{_SITES} -k asked_of_nobody_else",
     ),
@@ -141,7 +141,13 @@ MUTANTS = (
         "pass",
         _ERRANDS,
     ),
-    Mutant("errands-without-bound", "blocks/pull_through", "room = EACH -", "room = EACH * 99 -", _ERRANDS),
+    Mutant(
+        "errands-without-bound",
+        "blocks/pull_through",
+        "free_slots = EACH -",
+        "free_slots = EACH * 99 -",
+        _ERRANDS,
+    ),
     Mutant(
         "the-dead-asked-first",
         "blocks/fetcher",
@@ -152,7 +158,7 @@ MUTANTS = (
     Mutant(
         "queued-for-a-distance-that-was",
         "blocks/swarm",
-        "self._measure_again()",
+        "self._requeue_all()",
         "pass",
         "tests/blocks/test_fetcher.py -k elsewhere",
     ),

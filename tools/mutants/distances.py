@@ -113,8 +113,10 @@ MUTANTS = (
     Mutant(
         "answers-are-not-followed", "net/links/connection", "if outgoing.followed:", "if False:", _ANSWERS
     ),
-    Mutant("trade-with-the-holder-s-site", "blocks/co_fetchers", " if site not in served))", "))", _FELLOWS),
-    Mutant("trade-beyond-the-holder", "blocks/co_fetchers", " <= nearest)", ")", _FELLOWS),
+    Mutant(
+        "trade-with-the-holder-s-site", "blocks/co_fetchers", " if site not in holder_sites))", "))", _FELLOWS
+    ),
+    Mutant("trade-beyond-the-holder", "blocks/co_fetchers", " <= nearest", "", _FELLOWS),
     Mutant(
         "a-neighbour-is-the-only-way",
         "blocks/co_fetchers",

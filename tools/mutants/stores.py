@@ -20,7 +20,7 @@ MUTANTS = (
     Mutant(
         "records-believed",
         "blocks/records",
-        "return _check(job, key, value[_CHECK:]) == value[:_CHECK]",
+        "return _checksum(job, key, value[_CHECKSUM_SIZE:]) == value[:_CHECKSUM_SIZE]",
         "return True",
         _DAMAGE,
     ),
@@ -31,7 +31,7 @@ MUTANTS = (
         "fetchone()[1] < 0",
         _DAMAGE,
     ),
-    Mutant("lost-with-their-index", "blocks/block_files", "and self._is_whole(row)}", "and False}", _DAMAGE),
+    Mutant("lost-with-their-index", "blocks/block_files", "and self._is_intact(row)}", "and False}", _DAMAGE),
     Mutant(
         "refused-records-dropped",
         "node/storage/disk",
