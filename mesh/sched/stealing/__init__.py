@@ -1,1 +1,1 @@
-"""How work changes hands: asked for, granted, started twice, and taken over from the dead."""
+"""Work stealing: how work is requested, granted, executed speculatively, and adopted from dead nodes."""

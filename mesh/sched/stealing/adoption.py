@@ -1,4 +1,4 @@
-"""Owning work that nobody alive claims: handed over, left behind, or found unclaimed."""
+"""Takes ownership of work that no other node claims, because it was returned, abandoned or never claimed."""
 
 from __future__ import annotations
 
@@ -15,7 +15,11 @@ class Adoption:
         self._core = core
 
     def adopt_from(self, job: Job, gone: NodeId | None, spans: IntervalSet) -> None:
-        """Takes over what a dead or silent node leaves behind, and says so; unless it is this node that is away."""
+        """Adopt the work that a dead or silent node left, and report that to the submitter and the watchers.
+
+        `gone` is None if the previous owner is unknown. Nothing is adopted if this node is probably the one
+        that is cut off.
+        """
         core = self._core
         taken = IntervalSet() if core.leaves_to_others(job) else self.adopt(job, spans)
         if taken:
@@ -26,8 +30,10 @@ class Adoption:
                     core.send(node, WorkAdopted(job.id, gone, taken.size, frames))
 
     def adopt(self, job: Job, spans: IntervalSet) -> IntervalSet:
-        """Owns what of `spans` is missing and claimed by no live node; returns that. Last steps of frames that were cut are not
-        adopted: `last_steps.py` tells somebody to do them."""
+        """Take ownership of the positions in `spans` that are missing and unclaimed, and return them.
+
+        The post-processing of a split frame is never adopted, because `last_steps.py` assigns it.
+        """
         core = self._core
         if job.ended or core.leaving:  # a claim that outlives its node blocks the work for a whole lease
             return IntervalSet()

@@ -13,18 +13,25 @@ from mesh.sched.state.job import Job
 
 
 def claim_for_workers(core: Core, job: Job) -> None:
+    """Claim a part of the work of older nodes, so that idle pool workers can steal it from this keeper."""
     if job.work.adopt(_stranded_work(core, job)):
         core.claims_changed(job)
 
 
 def older_owners(core: Core, job: Job) -> list[PeerInfo]:
-    """The nodes without pools that have work to spare."""
+    """Return the peers that have spare work and run a release without pools."""
     owners = filter(None, (core.peers.get(node) for node, claim in job.replica.claims.items() if claim.spare))
     return [peer for peer in owners if not peer.features & Feature.WORKER_POOLS]
 
 
 def _stranded_work(core: Core, job: Job) -> IntervalSet:
-    """Return what this keeper should claim now, which is nothing unless a worker is idle."""
+    """Return the work of older nodes that this keeper should claim now. It is empty unless a worker is idle.
+
+    Only the first keeper that supports pools does this, and only while it owns nothing. It considers the
+    positions that an older node claims alone and has not started. It takes all of them if that node cannot
+    render the job. Otherwise it takes the back half in whole frames, unless the frames must be rendered in
+    order.
+    """
     claims, taken = job.replica.claims, IntervalSet()
     if job.work.owned or job.paused or core.pool_keepers(job)[:1] != [core.me]:
         return taken
@@ -33,7 +40,7 @@ def _stranded_work(core: Core, job: Job) -> IntervalSet:
         return taken
     for peer in older:
         spans = job.facts.missing.common(claims[peer.node].spans)
-        spans.remove_all(job.layout.spans(one.unit for one in claims[peer.node].activities))
+        spans.remove_all(job.layout.spans(activity.unit for activity in claims[peer.node].activities))
         for node, claim in claims.items():
             if node != peer.node:
                 spans.remove_all(claim.spans)

@@ -39,7 +39,7 @@ from mesh.sched.sync.recorder import Recorder
 from mesh.wire.ledger import Entry, FailureFact
 from mesh.wire.stealing import FinishFrame, Piece
 
-_PER_NODE = 2
+_MAX_UNITS_PER_NODE = 2
 """Units that a node has at a time, so that it fetches the inputs of one while it works on the other."""
 _REST_SECONDS = 2.0
 """How long a node gets no units after it has dropped one."""
@@ -55,6 +55,7 @@ class _Round:
 
     job: Job
     able: list[NodeId]
+    """The candidates that have the scene."""
     joining: int
     """How many more nodes will be able once they have the scene."""
     busy_for: Callable[[NodeId], float]
@@ -62,6 +63,7 @@ class _Round:
     """The missing units that each node claims or has just been sent."""
 
     def load(self, node: NodeId) -> int:
+        """Return how many units of the job the node holds."""
         return self.held[node].size if node in self.held else 0
 
 
@@ -84,7 +86,11 @@ class InputDispatch:
         self._speculation = speculation
 
     def assign(self, job: Job) -> None:
-        """Assign the ready units of an unfinished job, if this node leads it."""
+        """Assign the ready units of an unfinished job to free nodes, if this node is its first keeper.
+
+        A unit is ready when all source frames that it reads are available. If a finished source lacks some,
+        they are requested again. The more checks a round needs, the later the next one may run.
+        """
         core, inputs = self._core, job.manifest.inputs
         source = None if inputs is None else core.jobs.get(inputs.job)
         if inputs is None or source is None or job.paused or not core.leads(job) or waits_for(core, job):
@@ -100,38 +106,43 @@ class InputDispatch:
         able = [node for node in candidates if node in holders]
         joining = sum(node not in holders and node not in too_far for node in candidates)
         state = _Round(job, able, joining, cache(partial(busy_for, core)))
-        waiting = job.open_work().without(self._in_hand(state))
+        waiting = job.open_work().without(self._covered_units(state))
         checks, share = len(state.able) + (usable or 0), self._share(state)
         left, is_finished = waiting.size, source.complete
-        free = self._free(state, share, left)
+        free = self._free_nodes(state, share, left)
         for position in _positions(waiting):
             if not free:
                 break
             frames = inputs.frames_of(job.layout.frame(position))
-            results = self._results(source, frames, usable)
+            results = self._input_results(source, frames, usable)
             checks += len(frames) if results or is_finished else 1
             if results:
-                self._send(state, position, results, free)
+                self._assign_unit(state, position, results, free)
                 left -= 1
-                free = self._free(state, share, left)
+                free = self._free_nodes(state, share, left)
             elif is_finished:
                 for frame in frames:
                     self._want(source, frame)
         job.trade.next_round = core.now + _PAUSE_SECONDS + _PAUSE_PER_CHECK * checks
 
     def _fail_with_source(self, job: Job, inputs: Inputs, source: Job, usable: int | None) -> None:
-        """Fail the units whose inputs have failed. This waits for all others, because failures can block this node."""
+        """Fail the remaining units, because the source frames that they read have failed.
+
+        This happens only when no runnable unit is left, because failures can get this node blocked from the
+        job.
+        """
         units = [job.layout.unit(position, position + 1) for position in _positions(job.open_work())]
-        if not any(self._results(source, inputs.frames_of(unit.frame), usable) for unit in units):
+        if not any(self._input_results(source, inputs.frames_of(unit.frame), usable) for unit in units):
             _, cause = source.facts.failures.all[-1]
             for unit in units:
                 self._fail(job, unit, f"{source.manifest.name} has failed: {cause.reason}")
 
     def _fail(self, job: Job, unit: Unit, reason: str) -> None:
+        """Record a failure of the unit that is not retried."""
         reason, epoch = cut_to_bytes(reason, 1000), job.facts.failures.epoch_of(unit.frame)
         self._recorder.append(job, Entry(failure=FailureFact(unit, reason, None, False, epoch)))
 
-    def _results(self, source: Job, frames: Sequence[int], usable: int | None) -> list[JobResult]:
+    def _input_results(self, source: Job, frames: Sequence[int], usable: int | None) -> list[JobResult]:
         """Return the results that make up these frames, or none unless all are available. Of a chained source, only the
         first `usable` frames are."""
         if usable is not None and frames and FrameSet.of(source.manifest.frames).before(frames[-1]) >= usable:
@@ -146,35 +157,45 @@ class InputDispatch:
 
     # --- which units are being worked on ------------------------------------------------------------
 
-    def _in_hand(self, state: _Round) -> IntervalSet:
-        """Fill in `state.held`, and return the units that must not be assigned now."""
+    def _covered_units(self, state: _Round) -> IntervalSet:
+        """Return the units that nodes already hold and that must not be assigned now, and fill in
+        `state.held`.
+
+        This also drops the assignments that are finished, or whose node has died or has not claimed them. A
+        unit that is stuck, or that an idle node would finish much sooner, is left out so that it is assigned
+        again.
+        """
         core, job = self._core, state.job
         assigned, claims = job.trade.assigned, job.replica.claims
         state.held = {
             node: job.facts.missing.common(claims[node].spans) for node in claims if core.here(node)
         }
         state.held[core.me] = job.facts.missing.common(job.work.claimed())
-        for position, one in list(assigned.items()):
-            if position not in job.facts.missing or not core.here(one.node):
+        for position, assignment in list(assigned.items()):
+            if position not in job.facts.missing or not core.here(assignment.node):
                 del assigned[position]
-            elif core.now < one.at + core.config.settle_seconds:  # its claim may still be on its way
-                state.held.setdefault(one.node, IntervalSet()).add(position, position + 1)
-            elif position not in state.held.get(one.node, ()):
+            elif core.now < assignment.at + core.config.settle_seconds:  # its claim may still be on its way
+                state.held.setdefault(assignment.node, IntervalSet()).add(position, position + 1)
+            elif position not in state.held.get(assignment.node, ()):
                 del assigned[position]
-                job.trade.resting[one.node] = core.now + _REST_SECONDS
-        in_hand = IntervalSet()
+                job.trade.resting[assignment.node] = core.now + _REST_SECONDS
+        covered = IntervalSet()
         for node, held in state.held.items():
-            in_hand.add_all(held)
-            for position in islice(_positions(held), _PER_NODE):  # an earlier leader may have assigned them
+            covered.add_all(held)
+            for position in islice(
+                _positions(held), _MAX_UNITS_PER_NODE
+            ):  # an earlier leader may have assigned them
                 assigned.setdefault(position, Assigned(node, core.now))
         idle = self._fastest_idle(state)
-        for position, one in assigned.items():
-            one.has_started = one.has_started or self._is_running(job, one.node, position)
-            if not one.has_started and self._is_stuck(state, one):
-                in_hand.remove(position, position + 1)
-            if idle is not None and self._speculation.is_overtaken(job, one.node, position, idle):
-                in_hand.remove(position, position + 1)
-        return in_hand
+        for position, assignment in assigned.items():
+            assignment.has_started = assignment.has_started or self._is_running(
+                job, assignment.node, position
+            )
+            if not assignment.has_started and self._is_stuck(state, assignment):
+                covered.remove(position, position + 1)
+            if idle is not None and self._speculation.is_overtaken(job, assignment.node, position, idle):
+                covered.remove(position, position + 1)
+        return covered
 
     def _fastest_idle(self, state: _Round) -> NodeId | None:
         """Return the idle node with the best measured pace."""
@@ -187,10 +208,11 @@ class InputDispatch:
         if node == self._core.me:
             return any(run.start == position for run in job.work.runs.values())
         claim, frame = job.replica.claims.get(node), job.layout.frame(position)
-        return claim is not None and any(one.unit.frame == frame for one in claim.activities)
+        return claim is not None and any(activity.unit.frame == frame for activity in claim.activities)
 
     def _is_stuck(self, state: _Round, unit: Assigned) -> bool:
-        """Return whether a second node should get a unit that has not started. The first result wins."""
+        """Return whether a second node should get a unit that has not started: its node can no longer run it,
+        or it has waited for long while another node is idle. The first result wins."""
         if unit.node not in state.able:
             return True
         if unit.is_second or self._core.now < unit.at + _PATIENCE_SECONDS:
@@ -200,18 +222,24 @@ class InputDispatch:
     # --- which node gets a unit ---------------------------------------------------------------------
 
     def _candidates(self, job: Job) -> list[NodeId]:
-        nodes = self._allowed(job)
+        """Return the nodes that may get units of the job, without those that more urgent jobs need.
+
+        Those are the nodes that a job ahead in the queue could use, and the nodes that hold work of a chained
+        job.
+        """
+        nodes = self._allowed_nodes(job)
         # These units would go first there, and hold up a chained job that no other node can continue.
-        chains = [one for one in self._ranking.ranked() if one.manifest.traits.chained]
+        chains = [other for other in self._ranking.ranked() if other.manifest.traits.chained]
         queues = self._ranking.queues
-        chains = [one for one in chains if queues.place(one) < 2 or one.is_in_progress]
+        chains = [other for other in chains if queues.place(other) < 2 or other.is_in_progress]
         for earlier in filter(self._can_use_more, queues.ahead(job)):
-            taken = set(self._allowed(earlier)).intersection(earlier.facts.scene_holders)
+            taken = set(self._allowed_nodes(earlier)).intersection(earlier.facts.scene_holders)
             if not (nodes := [node for node in nodes if node not in taken]):
                 break
         return [node for node in nodes if not any(self._has_work(chain, node) for chain in chains)]
 
-    def _allowed(self, job: Job) -> list[NodeId]:
+    def _allowed_nodes(self, job: Job) -> list[NodeId]:
+        """Return the online nodes that can render the job within its machine limit and its user's quota."""
         core = self._core
         nodes = [core.me] * core.i_can_render(job) + list(filter(core.here, core.other_able(job)))
         return [node for node in nodes if self._ranking.allows(job, node)]
@@ -231,38 +259,55 @@ class InputDispatch:
         return bool(job.lendable()) or any(claim.spare for claim in job.replica.claims.values())
 
     def _has_work(self, job: Job, node: NodeId) -> bool:
+        """Return whether the node claims open work of the job."""
         claim = job.replica.claims.get(node)
         spans = job.work.claimed() if node == self._core.me else claim.spans if claim else IntervalSet()
         return bool(job.open_work().common(spans))
 
     def _share(self, state: _Round) -> int:
-        """Return how many nodes the job may occupy. Its units go before all others there, so its priority applies here."""
+        """Return how many nodes the job may occupy, in proportion to its priority among the open jobs.
+
+        Assigned units run before all other work on a node, so the priority has to be applied here. The jobs
+        behind this one in its queue lend it their shares.
+        """
         core, queues = self._core, self._ranking.queues
-        later = (one for one in queues.of(state.job) if queues.place(one) > queues.place(state.job))
-        lenders = {one.id for one in later if not one.manifest.traits.chained}
+        later = (job for job in queues.of(state.job) if queues.place(job) > queues.place(state.job))
+        lenders = {job.id for job in later if not job.manifest.traits.chained}
         ranked = (
-            one
-            for one in self._ranking.ranked()
-            if one.open_work() and not one.manifest.traits.chained and one.id not in lenders
+            job
+            for job in self._ranking.ranked()
+            if job.open_work() and not job.manifest.traits.chained and job.id not in lenders
         )
-        others = sum(core.priority(one) for one in ranked if core.i_can_render(one) or core.other_able(one))
+        others = sum(core.priority(job) for job in ranked if core.i_can_render(job) or core.other_able(job))
         own = core.priority(state.job) * (1 + len(lenders))
         return math.ceil(len(state.able) * own / (own + others))
 
-    def _free(self, state: _Round, share: int, left: int) -> list[NodeId]:
-        """Return the nodes that can take one of the `left` units. The last ones do not queue while nodes are joining."""
-        limit = _PER_NODE if left > state.joining else 1
-        has_room = sum(state.load(node) > 0 for node in state.able) < share
+    def _free_nodes(self, state: _Round, share: int, left: int) -> list[NodeId]:
+        """Return the nodes that can take one of the `left` remaining units.
+
+        A node that has no unit yet gets one only while the job occupies fewer nodes than its `share`. The
+        last units are not queued behind others while more nodes are about to join.
+        """
+        limit = _MAX_UNITS_PER_NODE if left > state.joining else 1
+        is_below_share = sum(state.load(node) > 0 for node in state.able) < share
         resting = state.job.trade.resting
         return [
             node
             for node in state.able
             if state.load(node) < limit
-            and (has_room or state.load(node))
+            and (is_below_share or state.load(node))
             and resting.get(node, 0.0) <= self._core.now
         ]
 
-    def _send(self, state: _Round, position: int, results: list[JobResult], free: list[NodeId]) -> None:
+    def _assign_unit(
+        self, state: _Round, position: int, results: list[JobResult], free: list[NodeId]
+    ) -> None:
+        """Assign the unit at `position`, with its input `results`, to the free node that would finish it
+        first.
+
+        Nodes that have failed at the unit are skipped while another node has not tried it. A unit with too
+        many inputs fails.
+        """
         core, job = self._core, state.job
         unit = job.layout.unit(position, position + 1)
         if len(results) > MAX_PIECES:
@@ -279,7 +324,8 @@ class InputDispatch:
         job.trade.assigned[position] = Assigned(node, core.now, is_second=position in job.trade.assigned)
         state.held.setdefault(node, IntervalSet()).add(position, position + 1)
         pieces = tuple(
-            Piece(one.pixels, tuple(filter(core.here, one.holders))[:4], one.unit.frame) for one in results
+            Piece(result.pixels, tuple(filter(core.here, result.holders))[:4], result.unit.frame)
+            for result in results
         )
         if node == core.me:
             self._gathering.take(job, position, pieces, core.me)
@@ -288,7 +334,8 @@ class InputDispatch:
 
 
 def _seconds_to_finish(core: Core, state: _Round, results: Sequence[JobResult], node: NodeId) -> float:
-    fetching = sum(one.size for one in results if node not in one.holders) / BYTES_A_SECOND
+    """Estimate how long the node needs to fetch the inputs, finish its current work and run one more unit."""
+    fetching = sum(result.size for result in results if node not in result.holders) / BYTES_A_SECOND
     unit = step_seconds(core, state.job, node, usual=state.job.facts.effort.pace or 1.0, size=0)
     return fetching + state.busy_for(node) + (1 + state.load(node)) * unit
 

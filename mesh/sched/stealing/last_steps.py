@@ -1,10 +1,10 @@
-"""Who does the last step of a frame that was rendered in pieces.
+"""Assigns the post-processing of frames that were rendered in pieces.
 
-A frame is cut where others have nothing to do. From then on nobody owns its last step, since it cannot begin before all
-pieces have results, and nobody is to take it for work that is to be had. Once all pieces have results, the first of the
-job's keepers tells the node that would have the step done soonest: mostly one that holds many of the pixels. That node
-claims the step and fetches the other pixels (`running/gathering.py`). Where it dies, fails or cannot get a piece, another
-is told.
+A frame is split when other nodes are idle. From then on no node owns its post-processing, because that cannot
+start before all pieces have results and must not look like work that can be stolen. Once all pieces have
+results, the job's first keeper assigns it to the node that would finish it first, which usually holds many of
+the pieces. That node claims the step and fetches the other pieces (`running/gathering.py`). If it dies, fails
+or cannot get a piece, the step is assigned again.
 """
 
 from __future__ import annotations
@@ -28,134 +28,154 @@ from mesh.sched.state.sampling import sums_to_finish
 from mesh.wire.stealing import FinishFrame, Piece, WorkReturned
 
 BYTES_A_SECOND = 1e8
-"""At which pieces are supposed to come from other nodes."""
-_USUAL_SECONDS = 1.0
-"""What a last step is supposed to take while none was done."""
+"""The assumed rate at which a node fetches pieces from other nodes."""
+_DEFAULT_STEP_SECONDS = 1.0
+"""The assumed duration of a post-processing step until one has been measured."""
 
 
 @dataclass(slots=True)
 class Told:
-    """A last step that somebody was told to do."""
+    """The assignment of a post-processing step to a node."""
 
     node: NodeId
     until: float
-    """Before then its claims may still be on their way."""
+    """Until this time, the node's claim may still be in transit."""
     unable: dict[NodeId, float] = field(default_factory=dict)
-    """Who gave it back, and until when it is not asked again."""
+    """The nodes that have returned the step, and when each may be asked again."""
 
 
 class LastSteps:
     def __init__(self, core: Core, gathering: Gathering) -> None:
         self._core = core
         self._gathering = gathering
-        self._told: dict[JobId, dict[int, Told]] = {}
-        """By job and position."""
+        self._assignments: dict[JobId, dict[int, Told]] = {}
+        """The assignments, by job and position."""
 
     def see_to(self, job: Job) -> None:
-        """Has somebody do every last step that can begin."""
+        """Assign every post-processing step that is ready and has no node, if this node is the first
+        keeper."""
         core = self._core
-        before = self._told.pop(job.id, {})
+        before = self._assignments.pop(job.id, {})
         if not job.facts.awaiting_last_step or job.ended or job.paused or not core.leads(job):
             return
-        told = self._told[job.id] = {}
+        assignments = self._assignments[job.id] = {}
         wanted = job.open_work()
         for place in list(job.facts.awaiting_last_step):
             position = job.layout.bounds(place)[1] - 1
             if position in before:
-                told[position] = before[position]
-            if position in wanted and not self._in_hand(job, position):
-                self._tell(job, place, position)
+                assignments[position] = before[position]
+            if position in wanted and not self._is_assigned(job, position):
+                self._assign_step(job, place, position)
 
-    def on_told(self, job: Job, sender: NodeId, told: FinishFrame) -> None:
-        """This node is to do one."""
-        trusted = sender in job.keepers and _is_of_this_epoch(job, told)
-        if not trusted or not self._gathering.take(job, told.position, told.pieces, sender):
-            self.give_back(job, told.position, sender)
+    def on_told(self, job: Job, sender: NodeId, message: FinishFrame) -> None:
+        """Accept a step that is assigned to this node. It is returned if this node cannot run it, if the
+        sender is not a keeper, or if the epoch differs."""
+        trusted = sender in job.keepers and _is_of_this_epoch(job, message)
+        if not trusted or not self._gathering.take(job, message.position, message.pieces, sender):
+            self.give_back(job, message.position, sender)
 
-    def give_back(self, job: Job, position: int, teller: NodeId) -> None:
-        """This node cannot do what `teller` told it to."""
+    def give_back(self, job: Job, position: int, assigner: NodeId) -> None:
+        """Return a step that this node cannot run to the keeper that assigned it."""
         span = position, position + 1
-        if teller == self._core.me:
-            self.on_returned(job, teller, span)
+        if assigner == self._core.me:
+            self.on_returned(job, assigner, span)
         else:
-            self._core.send(teller, WorkReturned(job.id, span))
+            self._core.send(assigner, WorkReturned(job.id, span))
 
     def on_returned(self, job: Job, node: NodeId, spans: tuple[int, ...]) -> None:
-        """`node` does not do what it was told to."""
+        """Handle steps that `node` has returned. They are assigned again, and that node is skipped for a
+        while."""
         returned = from_numbers(spans, job.layout.total)
-        for position, told in self._told.get(job.id, {}).items():
-            if told.node == node and position in returned:
-                told.until = self._core.now
-                told.unable[node] = self._core.now + self._core.config.recopy_seconds
+        for position, assignment in self._assignments.get(job.id, {}).items():
+            if assignment.node == node and position in returned:
+                assignment.until = self._core.now
+                assignment.unable[node] = self._core.now + self._core.config.recopy_seconds
                 self._core.touch(job)
 
-    # --- who ----------------------------------------------------------------------------------------
+    # --- choosing a node ----------------------------------------------------------------------------
 
-    def _in_hand(self, job: Job, position: int) -> bool:
-        """Whether somebody does it, or was told to just now."""
-        told = self._told[job.id].get(position)
-        if told is not None and self._core.here(told.node):
-            expected = self._core.now < told.until
-            if expected or self._has(job, told.node, position):
+    def _is_assigned(self, job: Job, position: int) -> bool:
+        """Return whether a node claims the step, or was assigned it so recently that its claim may be in
+        transit.
+
+        A claim by another node than the assigned one is recorded as the new assignment.
+        """
+        assignment = self._assignments[job.id].get(position)
+        if assignment is not None and self._core.here(assignment.node):
+            expected = self._core.now < assignment.until
+            if expected or self._is_claimed_by(job, assignment.node, position):
                 return True
         nodes = (self._core.me, *job.replica.claims)
-        holder = next((node for node in nodes if self._has(job, node, position)), None)
+        holder = next((node for node in nodes if self._is_claimed_by(job, node, position)), None)
         if holder is None:
             return False
-        unable = {} if told is None else told.unable
-        self._told[job.id][position] = Told(holder, self._core.now, unable)
+        unable = {} if assignment is None else assignment.unable
+        self._assignments[job.id][position] = Told(holder, self._core.now, unable)
         return True
 
-    def _has(self, job: Job, node: NodeId, position: int) -> bool:
+    def _is_claimed_by(self, job: Job, node: NodeId, position: int) -> bool:
         if node == self._core.me:
             return job.work.holds(position)
         claim = job.replica.claims.get(node)
         return claim is not None and position in claim.spans
 
-    def _tell(self, job: Job, place: int, position: int) -> None:
+    def _assign_step(self, job: Job, place: int, position: int) -> None:
+        """Assign the step of the frame at index `place` to the best node, if there is one and all pieces are
+        available."""
         core = self._core
-        before = self._told[job.id].get(position)
+        before = self._assignments[job.id].get(position)
         unable = {} if before is None else before.unable
         pieces = self._pieces(job, place)
-        node = None if pieces is None else self._soonest(job, position, pieces, unable)
+        node = None if pieces is None else self._fastest_node(job, position, pieces, unable)
         if node is None or pieces is None:
-            return  # it is looked at again whenever anything changes, and twice a second
-        self._told[job.id][position] = Told(node, core.now + core.config.settle_seconds, unable)
-        told = tuple(Piece(one.pixels, tuple(filter(core.here, one.holders))[:4]) for one in pieces)
+            return  # retried after every change, and twice a second
+        self._assignments[job.id][position] = Told(node, core.now + core.config.settle_seconds, unable)
+        inputs = tuple(Piece(piece.pixels, tuple(filter(core.here, piece.holders))[:4]) for piece in pieces)
         if node != core.me:
             core.send(
-                node, FinishFrame(job.id, position, told, job.facts.rerenders.epoch(job.layout.frame(place)))
+                node,
+                FinishFrame(job.id, position, inputs, job.facts.rerenders.epoch(job.layout.frame(place))),
             )
-        elif not self._gathering.take(job, position, told, core.me):
+        elif not self._gathering.take(job, position, inputs, core.me):
             self.give_back(job, position, core.me)
 
     def _pieces(self, job: Job, place: int) -> tuple[JobResult, ...] | None:
-        """Results that have the whole frame between them, in order; None where some are out of reach for now."""
+        """Return results that together cover the frame, in order. Returns None if some are unavailable or
+        there are too many. For a progressive still, these are its sums."""
         facts = job.facts
         if job.sums is not None:
             sums = sums_to_finish(job.sums, job.sampling, self._core.here)
-            return tuple(facts.result(one.index) for one in sums) if 0 < len(sums) <= MAX_PIECES else None
+            return tuple(facts.result(piece.index) for piece in sums) if 0 < len(sums) <= MAX_PIECES else None
         results = [facts.result(index) for index in facts.results_of(place) if facts.counts(index)]
-        results = [one for one in results if any(map(self._core.here, one.holders))]
-        found = cover([(one.unit.start, one.unit.stop) for one in results], job.layout.buckets - 1)
+        results = [piece for piece in results if any(map(self._core.here, piece.holders))]
+        found = cover([(piece.unit.start, piece.unit.stop) for piece in results], job.layout.buckets - 1)
         return None if found is None or len(found) > MAX_PIECES else tuple(results[index] for index in found)
 
-    def _soonest(
+    def _fastest_node(
         self, job: Job, position: int, pieces: Sequence[JobResult], unable: dict[NodeId, float]
     ) -> NodeId | None:
-        """Who would have it done first, of those who have not failed at it where there are any."""
+        """Return the node that would finish the step first, or None if no node may take it.
+
+        If possible, this is a node that has not failed at the step, has the scene, and is past its first
+        unit.
+        """
         core = self._core
         able = [
-            node for node in self._able(job) if unable.get(node, 0.0) <= core.now and core.has_seat(job, node)
+            node
+            for node in self._able_nodes(job)
+            if unable.get(node, 0.0) <= core.now and core.has_seat(job, node)
         ]
         tried = job.facts.failures.tried_by(position, position + 1)
         able = [node for node in able if node not in tried] or able
         able = [node for node in able if node in job.facts.scene_holders] or able
         able = [node for node in able if not self._is_at_first_unit(job, node)] or able
-        return min(able, key=lambda node: self._done_in(job, node, pieces), default=None)
+        return min(able, key=lambda node: self._seconds_to_deliver(job, node, pieces), default=None)
 
     def _is_at_first_unit(self, job: Job, node: NodeId) -> bool:
-        """Such a node may be arbitrarily slow, and a step that it has taken cannot be repeated elsewhere."""
+        """Return whether the node is still rendering its first unit of the job.
+
+        Such a node may be arbitrarily slow, and a step that it has taken cannot be repeated elsewhere.
+        """
         if node in job.facts.effort.shares:
             return False
         if node == self._core.me:
@@ -163,21 +183,22 @@ class LastSteps:
         claim = job.replica.claims.get(node)
         return claim is not None and bool(claim.activities)
 
-    def _able(self, job: Job) -> Iterable[NodeId]:
+    def _able_nodes(self, job: Job) -> Iterable[NodeId]:
         if self._core.i_can_render(job):
             yield self._core.me
         yield from filter(self._core.here, self._core.other_able(job))
 
-    def _done_in(self, job: Job, node: NodeId, pieces: Sequence[JobResult]) -> float:
-        """Seconds until `node` would have delivered it: it goes on with what it renders while the pieces come."""
-        usual = job.facts.effort.last_step or _USUAL_SECONDS
+    def _seconds_to_deliver(self, job: Job, node: NodeId, pieces: Sequence[JobResult]) -> float:
+        """Estimate the seconds until `node` would deliver the step. It keeps rendering while it fetches the
+        pieces, and it first runs the steps that are already assigned to it."""
+        usual = job.facts.effort.last_step or _DEFAULT_STEP_SECONDS
         step = step_seconds(self._core, job, node, usual, sum(piece.size for piece in pieces))
-        others = sum(told.node == node for told in self._told[job.id].values())
+        others = sum(assignment.node == node for assignment in self._assignments[job.id].values())
         rate = UNKNOWN_LINE_RATE if is_remote(self._core, job, node) else BYTES_A_SECOND
         fetching = sum(piece.size for piece in pieces if node not in piece.holders) / rate
         busy = busy_for(self._core, node)
         if math.isinf(busy) and any(run.start in job.work.last_steps for run in job.work.runs.values()):
-            busy = step  # this node is at the job's first step, for which there is no measurement yet
+            busy = step  # this node is running the job's first step, which is not measured yet
         return max(fetching, busy) + (1 + others) * step
 
 
@@ -192,8 +213,10 @@ def busy_for(core: Core, node: NodeId) -> float:
     return max(left)
 
 
-def _is_of_this_epoch(job: Job, told: FinishFrame) -> bool:
+def _is_of_this_epoch(job: Job, message: FinishFrame) -> bool:
     """Whether the sender chose the pieces in the epoch that this node would give the result."""
-    if told.position >= job.layout.total:
+    if message.position >= job.layout.total:
         return False
-    return told.epoch == job.facts.rerenders.epoch(job.layout.frame(told.position // job.layout.buckets))
+    return message.epoch == job.facts.rerenders.epoch(
+        job.layout.frame(message.position // job.layout.buckets)
+    )

@@ -1,9 +1,9 @@
-"""Requests of other nodes for work: answered at once, or kept here until there is something to give or to tell.
+"""Handles other nodes' steal requests: answers them at once, or parks them until there is work or a hint.
 
-A node that found no work leaves a request that waits, mostly with a keeper, which hears of all who have some. Whenever
-something has changed, those who have waited longest are answered first: each is given work (`victim.py`), or told of a node
-that has come to have more than it needs. Then it asks there, and leaves a new request if that was in vain. So a thousand
-nodes that idle at the end of a job ask about as often as there is work to be had.
+A thief that has found no work parks a request, usually with a keeper, because keepers see all claims. After
+each change, the oldest parked requests are served first. A thief either gets work (`victim.py`), or a hint
+that names a node with spare work. It then asks that node, and parks a new request if it is refused. So a
+thousand idle nodes at the end of a job ask only about as often as work becomes available.
 """
 
 from __future__ import annotations
@@ -20,17 +20,21 @@ from mesh.sched.stealing.work_hints import WorkHints
 from mesh.wire.ledger import Hint
 from mesh.wire.stealing import StealRefused, StealRequest, WorkHint
 
-_HINTS = 4
-_ENOUGH_IN_VAIN = 3
-"""Where there is nothing for so many of those who wait, the others are not looked at."""
-_PAUSE = 0.001
-"""Seconds until waiting requests are gone through again, for each that was skipped; at most `flush_seconds` in all."""
-_CUT_AGAIN = 0.05
-"""Seconds until a node for whose work somebody waits looks again whether its own units may be cut."""
+_MAX_HINTS = 4
+_MAX_MISSES = 3
+"""A pass over the parked requests ends once this many of them could not be served."""
+_PAUSE_PER_REQUEST = 0.001
+"""The seconds between two passes, for each request that a pass skips. The total is at most
+`flush_seconds`."""
+_RECHECK_SECONDS = 0.05
+"""The minimum seconds before a node with parked requests checks again whether its running units can be
+split."""
 
 
 @dataclass(frozen=True, slots=True)
 class Waiting:
+    """A parked steal request, with the times of its arrival and its expiry."""
+
     request: StealRequest
     since: float
     until: float
@@ -42,16 +46,21 @@ class Requests:
         self._victim = victim
         self._work_hints = work_hints
         self._speculation = speculation
-        self._waiting: dict[NodeId, Waiting] = {}
-        """The longest waiting first."""
+        self._parked: dict[NodeId, Waiting] = {}
+        """The parked requests by thief, in the order in which they are served."""
         self._served_at = 0.0
 
     def on_request(self, sender: NodeId, request: StealRequest) -> None:
+        """Answer a steal request with work or a hint, or else park or refuse it.
+
+        It replaces the thief's parked request. Duplicates and requests from an earlier boot of the thief are
+        ignored.
+        """
         core = self._core
         peer = core.peers.get(sender)
         if (peer is not None and peer.boot > request.boot) or self._victim.has_granted(sender, request):
             return
-        self._waiting.pop(sender, None)
+        self._parked.pop(sender, None)
         for want in request.wants:
             job = core.jobs.get(want.job)
             if job is not None and want.speed > 0:
@@ -59,72 +68,86 @@ class Requests:
         if self._answer(sender, request):
             return
         if request.wait and peer is not None:
-            self._keep(sender, request, 2 * core.config.wait_most_seconds)
+            self._park(sender, request, 2 * core.config.wait_most_seconds)
         elif self._awaits_work_for(sender, request):
-            self._keep(sender, request, core.config.deal_patience_seconds)
+            self._park(sender, request, core.config.deal_patience_seconds)
         else:
             self._refuse(sender, request)
 
-    def _keep(self, thief: NodeId, request: StealRequest, seconds: float) -> None:
+    def _park(self, thief: NodeId, request: StealRequest, seconds: float) -> None:
+        """Park a request for this long. A thief that did not ask to wait expects an answer by then."""
         core = self._core
-        self._waiting[thief] = Waiting(request, core.now, core.now + seconds)
+        self._parked[thief] = Waiting(request, core.now, core.now + seconds)
         if not request.wait:
             core.wake((Alarm.SERVE,), core.now + seconds)
-        self._look_again()
+        self._plan_recheck()
 
     def serve(self) -> None:
-        """Something may have turned up for those who wait."""
+        """Try again to answer the parked requests, because work may have become available.
+
+        Passes are rate-limited, and stop after a few misses. A request is dropped when it expires or its
+        thief has found work. A thief that did not ask to wait is refused as soon as no work is expected for
+        it.
+        """
         core = self._core
-        if not self._waiting:
+        if not self._parked:
             return
         due = self._served_at + min(
-            (len(self._waiting) - _ENOUGH_IN_VAIN) * _PAUSE, core.config.flush_seconds
+            (len(self._parked) - _MAX_MISSES) * _PAUSE_PER_REQUEST, core.config.flush_seconds
         )
         if core.now < due:
             core.wake((Alarm.SERVE,), due)
             return
         self._served_at = core.now
-        in_vain = 0
-        for thief in list(self._waiting):
-            waiting = self._waiting.pop(thief)
-            request, late = waiting.request, waiting.until <= core.now
-            if self._is_at_work(thief, waiting) or (not late and self._answer(thief, request)):
+        misses = 0
+        for thief in list(self._parked):
+            waiting = self._parked.pop(thief)
+            request, is_expired = waiting.request, waiting.until <= core.now
+            if self._has_found_work(thief, waiting) or (not is_expired and self._answer(thief, request)):
                 continue
-            if not request.wait and (late or not self._awaits_work_for(thief, request)):
+            if not request.wait and (is_expired or not self._awaits_work_for(thief, request)):
                 self._refuse(thief, request)
-            elif not late:
-                self._waiting[thief] = waiting  # behind the others
-                in_vain += 1
-                if in_vain >= _ENOUGH_IN_VAIN:
+            elif not is_expired:
+                self._parked[thief] = waiting  # moves to the back of the queue
+                misses += 1
+                if misses >= _MAX_MISSES:
                     break
-        self._look_again()
+        self._plan_recheck()
 
-    def _is_at_work(self, thief: NodeId, waiting: Waiting) -> bool:
-        """Whether it has found some meanwhile, as its claims say where they are heard here."""
+    def _has_found_work(self, thief: NodeId, waiting: Waiting) -> bool:
+        """Return whether a claim that is newer than the request shows that the thief is rendering."""
         jobs = (self._core.jobs.get(want.job) for want in waiting.request.wants)
         claims = (job.replica.claims.get(thief) for job in jobs if job is not None)
         return any(claim is not None and claim.at > waiting.since and claim.activities for claim in claims)
 
-    def _look_again(self) -> None:
-        """Even an engine that reports nothing tells by its silence that its unit is worth cutting."""
+    def _plan_recheck(self) -> None:
+        """Set a timer to serve the parked requests again while units are running here.
+
+        Even if an engine reports no progress, the elapsed time shows that its unit is worth splitting.
+        """
         core = self._core
         began = [run.began for job in core.awake.values() for run in job.work.runs.values()]
-        if self._waiting and began:
-            core.wake((Alarm.SERVE,), core.now + max(_CUT_AGAIN, (core.now - min(began)) / 2))
+        if self._parked and began:
+            core.wake((Alarm.SERVE,), core.now + max(_RECHECK_SECONDS, (core.now - min(began)) / 2))
 
     def on_peer_down(self, thief: NodeId) -> None:
-        self._waiting.pop(thief, None)
+        self._parked.pop(thief, None)
 
     # --- answers ------------------------------------------------------------------------------------
 
     def _answer(self, thief: NodeId, request: StealRequest) -> bool:
-        """Grants something, or sends whoever waits to somebody who has more."""
+        """Grant work, or refer a waiting thief to a node with spare work. Returns whether the request is
+        answered."""
         if self._victim.give(thief, request):
             return True
         return request.wait and self._send_hint(thief, request)
 
     def _send_hint(self, thief: NodeId, request: StealRequest) -> bool:
-        """A keeper knows who has work. Who takes too long for a unit is named as well; but that may be in vain."""
+        """Send the thief the name of a node with spare work, or else of a straggler.
+
+        Returns whether that answers the request. A straggler may have nothing to offer, so the request stays
+        parked in that case.
+        """
         for want in request.wants:
             job = self._core.jobs.get(want.job)
             if job is None or job.ended or job.paused:
@@ -133,13 +156,14 @@ class Requests:
             straggler = None if hint else self._speculation.straggler(job, thief, want)
             found = hint or straggler
             if found is not None:
-                late = straggler is not None
-                self._core.send(thief, WorkHint(request.request, request.boot, found, late))
-                return not late
+                is_straggler = straggler is not None
+                self._core.send(thief, WorkHint(request.request, request.boot, found, is_straggler))
+                return not is_straggler
         return False
 
     def _awaits_work_for(self, thief: NodeId, request: StealRequest) -> bool:
-        """Whether this node's own part of a new job, and with it the part of `thief`, is still to come."""
+        """Return whether the thief is a child in a new job's broadcast tree, and this node is still waiting
+        for the share of its subtree."""
         jobs = (self._core.jobs.get(want.job) for want in request.wants)
         return any(
             job is not None and thief in job.tree.children and job.tree.parent is not None and not job.work
@@ -147,10 +171,10 @@ class Requests:
         )
 
     def _refuse(self, thief: NodeId, request: StealRequest) -> None:
-        """Has nothing, but may know who has."""
+        """Refuse the request, and name a few nodes that may have work."""
         hints: list[Hint] = []
         for want in request.wants:
             job = self._core.jobs.get(want.job)
-            if job is not None and not job.ended and len(hints) < _HINTS:
-                hints += self._work_hints.hints(job, thief, _HINTS - len(hints))
+            if job is not None and not job.ended and len(hints) < _MAX_HINTS:
+                hints += self._work_hints.hints(job, thief, _MAX_HINTS - len(hints))
         self._core.send(thief, StealRefused(request.request, request.boot, tuple(hints)))

@@ -1,12 +1,12 @@
-"""Nothing is lost: a keeper computes what is missing and claimed by nobody, and adopts it.
+"""Recovers lost work: keepers find the positions that are missing and unclaimed, and adopt them.
 
-What a dead node had claimed is adopted at once by whoever had granted it. The rest is adopted by a keeper: they take turns
-in an order that all agree on, a fraction of a second apart, so that the claims of the first keep the others from doing it
-too. A node whose process has ended (`PeerVanished`) need not be declared dead first. Whatever else is found unclaimed for a
-while, for any reason, is adopted in the same way.
+When a node dies, the victim that granted it work adopts that work at once. A keeper adopts the rest. Keepers
+take turns in an agreed order, a fraction of a second apart, so that the first one's claim stops the others.
+This does not wait for gossip to declare a node dead if its process has ended (`PeerVanished`). Work that
+stays unclaimed for any other reason is adopted in the same way.
 
-Nodes of a site that is out of reach (`PeerAway`) go on rendering, so what they claim stays theirs until those who are here
-would have nothing else to do. Then it is adopted too, and the first result counts.
+The nodes of an unreachable site (`PeerAway`) keep rendering, so their claims are respected until the
+reachable nodes run out of work. Their work is then adopted too, and the first result counts.
 """
 
 from __future__ import annotations
@@ -28,19 +28,20 @@ class Rescue:
         self._core = core
         self._adoption = adoption
         self._to_adopt: dict[tuple[bytes, NodeId], IntervalSet] = {}
-        """What dead nodes had claimed, until it is this keeper's turn."""
+        """The work of dead nodes, by job and node, until it is this keeper's turn to adopt it."""
 
     def on_peer_down(self, node: NodeId) -> None:
         for job in self._core.jobs.values():
-            self._adopt_later(job, node, self._lapse(job, node))
+            self._adopt_later(job, node, self._expire_claim(job, node))
             job.replica.drop(node)
 
     def on_peer_vanished(self, node: NodeId) -> None:
         for job in self._core.jobs.values():
-            self._adopt_later(job, node, self._lapse(job, node))
+            self._adopt_later(job, node, self._expire_claim(job, node))
 
-    def _lapse(self, job: Job, node: NodeId) -> IntervalSet:
-        """What the node has claimed is not its own any more. Returns that."""
+    def _expire_claim(self, job: Job, node: NodeId) -> IntervalSet:
+        """Expire the node's claim and return its positions. The units that it was rendering are marked as
+        interrupted, so that they are started first."""
         claim = job.replica.lapse(node)
         if claim is None:
             return IntervalSet()
@@ -49,7 +50,7 @@ class Rescue:
         return claim.spans
 
     def _adopt_later(self, job: Job, node: NodeId, spans: IntervalSet) -> None:
-        """`spans` are to be adopted when it is this keeper's turn."""
+        """If this node is a keeper, set a timer to adopt `spans` when its turn comes."""
         core = self._core
         if not spans or job.ended:
             return
@@ -60,13 +61,14 @@ class Rescue:
             core.wake((Alarm.ADOPT, job.id, node), core.now + wait)
 
     def on_turn(self, job: Job, node: NodeId) -> None:
-        """Nobody before this keeper has taken over all that `node` left."""
+        """Adopt the work of the dead `node` that no earlier keeper has adopted."""
         left = self._to_adopt.pop((job.id, node), None)
         if left is not None:
             self._adoption.adopt_from(job, node, left)
 
     def plan_patrol(self, job: Job) -> bool:
-        """Patrol an active job all the time, and another only when a claim would expire. Returns whether it is active."""
+        """Set the timer for the next patrol, and return whether the job is active. An active job is patrolled
+        regularly, and any other only when a claim would expire."""
         core = self._core
         if job.ended:
             return False
@@ -79,7 +81,12 @@ class Rescue:
         return False
 
     def _is_active(self, job: Job) -> bool:
-        """A patrol also settles the job, which seats, assigned units and post-processing need to repeat their steps."""
+        """Return whether the job needs regular patrols: it has recent activity, or unclaimed or doubly
+        claimed work.
+
+        A patrol also settles the job. Machine limits, jobs with inputs and post-processing rely on that to
+        retry their steps.
+        """
         core, replica = self._core, job.replica
         if not replica.is_dormant and (
             core.now < max(replica.worked_at, replica.awake_since) + core.config.lease_seconds
@@ -92,12 +99,13 @@ class Rescue:
             or older_owners(core, job)
         ):
             return True
-        return bool(self._clashes(job) or _unclaimed(job)) and not (
+        return bool(self._conflicts(job) or _unclaimed(job)) and not (
             replica.is_dormant and core.leaves_to_others(job)
         )
 
     def _needs_dispatch(self, job: Job) -> bool:
-        """Whether the job has inputs that may be ready. The first result of its source touches it."""
+        """Return whether the job has inputs, and needs patrols to assign its units. Before its source has a
+        result it usually does not, because that result touches the job."""
         core, inputs = self._core, job.manifest.inputs
         if inputs is None:
             return False
@@ -108,25 +116,29 @@ class Rescue:
         return not core.keeps(source) and (job.submitter == core.me or core.leads(job))
 
     def patrol(self, job: Job) -> None:
-        """Looks for missing work that nobody claims, and for work that two nodes claim."""
+        """Expire old claims, adopt work that has stayed unclaimed, and release work that another node claims
+        too.
+
+        If the reachable nodes are running out of work, the claims of unreachable nodes are expired as well.
+        """
         core, config = self._core, self._core.config
         for node, expiry in self._leases(job):
             if expiry <= core.now:
-                self._lapse(job, node)
+                self._expire_claim(job, node)
         unclaimed = _unclaimed(job)
         job.trade.orphans.see(unclaimed, core.now)
         # Turns are two patrols apart, because a keeper may notice the work a whole patrol later than the next one.
         wait = config.settle_seconds + 2 * config.patrol_seconds * self._rank(job, core.me)
-        ripe = job.trade.orphans.ripe(core.now, wait)
-        if ripe:
-            self._adoption.adopt_from(job, None, ripe)
-        elif core.out_of_reach and not unclaimed and not job.paused and not self._enough_to_do():
+        orphaned = job.trade.orphans.ripe(core.now, wait)
+        if orphaned:
+            self._adoption.adopt_from(job, None, orphaned)
+        elif core.out_of_reach and not unclaimed and not job.paused and not self._has_work_for_all():
             for node in core.out_of_reach:
-                self._adopt_later(job, node, self._lapse(job, node))
-        self._yield_clashes(job)
+                self._adopt_later(job, node, self._expire_claim(job, node))
+        self._release_conflicts(job)
 
-    def _enough_to_do(self) -> bool:
-        """Whether each node that is here could still get a bucket that nobody has begun, of any job."""
+    def _has_work_for_all(self) -> bool:
+        """Return whether all jobs together have at least one unstarted bucket for each reachable node."""
         core = self._core
         left = 1 + len(core.peers)
         for job in core.awake.values():
@@ -138,7 +150,7 @@ class Rescue:
         return False
 
     def reset(self, job: Job) -> None:
-        """After a sleep: others' claims count as fresh, for nothing was heard meanwhile."""
+        """Restart the leases and the patrol's waits after a sleep, during which no renewal could arrive."""
         job.trade.orphans, job.trade.clashes = Debounced(), Debounced()
         job.replica.renew_all(self._core.now)
 
@@ -151,8 +163,12 @@ class Rescue:
             if (claim.spans or claim.seat) and node not in core.out_of_reach and not job.replica.is_dormant
         ]
 
-    def _clashes(self, job: Job) -> IntervalSet:
-        """What this node owns, and should leave to another node that claims it too."""
+    def _conflicts(self, job: Job) -> IntervalSet:
+        """Return the positions that this node owns and must leave to another node that claims them too.
+
+        A hash of the job and the node IDs decides which node keeps them. Speculative work is duplicated on
+        purpose, and is no conflict.
+        """
         clashes = IntervalSet()
         if job.work.owned:
             for node, claim in job.replica.claims.items():
@@ -160,23 +176,25 @@ class Rescue:
                     clashes.add_all(job.work.owned.common(claim.spans))
         return clashes.without(job.trade.begun_twice()) if clashes else clashes
 
-    def _yield_clashes(self, job: Job) -> None:
-        """Where this node and another own the same, one of them lets go: the one that all agree on."""
+    def _release_conflicts(self, job: Job) -> None:
+        """Release the positions whose conflict with another node's claim has lasted for `settle_seconds`."""
         core = self._core
-        job.trade.clashes.see(self._clashes(job), core.now)
-        ripe = job.trade.clashes.ripe(core.now, core.config.settle_seconds)
-        if ripe:
-            job.work.release(job.work.owned.common(ripe))
+        job.trade.clashes.see(self._conflicts(job), core.now)
+        lasting = job.trade.clashes.ripe(core.now, core.config.settle_seconds)
+        if lasting:
+            job.work.release(job.work.owned.common(lasting))
             core.claims_changed(job)
 
     def _rank(self, job: Job, about: NodeId) -> int:
-        """This node's place in the order in which keepers take over."""
+        """Return this node's index in the order in which keepers adopt the work of the node `about`. Pass
+        this node's own ID for work of an unknown owner."""
         core = self._core
         nodes = [core.me, *core.live_keepers(job)]
         return rendezvous(about if about != core.me else job.id, nodes, len(nodes)).index(core.me)
 
 
 def _unclaimed(job: Job) -> IntervalSet:
+    """Return the missing positions that no node claims, without the post-processing of split frames."""
     unclaimed = job.facts.missing.copy()
     for claim in job.replica.claims.values():
         unclaimed.remove_all(claim.spans)

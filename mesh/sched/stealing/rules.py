@@ -1,4 +1,4 @@
-"""Rules of stealing as pure functions: how much a thief gets, and whom it asks."""
+"""The rules of work stealing as pure functions: how much a thief gets, and which victim it asks."""
 
 from __future__ import annotations
 
@@ -10,36 +10,41 @@ from mesh.model.ids import NodeId
 from mesh.sched.state.estimates import inverse
 from mesh.sched.state.pace import Pace
 
-_LEAST_RATIO = 1 / 20
-_WHOLE = 0.75
-"""Parts that come to less than this of a frame are cut to measure, of a new job and of frames with a last step."""
+_MIN_SPEED_RATIO = 1 / 20
+"""The ratio of two nodes' speeds is clamped to the range between this and its inverse."""
+_ALMOST_A_FRAME = 0.75
+"""A share of at least this fraction of a frame is rounded to whole frames. This applies to the first
+distribution of a job, and to frames with post-processing."""
 
 
 @dataclass(frozen=True, slots=True)
 class Stock:
-    """What a victim has of a job, in buckets."""
+    """A victim's work on one job, in buckets."""
 
     owned: int
-    """Not begun."""
+    """Owned and not started."""
     tail: int
-    """The untouched back of the unit being rendered."""
+    """The end of the running unit, which the engine has not reached."""
     in_hand: int
-    """Being rendered, and not to be taken."""
+    """Being rendered, and so not available."""
     frame: int
-    """Buckets of a whole frame."""
+    """The size of a whole frame."""
     grain: int
-    """No piece smaller than this is worth a steal."""
+    """The smallest piece that is worth a steal."""
     chunk: int
-    """At most so much at once for one node; 0 for no bound."""
+    """The most that one node gets in one grant, or 0 for no limit."""
     nodes: int = 1
-    """How many the victim's work is for."""
+    """How many nodes the victim's work is for: itself, and the subtrees that have not had their
+    shares."""
     has_last_step: bool = False
-    """Frames have a last step, for which the pixels of one that is cut must come together again."""
+    """Whether frames have post-processing, for which the pieces of a split frame must be collected
+    again."""
 
 
 @dataclass(frozen=True, slots=True)
 class Portion:
-    """What a thief gets: from the back of what is owned, or else from the back of the running unit."""
+    """The buckets that a thief gets: from the end of the owned work, or else from the end of the running
+    unit."""
 
     owned: int = 0
     tail: int = 0
@@ -48,37 +53,45 @@ class Portion:
 def portion(
     stock: Stock, mine: float, thief: float, *, i_render: bool, idle: bool, nodes: int = 1
 ) -> Portion:
-    """How much a thief of speed `thief` gets from a victim of speed `mine` (buckets a second; 0 unknown).
+    """Return how much a thief gets. `thief` and `mine` are the two speeds in buckets per second, or 0 if
+    unknown.
 
-    Half of it; or, where both speeds are known, so much that both finish at the same time. While a new job is dealt out
-    thief and victim may each ask for many `nodes`, and share in that proportion. Work is cut into whole frames as long as
-    there are two, then into buckets, and never into pieces that take less than `grain`. A victim that renders nothing
-    itself still keeps half of many frames, for other thieves will come. What is too small to be cut goes whole to a thief
-    that is `idle`, and not to one that only looks ahead.
+    The thief gets half or, if both speeds are known, so much that both nodes finish together. During the
+    first distribution of a job, each side may stand for several nodes (`nodes` and `stock.nodes`), and they
+    share in that proportion.
+
+    Work is divided into whole frames while there are at least two, and then into buckets, but not into pieces
+    below `grain`. Work that is too small to divide goes whole to a thief that is `idle`, but not to one that
+    only prefetches. A victim that will not render the job next (`i_render` is false) still keeps half of many
+    frames, because other thieves will come.
     """
-    part = _part(thief, mine, nodes, stock.nodes)
-    most = stock.chunk * nodes or stock.owned + stock.tail
-    dealing = max(nodes, stock.nodes) > 1
+    fraction = _thief_fraction(thief, mine, nodes, stock.nodes)
+    limit = stock.chunk * nodes or stock.owned + stock.tail
+    is_distributing = max(nodes, stock.nodes) > 1
     if stock.owned:
-        if not i_render and stock.owned <= (1 if dealing else stock.frame):
-            return Portion(owned=min(stock.owned, most))  # it would only lie about
-        wish = part * (stock.owned + stock.tail + stock.in_hand)
-        few = dealing and wish < _WHOLE * nodes * stock.frame
-        if stock.owned >= 2 * stock.frame and not few:
-            frames = min(max(1, round(wish / stock.frame)), stock.owned // stock.frame)
-            return Portion(owned=min(frames * stock.frame, most))
-        count = min(round(wish), stock.owned)
-        if dealing and idle and stock.in_hand:  # with more nodes than units, every share would be nothing
+        if not i_render and stock.owned <= (1 if is_distributing else stock.frame):
+            return Portion(owned=min(stock.owned, limit))  # it would only sit idle here
+        fair_share = fraction * (stock.owned + stock.tail + stock.in_hand)
+        is_below_a_frame = is_distributing and fair_share < _ALMOST_A_FRAME * nodes * stock.frame
+        if stock.owned >= 2 * stock.frame and not is_below_a_frame:
+            frames = min(max(1, round(fair_share / stock.frame)), stock.owned // stock.frame)
+            return Portion(owned=min(frames * stock.frame, limit))
+        count = min(round(fair_share), stock.owned)
+        if (
+            is_distributing and idle and stock.in_hand
+        ):  # with more nodes than units, every share would be nothing
             count = max(1, count)
-        waits = stock.has_last_step and stock.in_hand and not dealing
-        if waits and _WHOLE * stock.frame <= count < stock.frame <= stock.owned:
+        # Round most of a frame up to a whole one, so that its pieces need not be collected again.
+        prefers_whole_frame = stock.has_last_step and stock.in_hand and not is_distributing
+        if prefers_whole_frame and _ALMOST_A_FRAME * stock.frame <= count < stock.frame <= stock.owned:
             count = stock.frame
-        if not dealing and (count < stock.grain or stock.owned - count < stock.grain):
-            # Too small to cut: whoever is idle has the better claim to all of it, and anybody where it would lie about.
+        if not is_distributing and (count < stock.grain or stock.owned - count < stock.grain):
+            # The work is too small to divide. An idle thief gets all of it if the victim is busy, and any
+            # thief does if the victim would not render it.
             count = stock.owned if not i_render or (idle and stock.in_hand) else 0
-        return Portion(owned=min(count, most))
-    count = min(round(part * (stock.tail + stock.in_hand)), stock.tail)
-    return Portion(tail=min(count, most)) if count >= max(1, stock.grain) else Portion()
+        return Portion(owned=min(count, limit))
+    count = min(round(fraction * (stock.tail + stock.in_hand)), stock.tail)
+    return Portion(tail=min(count, limit)) if count >= max(1, stock.grain) else Portion()
 
 
 def deliverable(share: Portion, stock: Stock, thief: Pace, deadline: float) -> Portion:
@@ -92,9 +105,12 @@ def deliverable(share: Portion, stock: Stock, thief: Pace, deadline: float) -> P
 
 
 def worth_asking(spare: float, theirs: float, mine: float, grain_seconds: float) -> bool:
-    """Whether a victim of speed `theirs` with `spare` buckets would grant some of them to a thief of speed `mine` (buckets a
-    second; 0 unknown). The same rule as in `portion`, with a margin of half as much again: the victim goes on while the
-    request is on its way, and cuts nothing that takes less than `grain_seconds`."""
+    """Return whether a victim with `spare` buckets would grant some of them to this thief.
+
+    `theirs` is the victim's speed and `mine` the thief's, in buckets per second or 0 if unknown. This is the
+    rule of `portion` with a margin of 50 %, because the victim keeps rendering while the request travels, and
+    grants no piece that takes less than `grain_seconds`.
+    """
     if spare < 1:
         return False
     speed = theirs or mine
@@ -103,51 +119,59 @@ def worth_asking(spare: float, theirs: float, mine: float, grain_seconds: float)
     if 0 < (spare + 1) * mine < theirs:  # the victim would finish before the thief's first bucket
         return False
     grain = grain_of(inverse(speed), grain_seconds)
-    return (spare + 1) * _part(mine, theirs, 1, 1) >= 1.5 * grain - 0.5
+    return (spare + 1) * _thief_fraction(mine, theirs, 1, 1) >= 1.5 * grain - 0.5
 
 
-def _part(thief: float, mine: float, nodes: int, others: int) -> float:
-    """The part of a victim's work that makes both finish at the same time, each standing for so many nodes."""
-    ratio = min(max(thief / mine, _LEAST_RATIO), 1 / _LEAST_RATIO) if thief > 0 and mine > 0 else 1.0
+def _thief_fraction(thief: float, mine: float, nodes: int, others: int) -> float:
+    """Return the fraction of a victim's work that the thief must get for both to finish together. The thief
+    stands for `nodes` nodes, and the victim for `others`."""
+    ratio = min(max(thief / mine, _MIN_SPEED_RATIO), 1 / _MIN_SPEED_RATIO) if thief > 0 and mine > 0 else 1.0
     return nodes * ratio / (nodes * ratio + others)
 
 
 def worth_starting_again(
     left: float, need: float, cost: float, factor: float, *, is_slow: bool = False
 ) -> bool:
-    """Whether an idle node that can deliver a unit in `need` seconds should start it, if its node will deliver it in `left`.
+    """Return whether speculative execution pays. The straggler will deliver the unit in `left` seconds, and
+    an idle node would take `need`.
 
-    It must save `factor` times the `cost` of a steal. Unless the unit's node `is_slow`, the unit itself may be the cause, so
-    the idle node must also need at most half the time.
+    It must save `factor` times the `cost` of a steal. Unless the straggler `is_slow`, the unit itself may be
+    the cause, so the idle node must also need at most half the time.
     """
     return (is_slow or left >= 2 * need) and left - need >= factor * cost
 
 
 @dataclass(frozen=True, slots=True)
 class Candidate:
+    """A possible victim."""
+
     node: NodeId
     spare: int
-    """Work it was last known to have to give, in buckets; 0 unknown."""
+    """Its last known spare work in buckets, or 0 if unknown."""
     cost: float
     """Seconds that a steal from it takes."""
 
 
 def choose_victim(victims: Sequence[Candidate], rng: random.Random) -> Candidate | None:
-    """Two samples weighted by work for the way there, the better of them: near optimal balance without
-    everybody asking the same node (the power of two choices, Mitzenmacher 2001)."""
+    """Draw two victims, weighted by spare work per second of steal cost, and return the better one.
+
+    This balances almost optimally, without all thieves asking the same node (the power of two choices,
+    Mitzenmacher 2001).
+    """
     if not victims:
         return None
-    weights = [_worth(victim) for victim in victims]
+    weights = [_spare_per_cost(victim) for victim in victims]
     pair = rng.choices(victims, weights, k=2)
-    return max(pair, key=_worth)
+    return max(pair, key=_spare_per_cost)
 
 
-def _worth(victim: Candidate) -> float:
+def _spare_per_cost(victim: Candidate) -> float:
     return (victim.spare + 1) / (victim.cost + 0.001)
 
 
 def grain_of(pace: float, seconds: float) -> int:
-    """Buckets that take so many seconds to render, one at least; 0 where the pace is not known."""
+    """Return how many buckets take `seconds` at `pace` seconds each: at least one, or 0 if the pace is
+    unknown."""
     if pace <= 0:
         return 0
     return max(1, round(seconds * inverse(pace)))

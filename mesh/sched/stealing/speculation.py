@@ -1,14 +1,16 @@
 """Speculative execution: an idle node renders a unit again if that is quicker than waiting for it.
 
-A bucket in hand, a frame that cannot be cut and a result that is being sent cannot be stolen. The end of a job would wait for
-them if their node has a slow processor, a slow link or a stalled renderer (Dean and Ghemawat, OSDI 2004; the time left is
-estimated as by Zaharia et al., OSDI 2008). The first result counts, and `Runner.prune` withdraws the other unit.
+A bucket that is being rendered, a frame that cannot be split and a result that is being sent cannot be
+stolen. The end of a job would wait for them if their node, the *straggler*, has a slow processor, a slow link
+or a stalled renderer (Dean and Ghemawat, OSDI 2004; the time left is estimated as by Zaharia et al., OSDI
+2008). So a *helper* starts the unit too. The first result counts, and `Runner.prune` withdraws the other
+unit.
 
-Each such start is an entry in the ledger. A unit that is late on a node of ordinary pace may simply be expensive, so only a small
-part of a job is started again for that reason, and each unit once.
+Each such start is an entry in the ledger. A unit that is late on a node of ordinary pace may simply be
+expensive, so only a small part of a job is started again for that reason, and each unit once.
 
-An *overdue* unit has shown no progress for a long time (`mesh/model/stalls.py`). No pace predicts its end, so it gets one helper
-whatever the paces and the budget are.
+An *overdue* unit has shown no progress for a long time (`mesh/model/stalls.py`). No pace predicts its end, so
+it gets one helper whatever the paces and the budget are.
 """
 
 from __future__ import annotations
@@ -38,21 +40,22 @@ from mesh.wire.fields import MAX_SECONDS
 from mesh.wire.ledger import Entry, Hint, SpeculationFact, Upload
 from mesh.wire.stealing import StealGrant, StealRequest, Want
 
-_ALWAYS = 4
-"""So many units may be started again in the smallest of jobs."""
+_MIN_BUDGET = 4
+"""This many speculative starts are allowed however small the job is."""
 _MAX_FAILED_HELPERS = 3
-"""If so many have failed at a unit, the frame is the likely cause, and no further node is asked."""
-_NAMED_SECONDS = 0.2
+"""If this many helpers have failed at a unit, the frame is the likely cause, and no further node is
+asked."""
+_HINT_PAUSE_SECONDS = 0.2
 """A straggler is named to one idle node at a time."""
-_LOOK_SECONDS, _LOOK_SECONDS_PER_CLAIM = 1.0, 0.005
-_MOST_SLOW = 16
-"""A keeper of ten thousand nodes' claims is asked by all of them: it looks through them once in a while, and only
-at the slowest for each."""
+_SCAN_SECONDS, _SCAN_SECONDS_PER_CLAIM = 1.0, 0.005
+_MAX_STRAGGLERS = 16
+"""A keeper may hold the claims of ten thousand nodes, which all send it requests. It therefore scans the
+claims only periodically, and considers only this many of the slowest nodes for each request."""
 
 
 @dataclass(frozen=True, slots=True)
 class SecondStart:
-    """Positions of a unit that somebody was asked to start as well."""
+    """The positions of a unit that a helper was asked to start as well."""
 
     start: int
     stop: int
@@ -62,16 +65,17 @@ class SecondStart:
 
 
 @dataclass(frozen=True, slots=True)
-class _Naming:
-    """A straggler's unit was named to an idle node."""
+class _StragglerHint:
+    """A hint that named a straggler's unit to an idle node."""
 
     thief: NodeId
     span: Interval
     at: float
 
-    def was_in_vain(self, thief: NodeId, span: Interval, now: float) -> bool:
-        """The straggler may disagree with the keeper. Other stragglers then get their turn."""
-        return (self.thief, self.span) == (thief, span) and now < self.at + _LOOK_SECONDS
+    def is_repeated_by(self, thief: NodeId, span: Interval, now: float) -> bool:
+        """Return whether the same hint was sent a moment ago. The straggler may disagree with the keeper, so
+        other stragglers then get their turn."""
+        return (self.thief, self.span) == (thief, span) and now < self.at + _SCAN_SECONDS
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +90,7 @@ class Undelivered:
     silent_for: float = 0.0
     """Its age, if its node has neither reported progress nor finished any unit. `seconds_left` is then only a guess."""
     run: Run | None = None
-    """Set if this node's engine has it."""
+    """The run, if this node's engine has the unit."""
     is_overdue: bool = False
 
     @property
@@ -99,49 +103,59 @@ class Speculation:
         self._core = core
         self._recorder = recorder
         self._work_hints = work_hints
-        self._named: dict[NodeId, _Naming] = {}
-        """The latest for each straggler."""
-        self._slow: dict[JobId, tuple[float, list[NodeId]]] = {}
-        """When the claims of each job were looked through, and whose units will take longest."""
-        self._asked: dict[tuple[JobId, NodeId, int], SecondStart] = {}
-        """By job, helper and its request: what it has not answered yet."""
+        self._last_hints: dict[NodeId, _StragglerHint] = {}
+        """The latest hint about each straggler."""
+        self._scans: dict[JobId, tuple[float, list[NodeId]]] = {}
+        """For each job, when its claims were last scanned, and the nodes whose units will take longest."""
+        self._unconfirmed: dict[tuple[JobId, NodeId, int], SecondStart] = {}
+        """The speculative grants that are not confirmed yet, by job, helper and request."""
         self._returned: dict[JobId, dict[SpeculationFact, bool]] = {}
-        """The second starts of this node's units that their helpers have given up, each with whether it has failed.
-        The ledger records neither."""
+        """The speculative starts of this node's units that their helpers have given up, each with whether it
+        has failed. The ledger records neither."""
 
     def unit_to_start_again(
         self, thief: NodeId, request: StealRequest
     ) -> tuple[Job, Want, Undelivered] | None:
-        """The unit of this node's that a thief who waits, to whom nothing can be granted, should start."""
+        """Return a unit of this node that the thief should execute speculatively, with its job and the
+        matching `Want`. Returns None if there is none, or if the thief could steal unstarted work instead."""
         core = self._core
         for want in request.wants:
             job = core.jobs.get(want.job)
-            if job is None or job.ended or job.paused or not self._fits(job, thief):
+            if job is None or job.ended or job.paused or not self._may_help(job, thief):
                 continue
             pace = thief_pace(want, job.facts.effort.pace)
-            late = self._latest(job, self._own_units(job), thief, pace)
+            late = self._last_to_arrive(job, self._own_units(job), thief, pace)
             if late is not None and not self._has_better_work(job, thief, pace):
                 return job, want, late
         return None
 
     def straggler(self, job: Job, thief: NodeId, want: Want) -> Hint | None:
-        """Return a node with a unit that the waiting `thief` should start again, as far as a keeper can tell from claims."""
+        """Return a hint that names a node whose unit the waiting `thief` should execute speculatively.
+
+        A keeper judges this from the claims. Each straggler is named to one thief at a time.
+        """
         core = self._core
         pace = thief_pace(want, job.facts.effort.pace)
-        if not core.follows(job) or not self._fits(job, thief) or self._has_better_work(job, thief, pace):
+        if not core.follows(job) or not self._may_help(job, thief) or self._has_better_work(job, thief, pace):
             return None
-        for node in self._slow_ones(job):
-            late = None if node == thief else self._latest(job, self._claimed_units(job, node), thief, pace)
+        for node in self._slowest_nodes(job):
+            late = (
+                None
+                if node == thief
+                else self._last_to_arrive(job, self._claimed_units(job, node), thief, pace)
+            )
             if late is None:
                 continue
-            named = self._named.get(node)
-            if named is not None and core.now < named.at + _NAMED_SECONDS:
+            named = self._last_hints.get(node)
+            if named is not None and core.now < named.at + _HINT_PAUSE_SECONDS:
                 if named.thief == thief:
                     return None
-                core.wake((Alarm.SERVE,), named.at + _NAMED_SECONDS)
-            elif named is None or not named.was_in_vain(thief, late.span, core.now):
-                self._named = {other: kept for other, kept in self._named.items() if other in core.peers}
-                self._named[node] = _Naming(thief, late.span, core.now)
+                core.wake((Alarm.SERVE,), named.at + _HINT_PAUSE_SECONDS)
+            elif named is None or not named.is_repeated_by(thief, late.span, core.now):
+                self._last_hints = {
+                    other: kept for other, kept in self._last_hints.items() if other in core.peers
+                }
+                self._last_hints[node] = _StragglerHint(thief, late.span, core.now)
                 return Hint(job.id, node, late.size)
         return None
 
@@ -156,9 +170,13 @@ class Speculation:
         )
 
     def has_answered(self, thief: NodeId, request: StealRequest) -> bool:
-        """A request arrives twice if two keepers have named this node. Its `GrantTaken` must stand for one unit only."""
-        starts = (self._asked.get((want.job, thief, request.request)) for want in request.wants)
-        return any(asked is not None and self._may_be_taken(asked) for asked in starts)
+        """Return whether this request already has a speculative grant.
+
+        A request arrives twice if two keepers have named this node, and its `GrantTaken` must stand for one
+        unit only.
+        """
+        starts = (self._unconfirmed.get((want.job, thief, request.request)) for want in request.wants)
+        return any(asked is not None and self._may_be_confirmed(asked) for asked in starts)
 
     def busy_for(self, job: Job) -> float:
         """Return the seconds until this node has delivered the units that it has started."""
@@ -167,6 +185,8 @@ class Speculation:
     # --- when units will arrive ---------------------------------------------------------------------
 
     def _own_units(self, job: Job) -> Iterator[Undelivered]:
+        """Yield the units that this node is rendering or uploading, with the estimated time until each is
+        delivered. Post-processing is left out."""
         core = self._core
         pace, usual = own_pace(core, job), usual_pace(job, core.me)
         before = 0.0
@@ -179,6 +199,7 @@ class Speculation:
             done = run.fraction * (run.begun_stop - run.start)
             age = 0.0 if run.queued else core.now - run.began
             left = time_left(size, done, run.moved - run.began, age, usual)
+            # A queued unit starts only when the unit before it has ended.
             before = left = left + (before if run.queued else 0.0)
             silent_for = 0.0 if done or job.stored.bucket_bytes else age
             yield Undelivered(
@@ -194,6 +215,8 @@ class Speculation:
             yield self._unsent(job, core.me, pace, upload, upload.seconds_left)
 
     def _claimed_units(self, job: Job, node: NodeId) -> Iterator[Undelivered]:
+        """Yield the units that another node is rendering or uploading according to its claim, with the
+        estimated time until each is delivered."""
         claim, now = job.replica.claims.get(node), self._core.now
         if claim is None or not (claim.activities or claim.uploads):
             return
@@ -212,48 +235,57 @@ class Speculation:
             yield self._unsent(job, node, pace, upload, left)
 
     def _unsent(self, job: Job, node: NodeId, pace: Pace, upload: Upload, left: float) -> Undelivered:
-        """An uplink that is slow and not yet measured may take any time. If it is quick after all, little is rendered twice."""
+        """Describe a result that is still being uploaded.
+
+        A slow uplink that is not measured yet is assumed to take for ever. If it is quick after all, little
+        is rendered twice.
+        """
         if not upload.rate and self._core.site_of(node) != self._core.site_of(job.submitter):
             pace, left = replace(pace, backlog=MAX_SECONDS), MAX_SECONDS
         return Undelivered(node, pace, job.layout.span(upload.unit), left)
 
-    def _slow_ones(self, job: Job) -> list[NodeId]:
-        """Nodes whose units will take longest, by their claims, of those that may be started again."""
+    def _slowest_nodes(self, job: Job) -> list[NodeId]:
+        """Return the nodes whose units will take longest, among the units that may be started again. The list
+        is cached briefly, and for longer if there are many claims."""
         core = self._core
-        at, nodes = self._slow.get(job.id, (-1e9, []))
-        due = at + min(_LOOK_SECONDS, _LOOK_SECONDS_PER_CLAIM * len(job.replica.claims))
-        if at < core.now < due:
+        scanned_at, nodes = self._scans.get(job.id, (-1e9, []))
+        due = scanned_at + min(_SCAN_SECONDS, _SCAN_SECONDS_PER_CLAIM * len(job.replica.claims))
+        if scanned_at < core.now < due:
             core.wake(
                 (Alarm.SERVE,), due
-            )  # a claim that has arrived since then may be the last event for long
+            )  # a claim that arrived since the scan may be the last event for a long time
         elif core.now >= due:
-            left = {node: self._longest(job, node) for node in job.replica.claims if node in core.peers}
-            nodes = nlargest(_MOST_SLOW, (node for node in left if left[node] > 0), key=left.__getitem__)
-            lately = core.now - _LOOK_SECONDS
-            self._slow = {key: kept for key, kept in self._slow.items() if kept[0] > lately}
-            self._slow[job.id] = (core.now, nodes)
+            left = {node: self._longest_wait(job, node) for node in job.replica.claims if node in core.peers}
+            nodes = nlargest(_MAX_STRAGGLERS, (node for node in left if left[node] > 0), key=left.__getitem__)
+            cutoff = core.now - _SCAN_SECONDS
+            self._scans = {key: kept for key, kept in self._scans.items() if kept[0] > cutoff}
+            self._scans[job.id] = (core.now, nodes)
         return nodes
 
-    def _longest(self, job: Job, node: NodeId) -> float:
+    def _longest_wait(self, job: Job, node: NodeId) -> float:
         """Return the seconds that are left of a node's slowest unit that may be started again."""
         longest = 0.0
         for unit in self._claimed_units(job, node):
             if unit.is_overdue:
                 longest = math.inf if self._needs_second_try(job, unit) else longest
-            elif _is_repeatable(job, unit.span) and node not in self._helped(job, unit.span, trials=False):
+            elif _is_repeatable(job, unit.span) and node not in self._helped_nodes(
+                job, unit.span, trials=False
+            ):
                 longest = max(longest, unit.seconds_left, unit.silent_for)
         return longest
 
     # --- which unit is started again ----------------------------------------------------------------
 
-    def _fits(self, job: Job, thief: NodeId) -> bool:
+    def _may_help(self, job: Job, thief: NodeId) -> bool:
+        """Return whether the thief can render the job, and the job's frames may be rendered out of order."""
         info = self._core.peers.get(thief)
         return info is not None and self._core.can_render(job, info) and not job.manifest.traits.in_order
 
     def _has_better_work(self, job: Job, thief: NodeId, pace: Pace) -> bool:
+        """Return whether the thief could steal unstarted work instead, as far as the claims show."""
         return self._core.follows(job) and self._work_hints.anything(job, thief, inverse(pace.speed))
 
-    def _latest(
+    def _last_to_arrive(
         self, job: Job, units: Iterator[Undelivered], thief: NodeId, pace: Pace
     ) -> Undelivered | None:
         """Return the unit that will arrive last, of those that the thief should start."""
@@ -261,6 +293,13 @@ class Speculation:
         return max(worth, key=lambda unit: unit.seconds_left, default=None)
 
     def _should_start(self, job: Job, unit: Undelivered, thief: NodeId, pace: Pace) -> bool:
+        """Return whether the thief, which works at `pace`, should execute the unit speculatively.
+
+        The thief's link must be free, and it must not have failed at the unit. It then starts a unit that is
+        overdue, a unit that a processor renders if it has a graphics card and a pace is still unknown, or a
+        unit that it would deliver much sooner. A unit normally gets one helper, and the job's budget applies
+        unless the straggler is known to be slow.
+        """
         core = self._core
         if pace.backlog >= SLOW_SECONDS or not _is_repeatable(job, unit.span):
             return False
@@ -271,7 +310,7 @@ class Speculation:
             return self._has_stall_rule(thief) and self._needs_second_try(job, unit)
         if (pace.is_guess or unit.silent_for) and has_better_device(core, job, thief, unit.node):
             # A card that waited for both paces would idle for longer than it needs for the unit.
-            return unit.node not in self._helped(job, unit.span, trials=_is_trial(pace, unit))
+            return unit.node not in self._helped_nodes(job, unit.span, trials=_is_trial(pace, unit))
         if not pace.rendering:
             return False
         if pace.is_guess and any(
@@ -283,19 +322,25 @@ class Speculation:
             pace = replace(pace, sending=unit.pace.sending, backlog=max(pace.backlog, unit.pace.backlog))
         is_slow = unit.pace.is_much_slower_than(pace, unit.size) and not pace.is_guess
         cost = core.cost(thief)
-        need = pace.delivers_in(unit.size) + cost
-        left = max(unit.seconds_left, unit.silent_for - unit.size * pace.rendering)
+        thief_seconds = pace.delivers_in(unit.size) + cost
+        straggler_seconds = max(unit.seconds_left, unit.silent_for - unit.size * pace.rendering)
         is_certain = is_slow and not unit.silent_for
-        if not worth_starting_again(left, need, cost, core.config.grain_factor, is_slow=is_certain):
+        if not worth_starting_again(
+            straggler_seconds, thief_seconds, cost, core.config.grain_factor, is_slow=is_certain
+        ):
             return False
         if unit.run is not None and unit.run.queued:  # it moves to the thief, and is not rendered twice
             return True
-        helped = self._helped(job, unit.span, trials=_is_trial(pace, unit))
+        helped = self._helped_nodes(job, unit.span, trials=_is_trial(pace, unit))
         is_helped = unit.node in helped if is_slow else bool(helped)  # a helper may turn out to be slow too
         return not is_helped and (is_certain or self._is_within_budget(job, unit))
 
     def _has_stall_rule(self, node: NodeId) -> bool:
-        """An older release would end a quiet frame and pass it on, until its attempts are used up. The rule came with this feature."""
+        """Return whether the node's release has the stall rule, which came with `SCENE_CORRECTIONS`.
+
+        An older release would end a frame that reports no progress and pass it on, until its attempts are
+        used up.
+        """
         peer = self._core.peers.get(node)
         return node == self._core.me or bool(peer and peer.features & Feature.SCENE_CORRECTIONS)
 
@@ -309,22 +354,27 @@ class Speculation:
         ):
             return False
         if unit.node == self._core.me:
-            return not self._helped(job, unit.span, trials=True)
+            return not self._helped_nodes(job, unit.span, trials=True)
         return not job.work.holds(unit.span[0])
 
     def _is_within_budget(self, job: Job, unit: Undelivered) -> bool:
-        """Any number of nodes may turn out to be slow at their first units, so the allowance for those grows with the farm."""
+        """Return whether the job's budget for speculation covers this unit.
+
+        Any number of nodes may turn out to be slow at their first units, so the allowance for those grows
+        with the farm.
+        """
         core = self._core
-        allowance = _ALWAYS * len(core.peers) * unit.pace.lanes if unit.silent_for else _ALWAYS
+        allowance = _MIN_BUDGET * len(core.peers) * unit.pace.lanes if unit.silent_for else _MIN_BUDGET
         budget = core.config.speculation_share * job.layout.total
         return len(job.facts.speculations) < allowance or job.facts.speculated + unit.size <= budget
 
-    def _helped(self, job: Job, span: Interval, *, trials: bool) -> list[NodeId]:
-        """Return the nodes that have a working helper for these positions. Doubtful helpers count only with `trials`."""
+    def _helped_nodes(self, job: Job, span: Interval, *, trials: bool) -> list[NodeId]:
+        """Return the stragglers that have an active helper for these positions, including helpers that have
+        not confirmed yet. A helper that may be late itself counts only if `trials` is set."""
         unanswered = [
             (asked.start, asked.stop, self._core.me, asked.fact)
-            for (job_id, _, _), asked in self._asked.items()
-            if job_id == job.id and self._may_be_taken(asked)
+            for (job_id, _, _), asked in self._unconfirmed.items()
+            if job_id == job.id and self._may_be_confirmed(asked)
         ]
         return [
             node
@@ -334,12 +384,13 @@ class Speculation:
         ]
 
     def _failed_helpers(self, job: Job, span: Interval) -> set[NodeId]:
-        """Only the node that was helped knows them."""
+        """Return the helpers that have failed at these positions. Only the straggler knows them."""
         failed = (fact for fact, has_failed in self._returned.get(job.id, {}).items() if has_failed)
         return {fact.helper for fact in failed if IntervalSet([job.layout.span(fact.unit)]).meets(*span)}
 
     def _is_helping(self, job: Job, helped: NodeId, fact: SpeculationFact, span: Interval) -> bool:
-        """A helper may have died, restarted, failed at the unit, or been taken back by its owner."""
+        """Return whether the helper of a speculative start is still working on it. It may have died,
+        restarted, failed at the unit, or been taken back by its owner."""
         core = self._core
         helper = core.myself() if fact.helper == core.me else core.peers.get(fact.helper)
         if helper is None or 0 < fact.helper_boot < helper.boot or fact in self._returned.get(job.id, ()):
@@ -355,16 +406,20 @@ class Speculation:
         claim = job.replica.claims.get(node)
         return claim is not None and claim.spans.meets(*span)
 
-    # --- doing it -----------------------------------------------------------------------------------
+    # --- speculative grants -------------------------------------------------------------------------
 
     def have_started(
         self, job: Job, unit: Undelivered, thief: NodeId, request: StealRequest, want: Want
     ) -> None:
+        """Send the thief a speculative grant for a unit that this node keeps working on. The start enters the
+        ledger when the thief confirms it."""
         core = self._core
-        self._asked = {key: asked for key, asked in self._asked.items() if self._may_be_taken(asked)}
+        self._unconfirmed = {
+            key: asked for key, asked in self._unconfirmed.items() if self._may_be_confirmed(asked)
+        }
         is_trial = _is_trial(thief_pace(want), unit)
         fact = SpeculationFact(job.layout.unit(*unit.span), thief, is_trial, request.boot)
-        self._asked[job.id, thief, request.request] = SecondStart(*unit.span, core.now, fact)
+        self._unconfirmed[job.id, thief, request.request] = SecondStart(*unit.span, core.now, fact)
         pace = unit.pace.rendering
         self._returned.get(job.id, {}).pop(fact, None)
         if unit.is_overdue:
@@ -382,24 +437,26 @@ class Speculation:
         )
         core.send(thief, grant)
 
-    def _may_be_taken(self, asked: SecondStart) -> bool:
+    def _may_be_confirmed(self, asked: SecondStart) -> bool:
+        """Return whether the grant is recent enough for its helper to still confirm it."""
         return self._core.now - asked.at < self._core.config.lease_seconds / 2
 
     def on_taken(self, job: Job, helper: NodeId, request: int) -> None:
-        """An idle node has started what it was asked to."""
+        """Record in the ledger that a helper has confirmed a speculative grant."""
         core = self._core
-        asked = self._asked.pop((job.id, helper, request), None)
+        asked = self._unconfirmed.pop((job.id, helper, request), None)
         if asked is None:
             return
         self._recorder.append(job, Entry(speculation=asked.fact))
         core.notify(SpeculativeStart(job.id, asked.fact.unit, core.me, helper))
 
     def on_failed(self, job: Job, helper: NodeId, request: int) -> None:
-        """The request did not arrive."""
-        self._asked.pop((job.id, helper, request), None)
+        """Forget a speculative grant that did not reach its helper."""
+        self._unconfirmed.pop((job.id, helper, request), None)
 
     def on_returned(self, job: Job, helper: NodeId, spans: IntervalSet, *, has_failed: bool) -> None:
-        """It does not start what it was asked to, or has stopped it."""
+        """Note that a helper has declined, stopped or failed these positions, so that another helper may be
+        asked."""
         if returned := {
             fact: has_failed
             for start, stop, _, fact in job.facts.speculations
@@ -407,9 +464,9 @@ class Speculation:
         }:
             self._returned = {key: facts for key, facts in self._returned.items() if key in self._core.awake}
             self._returned.setdefault(job.id, {}).update(returned)
-        for key, asked in list(self._asked.items()):
+        for key, asked in list(self._unconfirmed.items()):
             if key[:2] == (job.id, helper) and spans.covers(asked.start, asked.stop):
-                del self._asked[key]
+                del self._unconfirmed[key]
 
 
 def _is_trial(helper: Pace, unit: Undelivered) -> bool:

@@ -1,10 +1,10 @@
-"""The idle side of stealing: whom to ask, what to do with the answers, when to stop asking.
+"""The thief's side of work stealing: which node to ask, how to handle the answers, and when to back off.
 
-One request is out at a time. Where nobody is known to have work, or after two refusals, the node leaves a request that waits
-(`requests.py`) with its home, the keeper that it reports to, which hears of all who have work. A node without a home leaves
-it with a few others (lifelines, Saraswat et al., PPoPP 2011): each time with more of them, and ever more rarely, and not at
-all where everybody is about to be done. A grant that answers no open request, such as one that comes after its time-out, is
-sent back.
+A thief has one direct request open at a time. If it knows of no work, or after two refusals, it parks a
+request (`requests.py`) with its *home*, the keeper that it reports to, because keepers see all claims. A node
+without a home parks the request with a few other nodes (lifelines, Saraswat et al., PPoPP 2011). It uses more
+of them each time and backs off exponentially, and it parks none if all nodes are about to finish. A grant
+that matches no open request, such as one that arrives after the timeout, is returned.
 """
 
 from __future__ import annotations
@@ -32,30 +32,34 @@ from mesh.wire.stealing import (
     WorkReturned,
 )
 
-_REFUSALS = 2
+_MAX_REFUSALS = 2
+"""After this many refusals, the thief stops asking for the same jobs."""
 _WANTS = 16
+"""The most jobs that one request names."""
 _PEEK_SECONDS = 0.1
 
 
 @dataclass(frozen=True, slots=True)
 class Steals:
-    """What stealing has cost in this life, for the benchmarks."""
+    """Statistics of this process run's steals, for the benchmarks."""
 
     asked: int
-    """Requests for work, those that wait among them."""
+    """The requests that were sent, including parked ones."""
     granted: int
-    """Those that brought some."""
+    """The requests that brought work."""
     seconds: float
-    """A steal, as measured of late."""
+    """The recently measured duration of a steal."""
 
 
 @dataclass(slots=True)
 class Asking:
+    """A direct steal request that has not been answered yet."""
+
     request: int
     victim: NodeId
     at: float
     dealt: Job | None = None
-    """The new job of which this node's part was asked for, where it was told of it."""
+    """The new job, if this asks the parent in its broadcast tree for this node's initial share."""
 
 
 class Thief:
@@ -64,21 +68,23 @@ class Thief:
         self._slots = slots
         self._runner = runner
         self._work_hints = work_hints
-        self._asking: Asking | None = None
-        self._parts_due: dict[JobId, None] = {}
-        """Jobs whose `tree.parent` may still have to be asked for this node's part: looking through all jobs takes too long."""
-        self._waiting: list[int] = []
-        """Numbers of the requests that wait with others, since something was last worth asking for."""
+        self._open_request: Asking | None = None
+        self._shares_due: dict[JobId, None] = {}
+        """The jobs whose `tree.parent` may still have to be asked for the initial share. Scanning all jobs
+        would take too long."""
+        self._parked_requests: list[int] = []
+        """The numbers of the requests that were parked with other nodes during the latest back-off."""
         self._refusals = 0
         self._refused_by: dict[NodeId, None] = {}
-        self._waits_until = 0.0
-        """Before then it asks nobody by itself."""
+        self._backoff_until = 0.0
+        """The end of the back-off. Until then an idle node asks only if the claims or a hint show work."""
         self._peek_at = 0.0
-        self._pause = core.config.wait_seconds
-        self._waits = 0
-        """How often it has begun to wait since something was last worth asking for."""
+        self._backoff_seconds = core.config.wait_seconds
+        self._backoffs = 0
+        """How often this node has backed off since the last reset."""
         self._skipped = 0
-        """So many of the best jobs have had no work. A request names only a few."""
+        """How many of the best-ranked jobs to skip because they had no work. A request can name only a few
+        jobs."""
         self._asked = 0
         self._granted = 0
 
@@ -86,45 +92,49 @@ class Thief:
         return Steals(self._asked, self._granted, self._core.costs.latest)
 
     def expect_part(self, job: Job) -> None:
-        """Where the job is being dealt out, this node will ask for its part."""
+        """Note that this node has to ask its parent in the broadcast tree for its share of a new job."""
         if job.tree.parent is not None and not job.layout.has_inputs:
-            self._parts_due[job.id] = None
+            self._shares_due[job.id] = None
 
     def look_again(self) -> None:
-        """Something changed that makes asking worth while again."""
-        self._waits_until = 0.0
-        self._pause = self._core.config.wait_seconds
-        self._waits = self._skipped = 0
+        """Reset the back-off and the refusals, because something has changed that may make work available."""
+        self._backoff_until = 0.0
+        self._backoff_seconds = self._core.config.wait_seconds
+        self._backoffs = self._skipped = 0
         self._refusals = 0
         self._refused_by.clear()
 
     def seek(self) -> None:
-        """Asks somebody for work where this node is idle or about to be, or could do more deserving work
-        than what it has."""
+        """Send a steal request if this node is idle or about to be, or if it only has work of a lower-ranked
+        job.
+
+        If there is no victim to ask, it moves on to the next jobs in the ranking. An idle node that has tried
+        them all parks a request and backs off.
+        """
         core = self._core
-        if self._asking is not None or core.leaving or self._ask_tree_parent():
+        if self._open_request is not None or core.leaving or self._ask_tree_parent():
             return
         is_idle = self._is_idle()
         if not (is_idle or self._slots.free_within(core.ahead())):
             return
-        jobs, busy_anyway = self._runner.wanted()
+        jobs, has_other_work = self._runner.wanted()
         jobs = [job for job in jobs if not job.stored.is_backlogged]
-        if busy_anyway:
+        if has_other_work:
             jobs = [job for job in jobs if job.trade.refused_until <= core.now][:1]
-        elif core.now < self._waits_until:
+        elif core.now < self._backoff_until:
             self._peek(jobs)
-            # An earlier alarm of this name may have taken the place of the one for the end of the wait.
+            # An earlier SEEK timer may have replaced the one for the end of the back-off.
             if jobs:
-                core.wake((Alarm.SEEK,), self._waits_until)
+                core.wake((Alarm.SEEK,), self._backoff_until)
             return
         if not jobs:
             return
-        self._skipped = 0 if busy_anyway or self._skipped >= len(jobs) else self._skipped
+        self._skipped = 0 if has_other_work or self._skipped >= len(jobs) else self._skipped
         rest = jobs[self._skipped :]
-        victim = choose_victim(self._candidates(rest), core.rng) if self._refusals < _REFUSALS else None
+        victim = choose_victim(self._candidates(rest), core.rng) if self._refusals < _MAX_REFUSALS else None
         if victim is not None:
             self._ask(victim.node, self._wants(rest), is_idle)
-        elif busy_anyway:
+        elif has_other_work:
             jobs[0].trade.refused_until = core.now + core.config.wait_seconds
             self._try_others()
         elif len(rest) > _WANTS and self._may_ask(owner := rest[_WANTS - 1].submitter):
@@ -134,46 +144,60 @@ class Thief:
             self._try_others()
         elif is_idle:
             self._skipped = 0
-            self._wait(self._wants(jobs))
+            self._park_and_back_off(self._wants(jobs))
 
     def _is_idle(self) -> bool:
-        """A second try of an overdue unit gives way to any other work, so this node keeps asking for some."""
+        """Return whether a slot is free. A speculative run of an overdue unit yields to any other work, so it
+        counts as idle too."""
         return self._slots.idle() or bool(self._runner.second_tries())
 
     def _try_others(self) -> None:
+        """Forget the refusals, and look for work again at once if a slot is free."""
         self._refusals = 0
         self._refused_by.clear()
         if self._slots.idle():
             self._core.wake((Alarm.SEEK,), self._core.now)
 
     def _peek(self, jobs: list[Job]) -> None:
-        """A node that waits and keeps a ledger sees by itself when somebody has come to have work."""
+        """During a back-off, ask a victim anyway if the claims of a job that this node follows show spare
+        work."""
         core = self._core
         known = [job for job in jobs if core.follows(job)]
-        if known and core.now >= self._peek_at and self._refusals < _REFUSALS:
+        if known and core.now >= self._peek_at and self._refusals < _MAX_REFUSALS:
             self._peek_at = core.now + _PEEK_SECONDS
             victim = choose_victim(self._candidates(known), core.rng)
             if victim is not None:
                 self._ask(victim.node, self._wants(known), self._is_idle())
 
     def on_grant(self, job: Job | None, sender: NodeId, grant: StealGrant) -> None:
+        """Take ownership of the granted positions that are still missing, and confirm the grant.
+
+        The work is returned if the grant matches no request of this boot, if the job is unknown or over, if
+        this node is leaving, or if it cannot start a speculative unit.
+        """
         core = self._core
-        asking = self._asking
+        asking = self._open_request
         expected = asking is not None and (asking.victim, asking.request) == (sender, grant.request)
-        waited = grant.request in self._waiting
-        if grant.boot != core.boot or not (expected or waited) or job is None or job.ended or core.leaving:
+        was_parked = grant.request in self._parked_requests
+        if (
+            grant.boot != core.boot
+            or not (expected or was_parked)
+            or job is None
+            or job.ended
+            or core.leaving
+        ):
             core.send(sender, WorkReturned(grant.job, grant.spans, is_second_try=grant.speculative))
             return
         if grant.speculative and not self._can_help(job, grant, is_expected=expected):
             core.send(sender, WorkReturned(grant.job, grant.spans, is_second_try=grant.speculative))
             if expected and asking is not None:
-                self._refused(asking)
-            else:  # the grant has used up the request that waited there
-                self._waits_until = min(self._waits_until, core.now + self._pause)
-                core.wake((Alarm.SEEK,), self._waits_until)
+                self._count_refusal(asking)
+            else:  # the grant has used up the request that was parked there
+                self._backoff_until = min(self._backoff_until, core.now + self._backoff_seconds)
+                core.wake((Alarm.SEEK,), self._backoff_until)
             return
         if expected and asking is not None:
-            self._answered(asking)
+            self._close_request(asking)
             if asking.dealt is None:
                 core.costs.measured(core.peers.get(sender), core.now - asking.at)
         self._granted += 1
@@ -199,53 +223,60 @@ class Thief:
         return is_expected or (self._slots.idle() and not job.stored.uploads)
 
     def on_refused(self, sender: NodeId, refused: StealRefused) -> None:
-        asking = self._asking
+        """Count a refusal of the open request, and remember the hints that came with it."""
+        asking = self._open_request
         if refused.boot == self._core.boot and asking is not None and asking.request == refused.request:
             self._work_hints.forget(sender)
             self._work_hints.hear(sender, refused.hints)
-            self._refused(asking)
+            self._count_refusal(asking)
 
-    def on_hint(self, sender: NodeId, told: WorkHint) -> None:
-        """Where this node waits somebody knows of work elsewhere."""
-        core, hint = self._core, told.hint
-        if told.boot != core.boot or told.request not in self._waiting:
+    def on_hint(self, sender: NodeId, message: WorkHint) -> None:
+        """Handle a hint from a node that holds a parked request of this one.
+
+        A hint about spare work ends the back-off. If the hint names a straggler, the request is parked with
+        that node too.
+        """
+        core, hint = self._core, message.hint
+        if message.boot != core.boot or message.request not in self._parked_requests:
             return
-        if not told.late:
+        if not message.late:
             self._work_hints.hear(sender, (hint,))
-            self._waits_until = 0.0
-            self._refusals = _REFUSALS - 1  # nobody knows more than who told of it
+            self._backoff_until = 0.0
+            self._refusals = _MAX_REFUSALS - 1  # one try, because no node knows more than the sender
         elif hint.job in core.jobs and hint.node in core.peers and self._slots.idle():
             job = core.jobs[hint.job]
             if self._runner.ready(job):
-                self._leave_request(hint.node, told.request, self._wants([job]))
+                self._park_request(hint.node, message.request, self._wants([job]))
 
     def on_timeout(self, request: int) -> None:
-        if self._asking is not None and self._asking.request == request:
-            self._refused(self._asking)
+        if self._open_request is not None and self._open_request.request == request:
+            self._count_refusal(self._open_request)
 
     def on_peer_down(self, node: NodeId) -> None:
+        """Forget a dead node as a victim and as a straggler. The back-off ends if it was this node's home."""
         self._work_hints.forget(node)
         for job in self._core.jobs.values():
             if job.trade.speculative.pop(node, None):
-                self._core.claims_changed(job)  # others may have some of it now
+                self._core.claims_changed(job)  # that work may now be granted to others
         if any(job.replica.home == node for job in self._core.jobs.values()):
-            self._waits_until = 0.0  # this node may have waited there
-        if self._asking is not None and self._asking.victim == node:
-            self._refused(self._asking)
+            self._backoff_until = 0.0  # a request may have been parked there
+        if self._open_request is not None and self._open_request.victim == node:
+            self._count_refusal(self._open_request)
 
     def forget_requests(self) -> None:
-        """After a sleep: whatever was asked for is not wanted any more."""
-        self._asking = None
-        self._waiting.clear()
+        """Forget all requests and hints after a sleep, because they are out of date."""
+        self._open_request = None
+        self._parked_requests.clear()
         self._work_hints.forget_all()
         self.look_again()
 
     def _ask_tree_parent(self) -> bool:
-        """Asks whoever told of a new job for this node's part of it, and for those that it told of it."""
-        for job_id in list(self._parts_due):
+        """Ask the parent in a new job's broadcast tree for the share of this node and its subtree. Returns
+        whether a request was sent."""
+        for job_id in list(self._shares_due):
             job = self._core.jobs.get(job_id)
             if job is None or job.tree.parent is None:
-                del self._parts_due[job_id]
+                del self._shares_due[job_id]
             elif self._runner.ready(job):
                 if job.tree.parent in self._core.peers and (self._is_idle() or job.work):
                     self._ask(job.tree.parent, self._wants([job]), self._is_idle(), dealt=job)
@@ -253,14 +284,14 @@ class Thief:
                 job.tree.asked()
         return False
 
-    def _answered(self, asking: Asking) -> None:
-        self._asking = None
+    def _close_request(self, asking: Asking) -> None:
+        self._open_request = None
         if asking.dealt is not None:
             asking.dealt.tree.asked()
             self._core.touch(asking.dealt)
 
-    def _refused(self, asking: Asking) -> None:
-        self._answered(asking)
+    def _count_refusal(self, asking: Asking) -> None:
+        self._close_request(asking)
         if asking.dealt is None:
             self._refusals += 1
         self._refused_by[asking.victim] = None
@@ -269,7 +300,8 @@ class Thief:
         return tuple(as_want(job, own_pace(self._core, job)) for job in jobs[:_WANTS])
 
     def _candidates(self, jobs: list[Job]) -> list[Candidate]:
-        """Nodes that are known to have work; where none is known, those who should know more."""
+        """Return the possible victims: the nodes with spare work, or else those with slow uploads, or else
+        those that may know of work."""
         core = self._core
         spare: dict[NodeId, int] = {}
         for job in jobs[:_WANTS]:
@@ -279,12 +311,16 @@ class Thief:
         if not known:
             known = [node for job in jobs[:_WANTS] for node in self._slow_senders(job) if self._may_ask(node)]
         if not known:
-            askable = [node for job in jobs[:_WANTS] for node in self._who_may_know(job)]
+            askable = [node for job in jobs[:_WANTS] for node in self._informed_nodes(job)]
             known = [node for node in dict.fromkeys(askable) if self._may_ask(node)]
         return [Candidate(node, spare.get(node, 0), core.cost(node)) for node in known]
 
     def _slow_senders(self, job: Job) -> list[NodeId]:
-        """The submitter asks for their unsent units ahead of time, because a round trip on a full link is long."""
+        """On the submitter, return the nodes that are still uploading units that this node could render
+        again.
+
+        The submitter asks for those units ahead of time, because a round trip on a full link is long.
+        """
         if job.submitter != self._core.me:
             return []
         return [
@@ -293,81 +329,92 @@ class Thief:
             if any(not job.work.holds(job.layout.span(upload.unit)[0]) for upload in claim.uploads)
         ]
 
-    def _who_may_know(self, job: Job) -> list[NodeId]:
-        if self._work_hints.informed(job) or (self._waits and self._home(job) is not None):
-            return []  # nobody has anything to spare, or this node will be told
+    def _informed_nodes(self, job: Job) -> list[NodeId]:
+        """Return the submitter and the keepers, unless asking them would reveal nothing new."""
+        if self._work_hints.informed(job) or (self._backoffs and self._home(job) is not None):
+            return []  # no node has spare work, or the home will send a hint
         return [job.submitter, *job.keepers]
 
     def _may_ask(self, node: NodeId) -> bool:
         return node != self._core.me and node in self._core.peers and node not in self._refused_by
 
     def _ask(self, victim: NodeId, wants: tuple[Want, ...], idle: bool, dealt: Job | None = None) -> None:
+        """Send a direct steal request, and set its timeout."""
         core = self._core
         request = next(core.numbers)
         self._asked += 1
-        self._asking = Asking(request, victim, core.now, dealt)
+        self._open_request = Asking(request, victim, core.now, dealt)
         core.send(victim, StealRequest(request, core.boot, wants, wait=False, idle=idle))
         patience = core.config.steal_seconds + 4 * core.cost(victim)
         core.wake((Alarm.STEAL, request), core.now + patience)
 
-    def _wait(self, wants: tuple[Want, ...]) -> None:
-        """Leaves a request where this node will be told of work, and sleeps. It is left again after a long pause, in case
-        that it was lost."""
+    def _park_and_back_off(self, wants: tuple[Want, ...]) -> None:
+        """Park a request for these jobs, and back off. The request is repeated after the pause, in case it
+        was lost.
+
+        Each job's request goes to this node's home for that job. Jobs without a home go to the lifelines,
+        unless they are about to finish.
+        """
         core = self._core
         number = next(core.numbers)
-        if self._waits == 0:
-            self._waiting.clear()
-        self._waiting.append(number)
-        self._waits += 1
-        places: dict[NodeId, tuple[Want, ...]] = {}
-        unheard: list[Want] = []
+        if self._backoffs == 0:
+            self._parked_requests.clear()
+        self._parked_requests.append(number)
+        self._backoffs += 1
+        wants_by_node: dict[NodeId, tuple[Want, ...]] = {}
+        homeless: list[Want] = []
         for want in wants:
             home = self._home(core.jobs[want.job])
             if home is None:
-                unheard.append(want)
+                homeless.append(want)
             else:
-                places[home] = (*places.get(home, ()), want)
-        hopeful = tuple(want for want in unheard if self._work_hints.goes_on(core.jobs[want.job]))
-        for node in self._neighbours(hopeful) if hopeful else ():
-            places[node] = (*places.get(node, ()), *hopeful)
-        for node, wanted in places.items():
-            self._leave_request(node, number, wanted)
+                wants_by_node[home] = (*wants_by_node.get(home, ()), want)
+        promising = tuple(want for want in homeless if self._work_hints.goes_on(core.jobs[want.job]))
+        for node in self._lifelines(promising) if promising else ():
+            wants_by_node[node] = (*wants_by_node.get(node, ()), *promising)
+        for node, wanted in wants_by_node.items():
+            self._park_request(node, number, wanted)
         self._refusals = 0
         self._refused_by.clear()
         self._work_hints.forget_all()
-        pause = self._pause if unheard else core.config.wait_most_seconds
-        self._waits_until = core.now + pause * core.rng.uniform(0.75, 1.25)
-        if places:  # else it looks again soon: somebody may be late by then
-            self._pause = min(2 * self._pause, core.config.wait_most_seconds)
-        core.wake((Alarm.SEEK,), self._waits_until)
+        pause = self._backoff_seconds if homeless else core.config.wait_most_seconds
+        self._backoff_until = core.now + pause * core.rng.uniform(0.75, 1.25)
+        if wants_by_node:  # otherwise check again soon, because a node may be late by then
+            self._backoff_seconds = min(2 * self._backoff_seconds, core.config.wait_most_seconds)
+        core.wake((Alarm.SEEK,), self._backoff_until)
 
-    def _leave_request(self, node: NodeId, number: int, wants: tuple[Want, ...]) -> None:
+    def _park_request(self, node: NodeId, number: int, wants: tuple[Want, ...]) -> None:
         self._asked += 1
         self._core.send(node, StealRequest(number, self._core.boot, wants, wait=True, idle=True))
 
     def _home(self, job: Job) -> NodeId | None:
-        """The keeper that hears what this node claims, where that is there: it will hear of work first."""
+        """Return the live keeper that this node reports to, or None if this node follows the ledger
+        itself."""
         core, home = self._core, job.replica.home
         return home if not core.follows(job) and home in core.live_keepers(job) else None
 
-    def _neighbours(self, wants: tuple[Want, ...]) -> list[NodeId]:
-        """Where to leave a request: nodes that have work to give, then those who know, then anybody. A node that follows the
-        ledgers sees by itself who has work, and needs one place only, to hear of stragglers."""
+    def _lifelines(self, wants: tuple[Want, ...]) -> list[NodeId]:
+        """Choose the nodes to park a request with: those with spare work, then the submitter and the keepers,
+        then random peers.
+
+        Each back-off uses more of them, up to a limit. A node that follows the ledgers sees spare work in the
+        claims, so it needs only one, to learn of stragglers.
+        """
         core = self._core
-        most = core.config.lifelines + int(math.log2(len(core.peers) + 1))
-        count = min(1 + (self._waits - 1) * core.config.lifelines, most)
+        limit = core.config.lifelines + int(math.log2(len(core.peers) + 1))
+        count = min(1 + (self._backoffs - 1) * core.config.lifelines, limit)
         if all(core.follows(core.jobs[want.job]) for want in wants):
             count = 1
-        worth: dict[NodeId, int] = {}
+        scores: dict[NodeId, int] = {}
         for want in wants:
             job = core.jobs[want.job]
             for hint in self._work_hints.victims(job):
-                worth[hint.node] = hint.spare + 1
+                scores[hint.node] = hint.spare + 1
             for node in (job.submitter, *job.keepers):
-                worth.setdefault(node, 0)
-        live = [node for node in worth if node in core.peers]
+                scores.setdefault(node, 0)
+        live = [node for node in scores if node in core.peers]
         core.rng.shuffle(live)
-        live.sort(key=lambda node: -worth[node])
+        live.sort(key=lambda node: -scores[node])
         chosen = live[:count]
         for node in core.peers.sample(core.rng, count):
             if len(chosen) >= count:

@@ -1,7 +1,7 @@
-"""The victim's side of stealing: what a thief is granted, and taking that back where the thief fails or dies.
+"""The victim's side of work stealing: what a thief is granted, and taking it back if the thief fails or dies.
 
-What was granted is GRANTED here until the thief says that it has it. From then on the thief's own claims cover it. Should
-the thief die, this node at once adopts what it had granted to it and is still missing.
+Granted positions stay in the state GRANTED until the thief confirms them. From then on the thief's own claim
+covers them. If the thief dies, this node at once adopts those that are still missing.
 """
 
 from __future__ import annotations
@@ -41,13 +41,15 @@ class Victim:
         self._runner = runner
 
     def has_granted(self, thief: NodeId, request: StealRequest) -> bool:
-        """Whether that request was answered, and came twice."""
+        """Return whether the request is a duplicate of one whose grant is still unconfirmed."""
         if self._speculation.has_answered(thief, request):
             return True
         grants = (grant for job in self._core.jobs.values() for grant in job.work.grants)
         return any(grant.answers(thief, request.request) for grant in grants)
 
     def on_taken(self, job: Job, sender: NodeId, request: int) -> None:
+        """Handle a thief's confirmation of a grant. The positions are remembered, to adopt them if the thief
+        dies."""
         granted = job.work.hand_over(sender, request)
         if granted is not None:
             if not job.ended:
@@ -56,7 +58,8 @@ class Victim:
         self._speculation.on_taken(job, sender, request)
 
     def on_returned(self, job: Job, sender: NodeId, returned: WorkReturned) -> None:
-        """Work comes back, or is handed over."""
+        """Adopt the positions that another node has returned or passed on. The end of a speculative run is
+        only noted, because this node still has that unit."""
         spans = from_numbers(returned.spans, job.layout.total)
         self._speculation.on_returned(job, sender, spans, has_failed=returned.has_failed)
         if returned.is_second_try:
@@ -73,6 +76,8 @@ class Victim:
         self._speculation.on_failed(job, thief, request)
 
     def on_peer_down(self, thief: NodeId) -> None:
+        """Take back the unconfirmed grants of a dead thief, and adopt what it had confirmed and not
+        finished."""
         for job in self._core.jobs.values():
             job.tree.served(thief)
             self._take_back(job, lambda grant: grant.thief == thief)
@@ -87,13 +92,16 @@ class Victim:
     # --- granting -----------------------------------------------------------------------------------
 
     def give(self, thief: NodeId, request: StealRequest) -> bool:
-        """Grants some of what is asked for. A thief that waits may also be told to start a unit that this node is too slow
-        with."""
+        """Grant work of the first requested job that has some to spare. Returns whether anything was granted.
+
+        If there is none, a waiting thief may get a unit that this node is too slow with. So may a submitter
+        whose results this node is still uploading.
+        """
         for want in request.wants:
             job = self._core.jobs.get(want.job)
             if job is None or job.ended or job.paused:
                 continue
-            spans = self._carve(job, thief, want, request.idle)
+            spans = self._split_off(job, thief, want, request.idle)
             if spans:
                 self._grant(job, thief, request, spans)
                 return True
@@ -103,7 +111,8 @@ class Victim:
         return self._speculate(thief, request)
 
     def _speculate(self, thief: NodeId, request: StealRequest) -> bool:
-        """Gives away what waits behind a unit that takes too long, or has that started elsewhere as well."""
+        """Offer the thief a unit that would be late here, and return whether there was one. A unit that is
+        only queued in the engine moves to the thief, and any other is executed on both nodes."""
         found = self._speculation.unit_to_start_again(thief, request)
         if found is None:
             return False
@@ -116,8 +125,12 @@ class Victim:
             self._speculation.have_started(job, late, thief, request, want)
         return True
 
-    def _carve(self, job: Job, thief: NodeId, want: Want, idle: bool) -> list[Interval]:
-        """What `thief` gets: all of it is owned, and no more in the engine's hands."""
+    def _split_off(self, job: Job, thief: NodeId, want: Want, idle: bool) -> list[Interval]:
+        """Choose the positions to grant to the thief, and return them in the state OWNED.
+
+        They come from the end of the unstarted work. If there is none, the largest running unit is shortened.
+        A job whose frames must be rendered in order is granted whole or not at all.
+        """
         core = self._core
         info = core.peers.get(thief)
         if info is None or not core.can_render(job, info):
@@ -128,24 +141,24 @@ class Victim:
         if thief in job.facts.failures.by_node:
             owned = self._not_failed_by(job, thief, owned)
         if job.manifest.traits.in_order:
-            kept = job.work.runs or self._mine_next(job)
+            kept = job.work.runs or self._would_render_next(job)
             return [] if kept else owned.back(owned.size)[-MAX_SPAN_NUMBERS // 2 :]
         run = max(job.to_cut(), key=lambda run: run.stop - run.start, default=None)
         mine, theirs = own_pace(core, job), thief_pace(want)
-        tail = in_hand = end = 0
+        tail = in_progress = end = 0
         if run is not None:
             edge, end = untouched(job, run, core.me, core.capacity.threads, core.now)
             tail = end - edge
             # What is rendered already does not count as work left.
-            in_hand = max(0, edge - run.start - round(rendered_of(job, run, core.me, core.now)))
+            in_progress = max(0, edge - run.start - round(rendered_of(job, run, core.me, core.now)))
             if mine.speed < theirs.speed:  # however overdue the unit is, the next one must not wait for it
-                in_hand = max(1, in_hand)
+                in_progress = max(1, in_progress)
         pace, cost = mine.rendering, core.cost(thief)
         frame = job.layout.buckets - job.layout.has_last_step
         stock = Stock(
             owned=job.layout.buckets_in(owned),
             tail=tail,
-            in_hand=in_hand,
+            in_hand=in_progress,
             frame=frame,
             grain=grain_of(pace, core.config.grain_seconds(cost)),
             chunk=job.policy.chunk * frame,
@@ -153,10 +166,11 @@ class Victim:
             has_last_step=job.layout.has_last_step,
         )
         if not stock.owned and not pace:
-            return []  # nobody knows yet whether cutting pays
+            return []  # without a pace, it is unknown whether splitting a running unit pays
         nodes = job.tree.children.get(thief, 1)
-        i_render = self._mine_next(job)
+        i_render = self._would_render_next(job)
         share = portion(stock, mine.speed, theirs.speed, i_render=i_render, idle=idle, nodes=nodes)
+        # A much slower thief gets only what it can deliver before this node would have finished.
         if i_render and nodes == 1 and theirs.is_much_slower_than(mine, frame):
             deadline = self._speculation.busy_for(job) + stock.owned * inverse(mine.speed)
             share = deliverable(share, stock, theirs, deadline)
@@ -167,9 +181,13 @@ class Victim:
             return list(back.without(job.layout.loose_last_steps(back)))
         return []
 
-    def _mine_next(self, job: Job) -> bool:
-        """Whether this node would render the job's next unit itself, having nothing more deserving to do. It may hold nothing
-        but units that it has failed at: whoever it passed them on to can have given them back before hearing of that."""
+    def _would_render_next(self, job: Job) -> bool:
+        """Return whether this node would render the job's next unit itself, because no other job ranks
+        higher.
+
+        It may hold only units that it has failed at: the node that it passed them to can return them before
+        it learns of the failure.
+        """
         if any(other.work.last_steps for other in self._ranking.with_inputs()):
             return False  # their units go first, and more of them may keep coming
         if self._runner.has_overdue_unit():
@@ -179,7 +197,8 @@ class Victim:
         return is_next and self._runner.first_to_try(job) is not None
 
     def _not_failed_by(self, job: Job, thief: NodeId, owned: IntervalSet) -> IntervalSet:
-        """What `thief` may try: what it has not failed at, or what everybody else has failed at as well."""
+        """Return `owned` without the units that the thief has failed at and that another node has yet to
+        try."""
         core, failures = self._core, job.facts.failures
         able = set(core.other_able(job)) | ({core.me} if core.i_can_render(job) else set())
         rest = owned.copy()
@@ -192,6 +211,7 @@ class Victim:
         return rest
 
     def _grant(self, job: Job, thief: NodeId, request: StealRequest, spans: list[Interval]) -> None:
+        """Send the grant, and set a timer to take the positions back unless the thief confirms them."""
         core = self._core
         job.tree.served(thief)
         job.work.grant(spans, thief, request.request)
