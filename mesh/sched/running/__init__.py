@@ -1,1 +1,1 @@
-"""What this node renders: which unit goes next, and what becomes of it."""
+"""Runs units on this node's engine: chooses the next one, and handles its progress, result or failure."""

@@ -1,14 +1,17 @@
-"""What is done about a unit that fails on this node: all are told, and somebody who has not tried it gets it.
+"""Handles a unit that fails on this node: records the failure, and passes the unit to a node that has not
+tried it.
 
-Want of memory is another matter: what fails for that reason fails here every time, and on every node that has no more.
+Running out of memory is different, because it would happen again here, and on every node that has no more
+memory.
 
-- Where the scene itself does not fit, the whole job needs a larger node. How much the scene takes goes into the ledger and
-  counts from then on as if people had asked for it. Where no node has so much, the job waits.
-- Where the scene could be opened and one frame needs too much, that frame goes to a node with more memory. Where there is
-  none it has failed.
+- If the scene itself does not fit, the whole job needs a larger node. The scene's size goes into the ledger,
+  and counts from then on like a requirement that the user had set. If no node has that much memory, the job
+  waits.
+- If the scene could be opened and one frame needs too much, that frame goes to a node with more memory. If
+  there is none, the frame has failed.
 
-The size of a graphics card is unknown, so each node finds out for itself. It leaves a job of which nothing has fitted. If only
-some frames are too large, every other node tries those before their failures count.
+The size of a graphics card is unknown, so each node finds out for itself. It leaves a job of which nothing
+has fitted. If only some frames are too large, every other node tries those before their failures count.
 """
 
 from __future__ import annotations
@@ -35,15 +38,19 @@ class Failing:
         self._recorder = recorder
 
     def failed(self, job: Job, span: Interval, event: RenderFailed) -> None:
-        """A unit that was begun here, and that is OWNED again."""
+        """Record that a unit has failed here, and pass it to a random node that has not tried it.
+
+        The caller has made the unit OWNED again. The failure is final if the unit needs more memory than any
+        such node has.
+        """
         if event.card_full:
-            event = self._judge_card(job, span, event)
+            event = self._classify_full_card(job, span, event)
         retryable = event.retryable
-        if event.unit_needs and not self._others(job, span, event.unit_needs):
+        if event.unit_needs and not self._untried_peers(job, span, event.unit_needs):
             retryable = False
-        self._tell(job, job.layout.unit(*span), event, retryable=retryable)
+        self._record_failure(job, job.layout.unit(*span), event, retryable=retryable)
         rest = IntervalSet(job.work.owned.within(*span))
-        others = self._others(job, span, event.unit_needs) if rest else []
+        others = self._untried_peers(job, span, event.unit_needs) if rest else []
         if others:
             job.work.release(rest)
             self._core.send(
@@ -61,30 +68,38 @@ class Failing:
         is_too_small = event.scene_needs > self._core.capacity.memory_bytes or event.no_room
         self._core.send(helped, WorkReturned(job.id, span, is_second_try=True, has_failed=not is_too_small))
         if is_too_small:  # that says nothing about the unit, and uses up no attempt
-            self._tell(job, job.layout.unit(*span), event, retryable=True)
+            self._record_failure(job, job.layout.unit(*span), event, retryable=True)
 
-    def _judge_card(self, job: Job, span: Interval, event: RenderFailed) -> RenderFailed:
-        """Decide what a full card means. Without `card_full` the failure uses up an attempt, and with `no_room` this node leaves the job."""
+    def _classify_full_card(self, job: Job, span: Interval, event: RenderFailed) -> RenderFailed:
+        """Decide what it means that a unit did not fit onto the graphics card, and return the adjusted event.
+
+        If other frames have fitted, `card_full` stays set while another node could try this one. Without that
+        flag, the failure uses up an attempt. If nothing has fitted, `no_room` makes this node leave the job:
+        at its second overflow, or at once if it cannot try another frame.
+        """
         me, manifest = self._core.me, job.manifest
         share = job.facts.effort.shares.get(me)
         if job.work.rendered.buckets or (share and share.buckets):  # only this frame is too large
-            return replace(event, card_full=bool(self._others(job, span, 0)))
+            return replace(event, card_full=bool(self._untried_peers(job, span, 0)))
         has_overflowed_before = me in job.facts.failures.overflows
         may_try_another = len(manifest.frames) > 1 and not manifest.traits.in_order
         return replace(event, no_room=has_overflowed_before or not may_try_another)
 
     def too_large(self, job: Job, event: RenderFailed) -> None:
-        """The scene does not fit here. An audit showed it, so no unit goes back to anybody."""
-        self._tell(job, event.unit, event, retryable=True)
+        """Record that the scene does not fit into this node's memory. An audit showed that, so there is no
+        unit to pass on."""
+        self._record_failure(job, event.unit, event, retryable=True)
 
-    def _tell(self, job: Job, unit: Unit, event: RenderFailed, *, retryable: bool) -> None:
+    def _record_failure(self, job: Job, unit: Unit, event: RenderFailed, *, retryable: bool) -> None:
+        """Append the failure to the ledger and pin its log, unless it repeats that this node is too small for
+        the job."""
         core, failures = self._core, job.facts.failures
-        # What it says must keep this node itself out, or it would try for ever.
+        # The recorded requirement must exclude this node, or it would retry for ever.
         needs = event.scene_needs if event.scene_needs > core.capacity.memory_bytes else 0
         if (needs and core.me in failures.too_small) or (
             event.no_room and core.me in failures.no_room | failures.small_cards
         ):
-            return  # another unit of the same scene, which had been asked for
+            return  # another unit of the same scene, which the engine already had
         reason = cut_to_bytes(event.reason, 1000)
         if event.log is not None:
             core.out.append(Pin(job.id, event.log))
@@ -96,8 +111,9 @@ class Failing:
             fact = replace(fact, missing=missing, scene=event.scene)
         self._recorder.append(job, Entry(failure=fact))
 
-    def _others(self, job: Job, span: Interval, memory: int) -> list[NodeId]:
-        """Who may try it, has not, and has at least so much memory, as far as known."""
+    def _untried_peers(self, job: Job, span: Interval, memory: int) -> list[NodeId]:
+        """Return the peers that can render the job, have not failed at `span`, and are not known to have less
+        than `memory` bytes."""
         core = self._core
         tried = job.facts.failures.tried_by(*span)
         return [

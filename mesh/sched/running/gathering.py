@@ -1,6 +1,8 @@
-"""Last steps that this node was told to do: the frame's pieces are fetched, and then the engine may begin.
+"""Fetches the input pieces of the post-processing steps that are assigned to this node, so that the engine
+can start them.
 
-Where a piece cannot be had the step is given back, for somebody to be told anew: `stealing/last_steps.py`.
+If a piece cannot be fetched, the step is returned, and the keeper assigns it again
+(`stealing/last_steps.py`).
 """
 
 from __future__ import annotations
@@ -16,11 +18,12 @@ from mesh.sched.storage.availability import Availability
 from mesh.wire.effects import Fetch, Pin, Unpin
 from mesh.wire.stealing import Piece
 
-_MOST = 64
-"""Last steps of one job that this node takes upon itself at a time."""
+_MAX_STEPS = 64
+"""The most steps of one job that this node accepts at a time."""
 
-_KEPT_SECONDS = 10.0
-"""So long a slot is kept free for a last step whose pieces are on their way: other units may take hours."""
+_RESERVE_SLOT_SECONDS = 10.0
+"""How long a slot is reserved for a step whose pieces are being fetched. Another unit might occupy it for
+hours."""
 
 
 class Gathering:
@@ -28,26 +31,27 @@ class Gathering:
         self._core = core
         self._availability = availability
         self._awaited: dict[Digest, dict[tuple[JobId, int], Piece]] = {}
-        """By pixels that were asked for: the jobs and positions that need them."""
+        """For each piece that is being fetched, the jobs and positions that need it."""
         self._pinned: dict[tuple[JobId, int], LastStep] = {}
 
-    def take(self, job: Job, position: int, pieces: Sequence[Piece], teller: NodeId) -> bool:
-        """Has the last step at `position` done here, as `teller` says; False where this node cannot."""
+    def take(self, job: Job, position: int, pieces: Sequence[Piece], assigner: NodeId) -> bool:
+        """Accept the step at `position` that the keeper `teller` has assigned: claim it, and pin and fetch
+        its pieces. Returns False if this node cannot run it."""
         core = self._core
         if job.work.holds(position):
-            return True  # told twice
+            return True  # a duplicate assignment
         if (
             job.ended
             or not core.i_can_render(job)
             or not core.has_seat(job, core.me)
             or not job.layout.is_gathered(position)
             or position not in job.facts.missing
-            or len(job.work.last_steps) >= _MOST
+            or len(job.work.last_steps) >= _MAX_STEPS
             or not pieces
         ):
             return False
         pixels = tuple(piece.pixels for piece in pieces)
-        step = LastStep(pixels, set(pixels), teller, core.now + _KEPT_SECONDS)
+        step = LastStep(pixels, set(pixels), assigner, core.now + _RESERVE_SLOT_SECONDS)
         if job.layout.has_inputs:
             step.frames = tuple(piece.frame for piece in pieces)
         self.unpin_unread()
@@ -61,9 +65,13 @@ class Gathering:
         return True
 
     def unpin_unread(self) -> None:
-        """Unpin the pieces of the steps that have ended."""
+        """Unpin the pieces of the steps that have ended, unless another step still reads them."""
         jobs, pinned = self._core.jobs, self._pinned
-        ended = [(job, at) for job, at in pinned if job not in jobs or at not in jobs[job].work.last_steps]
+        ended = [
+            (job, position)
+            for job, position in pinned
+            if job not in jobs or position not in jobs[job].work.last_steps
+        ]
         if ended:
             unread = dict.fromkeys(piece for key in ended for piece in pinned.pop(key).pieces)
             read = {piece for step in pinned.values() for piece in step.pieces}
@@ -72,7 +80,11 @@ class Gathering:
     def on_blob(
         self, root: Digest, lacking: tuple[NodeId, ...], *, here: bool
     ) -> list[tuple[Job, int, NodeId]]:
-        """Pixels are here, or cannot be had. Returns the last steps that are given back for it, and who told of them."""
+        """Handle the end of a piece's fetch. If it failed, the steps that need it are released, and the
+        holders in `lacking` are reported to the ledger.
+
+        Returns the job, position and assigning keeper of each released step.
+        """
         core, given_back = self._core, []
         for (job_id, position), piece in self._awaited.pop(root, {}).items():
             job = core.jobs.get(job_id)

@@ -1,4 +1,4 @@
-"""What this node renders: which unit goes next, and what becomes of it."""
+"""Runs units on this node's engine: chooses the next one, and handles its progress, result or failure."""
 
 from __future__ import annotations
 
@@ -39,14 +39,14 @@ from mesh.wire.effects import (
 )
 from mesh.wire.stealing import WorkReturned
 
-_SAY_PROGRESS = 1.0
-"""Seconds between two statements of progress to the keepers."""
+_REPORT_SECONDS = 1.0
+"""The seconds between two progress reports to the keepers."""
 
-_KEEP_SLOT = 1.0
-"""Seconds for which a slot is kept at a time, for a unit that waits for the previous one's copy."""
+_RESERVE_SLOT_SECONDS = 1.0
+"""How long a slot is reserved at a time for a unit that waits for the copy of the previous result."""
 
-_SLACK = 0.001
-"""Seconds by which a look ahead may come early, as it does where times are rounded."""
+_SLACK_SECONDS = 0.001
+"""The seconds by which a look-ahead timer may fire early, because times are rounded."""
 
 
 def _stall_reason(stall: Stall, limits: StallLimits) -> str:
@@ -68,7 +68,8 @@ class Runner:
         parts: PartFetcher,
         stored: Callable[[Job, RenderDone, tuple[Digest, ...]], None],
     ) -> None:
-        """`stored` is called for every unit whose pixels are on this disk, with the pieces that a last step was made of."""
+        """`stored` is called for every unit whose result is on disk, with the input pieces if it was
+        post-processing."""
         self._core = core
         self._slots = slots
         self._failing = failing
@@ -93,7 +94,11 @@ class Runner:
         )
 
     def wanted(self) -> tuple[list[Job], bool]:
-        """The jobs whose work would be welcome here, best first, and whether there is other work to do."""
+        """Return the jobs to steal work of, best first, and whether this node already owns a unit that it can
+        start.
+
+        If it does, the list has only the jobs that rank above that unit's job.
+        """
         jobs: list[Job] = []
         for job in self._ranking.renderable():
             if self.ready(job):
@@ -115,8 +120,8 @@ class Runner:
     # --- starting -----------------------------------------------------------------------------------
 
     def fill(self) -> None:
-        """Starts units while slots are free and there is work here, and gives the engine so much more that
-        it does not wait for this node when it has rendered a unit."""
+        """Start units in all free slots. Then queue enough further units that the engine does not have to
+        wait for the scheduler when it finishes one."""
         slots = self._slots
         slots.kept = False
         if self._core.renderers:
@@ -128,7 +133,7 @@ class Runner:
             return
         ahead = self._core.config.engine_ahead_seconds
         left = slots.busy_for()
-        while left < ahead + _SLACK and not slots.engine_has_enough:
+        while left < ahead + _SLACK_SECONDS and not slots.engine_has_enough:
             run = self._start_best()
             if run is None:
                 break
@@ -141,7 +146,8 @@ class Runner:
                 return
 
     def _return_second_tries(self) -> bool:
-        """Stop the second tries that other work waits for, or that are really third ones. Returns whether any was stopped."""
+        """Stop speculative runs of overdue units: all of them if other work is waiting, or else those that
+        two other nodes started earlier. Returns whether any was stopped."""
         tries = self.second_tries()
         if not tries:
             return False
@@ -154,7 +160,8 @@ class Runner:
         return bool(tries)
 
     def return_blocked_second_tries(self, job: Job) -> None:
-        """A paused or full node cannot start them, and its claim would keep every other node from the unit."""
+        """Return the unstarted speculative units if this node can no longer render the job, for example
+        because it is paused or full. Its claim would keep every other helper from them."""
         if not job.trade.speculative or self._core.i_can_render(job):
             return
         for helped, spans in job.trade.speculative.items():
@@ -187,51 +194,66 @@ class Runner:
         return self.ready(job) and (job.work.gathered() is not None or self.first_to_try(job) is not None)
 
     def _start_best(self) -> Run | None:
-        """Starts the next unit of the most deserving job that has any here. The last step of a frame goes before all units, and
-        one slot is kept for it while its pieces come."""
+        """Start the next unit of the best-ranked job that has one here, and return its run, or None if
+        nothing starts.
+
+        Assigned steps, which are post-processing and units with inputs, go before all other units. One slot
+        is reserved for such a step while its pieces are fetched.
+        """
         core = self._core
         ranked = self._ranking.renderable()
         if self._awaited is not None:
             ranked = sorted(ranked, key=lambda job: job is not self._awaited)
-        kept_until = 0.0
+        reserved_until = 0.0
         for job in (*self._ranking.with_inputs(), *ranked):
             if job.work.last_steps and self.ready(job):
                 last_step = job.work.gathered()
                 if last_step is not None and self._awaits_copy(job):
-                    kept_until = max(kept_until, core.now + _KEEP_SLOT)
+                    reserved_until = max(reserved_until, core.now + _RESERVE_SLOT_SECONDS)
                 elif last_step is not None and self._parts.prepare(job, last_step):
-                    return self._start_beside(job, (last_step, last_step + 1))
-                kept_until = max(kept_until, job.work.slot_kept_until())
-        if core.now < kept_until:
+                    return self._start_if_compatible(job, (last_step, last_step + 1))
+                reserved_until = max(reserved_until, job.work.slot_kept_until())
+        if core.now < reserved_until:
             self._slots.kept = True
-            core.wake((Alarm.SEEK,), kept_until)
+            core.wake((Alarm.SEEK,), reserved_until)
             if not self._slots.idle():
                 return None
         for rank, job in enumerate(ranked):
             if job.work.owned and self.ready(job):
                 span = self.first_to_try(job)
                 if span is not None and self._parts.prepare(job, span[0]):
-                    return None if self._awaits_better(job, ranked[:rank]) else self._start_beside(job, span)
+                    return (
+                        None
+                        if self._awaits_better(job, ranked[:rank])
+                        else self._start_if_compatible(job, span)
+                    )
         return None
 
     def _awaits_better(self, job: Job, better: list[Job]) -> bool:
-        """Whether the slot waits a moment for work of a job that goes first, which the thief asks for or a keeper assigns."""
+        """Return whether the slot should wait a moment for work of a job that goes before `job`.
+
+        That work may come from a steal, or from a keeper that assigns units with inputs. The wait ends
+        `steal_seconds` after the slot became free.
+        """
         core, ranking, is_idle = self._core, self._ranking, self._slots.idle()
-        freed_at, last = self._slots.freed
+        freed_at, last_job = self._slots.freed
         since = freed_at if is_idle else core.now
         if core.now >= since + core.config.steal_seconds:
             return False
         unasked = (
-            one for one in better if one.trade.refused_until <= since and ranking.is_worth_asking(one, job)
+            other
+            for other in better
+            if other.trade.refused_until <= since and ranking.is_worth_asking(other, job)
         )
         assigned = (
-            one
-            for one in ranking.queues.ahead(job)
-            if one.manifest.inputs and (one.work.runs or last in (one.id, one.manifest.inputs.job))
+            other
+            for other in ranking.queues.ahead(job)
+            if other.manifest.inputs
+            and (other.work.runs or last_job in (other.id, other.manifest.inputs.job))
         )
         waits = any(
-            self.ready(one) and one.open_work().without(one.work.claimed())
-            for one in chain(unasked, assigned)
+            self.ready(other) and other.open_work().without(other.work.claimed())
+            for other in chain(unasked, assigned)
         )
         if waits and is_idle:
             core.wake((Alarm.SEEK,), since + core.config.steal_seconds)
@@ -244,39 +266,54 @@ class Runner:
         """
         return job.layout.has_inputs and len(job.work.runs) + job.work.stored.size >= self._core.at_once(job)
 
-    def _start_beside(self, job: Job, span: Interval) -> Run | None:
-        """Unless it has to wait for all that is being rendered: it is next then, and nothing else begins."""
+    def _start_if_compatible(self, job: Job, span: Interval) -> Run | None:
+        """Start the unit, unless it cannot run beside those that the engine has. It then waits for them, and
+        nothing else starts before it."""
         return self._start(job, span) if self._slots.takes(job) else None
 
     def _plan_ahead(self, left: float) -> None:
-        """Has this node look again shortly before the engine ends, also where that reports no progress: for
-        the next unit, or for somebody who has one."""
+        """Set a timer for shortly before the engine runs out of work in `left` seconds, even if it reports no
+        progress.
+
+        The timer queues the next unit. It fires earlier if that unit has to be stolen first.
+        """
         core = self._core
         if left >= 3600 or core.waiting_for((Alarm.AHEAD,)):
             return
         ranked = self._ranking.ranked()
-        content = bool(ranked) and bool(ranked[0].work.owned)
-        ahead = core.config.engine_ahead_seconds if content else 0.9 * core.ahead()
-        if left >= ahead + _SLACK:
+        owns_next_unit = bool(ranked) and bool(ranked[0].work.owned)
+        ahead = core.config.engine_ahead_seconds if owns_next_unit else 0.9 * core.ahead()
+        if left >= ahead + _SLACK_SECONDS:
             core.wake((Alarm.AHEAD,), core.now + left - ahead)
 
     def first_to_try(self, job: Job) -> Interval | None:
-        """The next unit that is owned and may be tried here. What a node was rendering that is gone now comes first: its frame
-        has waited long enough."""
+        """Return the next owned unit that this node may start, or None.
+
+        Units that a dead node was rendering come first, because their frames have waited longest. Frames
+        whose files cannot be fetched are skipped, and those that did not fit onto the graphics card come
+        last.
+        """
         startable = job.startable()
         if job.stored.parts.failed:
             startable = startable.without(self._parts.blocked(job))
         too_large = job.facts.failures.overflows.get(self._core.me)
         if too_large and not job.manifest.traits.in_order:  # the other frames may fit onto the card
             startable = startable.without(too_large) or startable
-        return self._first_of(job, startable.common(job.trade.interrupted)) or self._first_of(job, startable)
+        return self._first_unit_in(job, startable.common(job.trade.interrupted)) or self._first_unit_in(
+            job, startable
+        )
 
-    def _first_of(self, job: Job, spans: IntervalSet) -> Interval | None:
+    def _first_unit_in(self, job: Job, spans: IntervalSet) -> Interval | None:
+        """Return the first unit in `spans` that this node should try. A progressive still and a split still
+        have their own rules for the size and place of a unit."""
         if job.sums is not None:
             return None if job.sampling.is_congested else self._first_samples(job, job.sums, spans)
-        layout, most = job.layout, self._most_at_once(job)
+        layout, max_size = job.layout, self._max_unit_size(job)
         units = (
-            unit for span in spans for unit in layout.units(*span, most) if not self._tried_enough(job, *unit)
+            unit
+            for span in spans
+            for unit in layout.units(*span, max_size)
+            if not self._is_left_to_others(job, *unit)
         )
         first = next(units, None)
         is_still = layout.has_last_step and layout.total == layout.buckets
@@ -288,21 +325,27 @@ class Runner:
     def _first_samples(self, job: Job, facts: SumFacts, spans: IntervalSet) -> Interval | None:
         wanted = spans.common(facts.missing.within(0, job.layout.total - 1))
         units = (next_samples(job, facts, span) for span in wanted)
-        return next((unit for unit in units if not self._tried_enough(job, *unit)), None)
+        return next((unit for unit in units if not self._is_left_to_others(job, *unit)), None)
 
-    def _most_at_once(self, job: Job) -> int:
-        """One frame; while a new job is dealt out, only this node's part of it, since what was begun cannot be given away."""
+    def _max_unit_size(self, job: Job) -> int:
+        """Return the largest size of a unit, which is normally one frame.
+
+        During the first distribution of a job it is at most this node's share, because started work cannot be
+        given away.
+        """
         part = job.layout.total // (1 + len(self._core.peers)) if job.tree.children else job.layout.buckets
         return min(max(1, part), job.layout.buckets)
 
-    def _tried_enough(self, job: Job, start: int, stop: int) -> bool:
-        """Whether this node failed at it, and somebody is left who did not."""
+    def _is_left_to_others(self, job: Job, start: int, stop: int) -> bool:
+        """Return whether this node has failed at the unit, and another node has yet to try it."""
         tried = job.facts.failures.tried_by(start, stop)
         if self._core.me not in tried:
             return False
         return any(node not in tried for node in self._core.other_able(job))
 
     def _start(self, job: Job, span: Interval) -> Run:
+        """Give a unit to the engine: mark it as running, emit the `Render` effect, and set the stall
+        timer."""
         core = self._core
         run = Run(job.id, core.next_attempt(), span[0], span[1], span[1], core.now, core.now)
         self._awaited = None
@@ -330,19 +373,23 @@ class Runner:
         return () if step is None else step.pieces
 
     def release_last_steps(self, job: Job) -> None:
-        """The last step of a frame that is not all in this node's hand is nobody's before it can begin."""
+        """Release the post-processing of frames that this node does not own whole. No node owns such a step
+        until a keeper assigns it."""
         loose = job.layout.loose_last_steps(job.work.owned)
         if loose:
             job.work.release(loose)
             self._core.claims_changed(job)
 
     def go_on(self, job: Job, runs: Iterable[Run]) -> None:
-        """The engine was given these before this scheduler began."""
+        """Take over the runs that the engine got from the previous scheduler, before an internal error.
+
+        A run is stopped if some of it is already done or held, or if it is post-processing.
+        """
         for run in runs:
             span = (run.start, run.stop)
             if (
                 run.start < run.stop
-                and not job.layout.is_gathered(run.start)  # of pieces that nobody remembers
+                and not job.layout.is_gathered(run.start)  # its input pieces are forgotten
                 and job.facts.missing.covers(*span)
                 and not job.work.claimed().within(*span)
             ):
@@ -357,15 +404,17 @@ class Runner:
         if job.work.runs:
             self._core.wake((Alarm.STALL, job.id), self._core.now)
 
-    def _free(self, job: Job, attempt: Attempt) -> Run | None:
-        """Engine and disk are done with a unit; None where it is not wanted any more."""
+    def _free_slot(self, job: Job, attempt: Attempt) -> Run | None:
+        """Free the slot of a unit that has left the engine and the disk queue. Returns its run, or None if it
+        was withdrawn."""
         self._slots.leave(attempt)
         self._slots.stored(attempt)
         return job.work.runs.get(attempt)
 
-    # --- what the engine says -----------------------------------------------------------------------
+    # --- reports from the engine --------------------------------------------------------------------
 
     def on_progress(self, job: Job, event: RenderProgress) -> None:
+        """Record a unit's progress, and report it to the keepers about once a second."""
         core = self._core
         run = job.work.runs.get(event.attempt)
         if run is None:
@@ -378,10 +427,12 @@ class Runner:
         run.fraction = min(1.0, event.fraction * size / (run.begun_stop - run.start))
         run.moved = core.now
         core.touch(job)
-        if core.now - job.replica.flushed_at >= _SAY_PROGRESS:
+        if core.now - job.replica.flushed_at >= _REPORT_SECONDS:
             core.claims_changed(job)
 
     def on_working(self, job: Job, event: RenderWorking) -> None:
+        """Record that the renderer is active, for the stall rule. The time for compiling kernels does not count
+        as rendering."""
         run, now = job.work.runs.get(event.attempt), self._core.now
         if run is None:
             return
@@ -393,6 +444,7 @@ class Runner:
             run.moved = now
 
     def _update_overdue(self, job: Job, run: Run) -> None:
+        """Mark or unmark the run as overdue, and announce a change in this node's claim."""
         core = self._core
         is_running = not (run.queued or run.rendered)
         is_overdue = is_running and run.clock.has_not_progressed_for(limits_of(core, job).overdue, core.now)
@@ -406,7 +458,8 @@ class Runner:
                 self.take_back(core.jobs[queued.job], queued)
 
     def on_ended(self, job: Job, event: RenderEnded) -> None:
-        """The next unit may start while this one is being stored."""
+        """Record the times of a unit that the engine has finished, and free its slot. The next unit may start
+        while this result is written to disk."""
         run = job.work.runs.get(event.attempt)
         if run is not None:
             run.rendered, run.is_overdue = True, False
@@ -423,7 +476,8 @@ class Runner:
             self._core.touch(job)
 
     def on_done(self, job: Job, event: RenderDone) -> None:
-        run = self._free(job, event.attempt)
+        """Mark a unit as stored once its result is on disk, and hand it over to be copied and published."""
+        run = self._free_slot(job, event.attempt)
         if run is not None:
             _, stop = job.layout.span(event.unit)
             pieces = self._pieces(job, run)
@@ -432,7 +486,12 @@ class Runner:
             self._stored(job, event, pieces)
 
     def on_failed(self, job: Job, event: RenderFailed) -> None:
-        run = self._free(job, event.attempt)
+        """Make a failed unit OWNED again, and count the failure unless the unit is not to blame.
+
+        It is not to blame if scene files were missing, if its result could not be stored, or if it was asked
+        to end early.
+        """
+        run = self._free_slot(job, event.attempt)
         if run is not None:
             job.work.stop(run, keep=True)
             self._core.claims_changed(job)
@@ -461,7 +520,8 @@ class Runner:
             core.wake((Alarm.STALL, job.id), clock.next_check(limits, core.now))
 
     def slept(self, seconds: float) -> None:
-        """The machine stood still: that was no lack of progress, and no rendering time."""
+        """Shift the clocks of all runs after the machine slept, so that the sleep counts neither as a stall
+        nor as render time."""
         for job in self._core.jobs.values():
             for run in job.work.runs.values():
                 run.began += seconds
@@ -471,6 +531,8 @@ class Runner:
     # --- stopping -----------------------------------------------------------------------------------
 
     def set_renderers(self, event: SetRenderers) -> None:
+        """Change how many renderers work on a job side by side, and stop the units that no longer fit. A
+        restart stops all of them."""
         core = self._core
         if (job := core.jobs.get(event.job)) is not None:
             core.renderers.pop(job.id, None)
@@ -481,7 +543,11 @@ class Runner:
             core.touch(job)
 
     def _make_way(self) -> None:
-        """A single frame that a user waits for starts after one frame of each device, however many run side by side."""
+        """Make way for a single-frame job that ranks first, because a user is waiting for it.
+
+        Jobs with several renderers side by side are cut back to one renderer's units, so the frame waits for
+        only one frame on each device.
+        """
         core, ranking = self._core, self._ranking
         for first in ranking.renderable()[:1]:
             is_awaited = (
@@ -494,12 +560,16 @@ class Runner:
                         self._keep_oldest(job, core.at_once(job) // count)
 
     def _keep_oldest(self, job: Job, count: int) -> None:
+        """Stop all but the oldest `count` of the job's units in the engine. They stay owned."""
         for run in reversed([run for run in job.work.runs.values() if not run.rendered][count:]):
             self._stop(job, run, keep=True)
 
     def prune(self, job: Job) -> None:
-        """Stops units that nobody wants any more, mostly since somebody else has finished them. Where a frame lacks nothing but
-        its last step, pieces of it are not wanted; nor is a last step that is made of false pieces."""
+        """Stop the units that are no longer needed, usually because another node has finished them.
+
+        That includes pieces of a frame that lacks only its post-processing, and post-processing whose inputs
+        were found incorrect.
+        """
         ended, missing = job.ended, job.facts.missing
         if job.sums is not None and not ended:
             self._prune_samples(job, job.sums)
@@ -510,7 +580,12 @@ class Runner:
                 self._stop(job, run, keep=False)
 
     def _prune_samples(self, job: Job, facts: SumFacts) -> None:
-        """A sum is useless if any of its samples is done already. After a stop, running units hand in what they have."""
+        """Stop the units of a progressive still that overlap finished samples, because their sums would be
+        useless.
+
+        Once the still has stopped, units that have begun are shortened so that they deliver what they have,
+        and the others are stopped.
+        """
         for run in [run for run in job.work.runs.values() if not job.layout.is_last_step(run.start)]:
             has_begun = run.rendered or (not run.queued and (run.fraction or job.work.rendered.buckets))
             if facts.samples.meets(run.start, run.stop) or (facts.is_stopped and not has_begun):
@@ -523,7 +598,8 @@ class Runner:
             self._core.claims_changed(job)
 
     def withdraw(self, job: Job, done: IntervalSet) -> None:
-        """Stops units all of which others have done, as a keeper says. Nodes follow a progressive still's ledger instead."""
+        """Stop the units that a keeper reports as `done` by other nodes. For a progressive still, nodes
+        follow the ledger instead."""
         if job.layout.is_progressive:
             return
         for run in list(job.work.runs.values()):
@@ -535,13 +611,17 @@ class Runner:
         for run in list(job.work.runs.values()):
             if is_outdated(job.layout.unit(run.start, run.begun_stop).frame):
                 self._stop(job, run, keep=True)
-        steps = [(at, at + 1) for at in job.work.last_steps if is_outdated(job.layout.unit(at, at + 1).frame)]
+        steps = [
+            (position, position + 1)
+            for position in job.work.last_steps
+            if is_outdated(job.layout.unit(position, position + 1).frame)
+        ]
         if steps:
             job.work.release(steps)
             self._core.claims_changed(job)
 
     def take_back(self, job: Job, run: Run) -> None:
-        """Takes a unit from the engine that may well not have begun it."""
+        """Take back a unit that the engine has probably not started. It stays owned."""
         self._stop(job, run, keep=True)
 
     def shorten(self, job: Job, run: Run, count: int) -> Interval:
@@ -553,12 +633,12 @@ class Runner:
         return back
 
     def stop_all(self, job: Job, *, keep: bool) -> None:
-        """What the engine has of a job is owned again where it is to be kept."""
+        """Stop all of the job's units. They stay owned if `keep` is set."""
         for run in list(job.work.runs.values()):
             self._stop(job, run, keep=keep)
 
     def _stop(self, job: Job, run: Run, *, keep: bool) -> None:
-        self._free(job, run.attempt)
+        self._free_slot(job, run.attempt)
         job.work.stop(run, keep=keep)
         unit = job.layout.unit(run.start, run.begun_stop)
         self._core.out.append(StopRender(job.id, unit, run.attempt))

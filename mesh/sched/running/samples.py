@@ -48,5 +48,5 @@ def final_stop(job: Job, facts: SumFacts, start: int) -> int:
     A unit may complete its first sample. Inside a step, that takes as long as the whole step up to there, so it is worth
     the wait only if the still would otherwise gain nothing from being continued.
     """
-    has_gained = any(one.fact.epoch == facts.session.epoch for one in facts.chosen)
+    has_gained = any(chosen.fact.epoch == facts.session.epoch for chosen in facts.chosen)
     return start if start % job.layout.step and has_gained else start + 1

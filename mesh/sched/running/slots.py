@@ -1,4 +1,5 @@
-"""The rendering slots of this node: what its engine has, how long that keeps it busy, and whether the disk keeps up."""
+"""Tracks this node's render slots: which units the engine has, how long they take, and whether the disk keeps
+up."""
 
 from __future__ import annotations
 
@@ -13,26 +14,25 @@ from mesh.sched.state.job import Job
 from mesh.sched.state.work import Run
 from mesh.wire.effects import Attempt
 
-_MOST_STORING = 16
-_MOST_STORING_BYTES = 16 << 20
-"""Units whose pixels are on their way to the disk at one time, and their bytes: more of them only where they
-are small."""
+_MAX_STORING = 16
+_MAX_STORING_BYTES = 16 << 20
+"""The disk is behind when the results that are being written reach both this number and this size."""
 
-_MOST_AHEAD = 128
-"""Units that the engine has and has not begun."""
+_MAX_QUEUED = 128
+"""The most units that may be queued in the engine."""
 
 
 class Slots:
     def __init__(self, core: Core) -> None:
         self._core = core
         self._engine: dict[Attempt, Run] = {}
-        """What the engine has, in the order in which it renders it."""
+        """The units that the engine has, in the order in which it renders them."""
         self._storing: dict[Attempt, int] = {}
-        """Bytes of pixels that are on their way to the disk."""
+        """The sizes of the results that are being written to disk."""
         self.freed: tuple[float, JobId | None] = -math.inf, None
         """When a unit last left the engine, and its job."""
         self.kept = False
-        """One is kept free for a last step whose pieces are on their way."""
+        """Whether a slot is reserved for a post-processing step that is waiting to start."""
 
     # --- questions ----------------------------------------------------------------------------------
 
@@ -46,34 +46,34 @@ class Slots:
     def idle(self) -> bool:
         """Whether a slot is free, and the disk keeps up with what was rendered."""
         busy = len(self._engine) + self._core.audits_running + self.kept
-        return busy < self._count and self._disk_keeps_up()
+        return busy < self._slot_count and self._disk_keeps_up()
 
     def takes(self, job: Job) -> bool:
-        """Whether the engine may have a unit of the job beside what it has: only those of jobs of which it renders as many at
-        the same time."""
-        return not self._engine or self._core.at_once(job) == self._count
+        """Return whether a unit of the job may join those in the engine. Jobs can share the engine only if
+        they render the same number of units at once."""
+        return not self._engine or self._core.at_once(job) == self._slot_count
 
     @property
-    def _count(self) -> int:
-        """Of the slots that there are while the engine has what it has."""
+    def _slot_count(self) -> int:
+        """The number of slots, which depends on the job that the engine is rendering."""
         first = next(iter(self._engine.values()), None)
         job = None if first is None else self._core.jobs.get(first.job)
         return self._core.capacity.slots if job is None else self._core.at_once(job)
 
     def room_for_one(self) -> bool:
-        """Whether something else may be given to the engine, to be rendered when a slot is free."""
+        """Return whether the engine can take one more unit, because a slot is free or is about to be."""
         if self.idle():
             return True
         ahead = self._core.config.engine_ahead_seconds
-        return not self._spoken_for and self._disk_keeps_up() and self.busy_for() <= ahead
+        return not self._is_reserved and self._disk_keeps_up() and self.busy_for() <= ahead
 
     @property
-    def _spoken_for(self) -> bool:
-        """Whether something else than the engine's next unit has a slot, or will have the next that is free."""
+    def _is_reserved(self) -> bool:
+        """Whether an audit or a reservation has a slot, or gets the next free one."""
         return self.kept or bool(self._core.audits_running)
 
     def _disk_keeps_up(self) -> bool:
-        return len(self._storing) < _MOST_STORING or sum(self._storing.values()) < _MOST_STORING_BYTES
+        return len(self._storing) < _MAX_STORING or sum(self._storing.values()) < _MAX_STORING_BYTES
 
     def free_within(self, seconds: float) -> bool:
         """Whether a slot is free, or will be soon."""
@@ -82,54 +82,55 @@ class Slots:
         return self.idle() or (not self.kept and self.busy_for() <= seconds)
 
     def busy_for(self) -> float:
-        """Seconds until the engine has nothing to do in one of its slots; infinite while nobody knows."""
+        """Estimate the seconds until a slot runs out of work, including its share of the queued units. The
+        result is infinite if that is unknown."""
         core = self._core
         begun = [math.inf]
         queued: dict[JobId, int] = {}
-        for run in self._engine.values():  # many, where each takes next to no time
+        for run in self._engine.values():  # there may be many, if units are very short
             if run.queued:
                 queued[run.job] = queued.get(run.job, 0) + run.stop - run.start
             else:
                 begun.append(seconds_left(core.jobs[run.job], run, core.me, core.now))
         seconds = sum(seconds_for(core.jobs[job], buckets, core.me) for job, buckets in queued.items())
-        return min(begun) + seconds / max(1, self._count)
+        return min(begun) + seconds / max(1, self._slot_count)
 
     def may_look_ahead(self) -> bool:
-        """Whether the engine is to have more than it renders now."""
-        return bool(self._engine) and not self._spoken_for and self._disk_keeps_up()
+        """Return whether units may be queued behind the running ones."""
+        return bool(self._engine) and not self._is_reserved and self._disk_keeps_up()
 
     @property
     def engine_has_enough(self) -> bool:
-        """Whether the engine has as much as is any use."""
-        return len(self._engine) >= self._count + _MOST_AHEAD
+        """Whether the engine's queue is full."""
+        return len(self._engine) >= self._slot_count + _MAX_QUEUED
 
-    # --- what happens -------------------------------------------------------------------------------
+    # --- changes ------------------------------------------------------------------------------------
 
     def take(self, run: Run) -> None:
-        """The engine gets another unit, and begins it at once or queues it."""
+        """Add a unit to the engine. It is marked as queued if all slots are busy."""
         self._engine[run.attempt] = run
-        run.queued = len(self._engine) > self._count
+        run.queued = len(self._engine) > self._slot_count
 
     def leave(self, attempt: Attempt) -> None:
-        """The engine is done with a unit, in whatever way, and begins the next that it has."""
+        """Remove a unit that has ended for any reason, and advance the queue."""
         core = self._core
         if (ended := self._engine.pop(attempt, None)) is not None:
             self.freed = core.now, ended.job
             self.advance()
 
     def advance(self) -> None:
-        """The engine begins the units that it has room for."""
+        """Mark queued units as started while there are slots for them."""
         core = self._core
-        for run in islice(self._engine.values(), self._count):
+        for run in islice(self._engine.values(), self._slot_count):
             if run.queued:
                 run.queued = False
                 run.began = run.moved = core.now
                 run.clock.note_activity(core.now, is_progress=True)
 
     def storing(self, attempt: Attempt, size: int) -> None:
-        """So many bytes of a unit's pixels go to the disk."""
+        """Note that a result of `size` bytes is being written to disk."""
         self._storing[attempt] = size
 
     def stored(self, attempt: Attempt) -> None:
-        """They are there, or given up."""
+        """Note that the write has finished or was abandoned."""
         self._storing.pop(attempt, None)

@@ -1,4 +1,4 @@
-"""In which pieces a node renders its part of a still that is cut."""
+"""Chooses the pieces in which a node renders its share of a split still."""
 
 from __future__ import annotations
 
@@ -10,27 +10,32 @@ from mesh.model.units import Grid
 from mesh.sched.ledger.intervals import Interval
 
 _PIECE_SECONDS = 4.0
-_PIECES = 256
-"""A piece is no less than one of so many parts of its still: the last step has to fetch each."""
-_PARTS, _FEW = 24, 8
-"""A piece is one of so many parts of its still at most, or so few buckets."""
+_MAX_PIECES_PER_STILL = 256
+"""Once the speed is known, a piece is at least one in this many parts of its still, because
+post-processing has to fetch every piece."""
+_MIN_PIECES_PER_STILL, _FEW_BUCKETS = 24, 8
+"""A piece is at most one in this many parts of its still, or else this many buckets."""
 
 
 def next_piece(mine: Sequence[Interval], grid: Grid, speed: float) -> Interval:
-    """Of the spans that are `mine`, of a still that is cut by `grid`, at `speed` buckets a second (0 unknown).
+    """Return the next piece to render of the spans in `mine`. `speed` is in buckets per second, or 0 if
+    unknown.
 
-    From the middle row outwards: there is what people look at, and mostly what costs most, which nobody should be left alone with at
-    the end. A few seconds at a time, since a piece is seen only when its unit ends. And never much of what is left: buckets that
-    were quick say little of the next, and others can take only what is not begun. Somebody waits before an empty
-    window for a node's first piece: that is as small as can be, and the middle row is begun at the picture's edge, which mostly
-    costs least."""
+    - Pieces go from the middle row outwards. Users look there first, and it usually costs most, so no node
+      should be left alone with it at the end.
+    - A piece takes a few seconds, because it becomes visible only when its unit ends.
+    - A piece is never a large part of what is left. Quick buckets say little about the next ones, and other
+      nodes can steal only what is not started.
+    - A node's first piece is as small as possible, because a user is waiting at an empty window. The middle
+      row starts at the picture's edge, which usually costs least.
+    """
     positions, middle = grid.count + 1, grid.rows // 2 * grid.columns
     start, stop = min(mine, key=lambda span: max(span[0] - middle, middle - span[1]))
     size = int(_PIECE_SECONDS * speed)
-    if positions > _FEW:
+    if positions > _FEW_BUCKETS:
         left = sum(last - first for first, last in mine)
-        size = min(size, max(_FEW, positions // _PARTS), math.ceil(left / 3))
-    least = 1 + positions // (_PIECES if speed else MAX_PIECES)
-    size = min(max(size, least), stop - start)
+        size = min(size, max(_FEW_BUCKETS, positions // _MIN_PIECES_PER_STILL), math.ceil(left / 3))
+    min_size = 1 + positions // (_MAX_PIECES_PER_STILL if speed else MAX_PIECES)
+    size = min(max(size, min_size), stop - start)
     first = max(start, min(middle, stop - size))
     return first, first + size
