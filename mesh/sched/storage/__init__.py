@@ -1,1 +1,2 @@
-"""Results and scenes on disks: each on two, looked after, and rendered again where they are lost."""
+"""Keeps results and scenes on disk: replicates them, checks and evicts them, and has lost results rendered
+again."""

@@ -21,16 +21,16 @@ from mesh.sched.state.stored import Absence
 from mesh.sched.sync.recorder import Recorder
 from mesh.wire.ledger import MAX_AWAY, AwayFact, Entry
 
-_SURVIVED = 2
-"""Nodes that may die at one time without anything being lost."""
+_TOLERATED_LOSSES = 2
+"""This many nodes may be missing at once before this node suspects that it is the one that is cut off."""
 _TOGETHER_SECONDS = 30.0
-"""Between two deaths that may have one cause."""
+"""Nodes that went offline within this time of each other may have done so for the same reason."""
 _WANTED_SECONDS = 10.0
 """How long a holder must have been offline before a delivered frame is rendered again for a client. A node that has just
 started needs this time to find its peers."""
 
 Absent = dict[tuple[NodeId, ...], list[int]]
-"""By holders, all of whom are away: indices of results that count and that no other stands in for."""
+"""The indices of the needed results that no online node has, grouped by their offline holders."""
 
 
 class Availability:
@@ -39,20 +39,26 @@ class Availability:
         self._recorder = recorder
 
     def review(self, job: Job) -> None:
-        """Finds what nobody here holds, and gives it up where it has been waited for long enough."""
+        """Find the results whose holders are all offline, and record them as lost once the wait is over.
+
+        The rest is kept in `job.stored.absence`, and a timer repeats the review. Only one keeper records
+        losses, and not while it may be cut off itself.
+        """
         core = self._core
         before, job.stored.absence = job.stored.absence, None
         if core.follows(job) and not job.cancelled:
             absent = self._absent(job)
-            cut_off = self._cut_off(job, absent)
-            ripe = {holders: absent[holders] for holders in absent if self._due(job, holders) <= core.now}
-            if ripe and not cut_off and self._decides(job):
-                before = before or self._absence(job, ripe, cut_off)
-                self._give_up(job, ripe)
-                absent = {holders: found for holders, found in absent.items() if holders not in ripe}
+            cut_off = self._may_be_cut_off(job, absent)
+            expired = {
+                holders: absent[holders] for holders in absent if self._deadline(job, holders) <= core.now
+            }
+            if expired and not cut_off and self._records_losses(job):
+                before = before or self._absence(job, expired, cut_off)
+                self._give_up(job, expired)
+                absent = {holders: found for holders, found in absent.items() if holders not in expired}
             if absent:
                 job.stored.absence = self._absence(job, absent, cut_off)
-        self._tell(job, before)
+        self._notify_change(job, before)
         if job.stored.absence is not None:
             soon = core.now + min(core.config.recopy_seconds, max(core.config.away_seconds / 8, 1.0))
             due = job.stored.absence.due
@@ -65,7 +71,8 @@ class Availability:
                 self.review(job)
 
     def on_blob(self, root: Digest, lacking: tuple[NodeId, ...]) -> None:
-        """A fetch has ended. `lacking` is as in `BlobFailed`, and empty if the blob has come."""
+        """Remember which holders lacked a result whose fetch has ended. `lacking` is as in `BlobFailed`, and
+        empty on success."""
         for job in self._core.jobs.values():
             job.stored.unobtainable.pop(root, None)
             if lacking and job.facts.result_of(root) is not None:
@@ -77,10 +84,14 @@ class Availability:
             self._give_up_on(job, nodes, [pixels])
 
     def insist(self, job: Job) -> None:
-        """People said retry: what nobody here holds, or sends, is to be rendered again at once, and nobody else waited for.
-        Who has it after all says so, and it counts again."""
+        """Handle a user's retry: stop waiting, and record as lost every result that no online node holds or
+        sends.
+
+        Those are rendered again at once. If a node has one after all, it reports that, and the result counts
+        again.
+        """
         job.stored.insisted = True
-        if self._decides(job):
+        if self._records_losses(job):
             self._give_up(job, self._absent(job))
         delivered = job.delivered()
         for pixels, lacking in job.stored.unobtainable.items():
@@ -92,7 +103,13 @@ class Availability:
         self._core.wake((Alarm.AWAY, job.id), self._core.now + self._core.config.settle_seconds)
 
     def want(self, job: Job, frame: int | None) -> bool:
-        """Handles `WantFrames`. Returns whether anything has to be rendered again."""
+        """Handle a client's need for a frame (`WantFrames`), and return whether anything has to be rendered
+        again.
+
+        The results of a delivered frame are recorded as lost if their holders lack them or have been offline
+        for a while. If `frame` is None, the client wants the whole job, and the answer is whether the ledger
+        is still incomplete after a grace period.
+        """
         core, facts = self._core, job.facts
         if not core.follows(job) or job.cancelled:
             return False
@@ -130,7 +147,8 @@ class Availability:
                 job.stored.unobtainable[result.pixels] = ()
         return was_done and not facts.done.covers(*job.layout.bounds(place))
 
-    def _tell(self, job: Job, before: Absence | None) -> None:
+    def _notify_change(self, job: Job, before: Absence | None) -> None:
+        """Notify clients when results have become unavailable, or when they have been given up."""
         core, now = self._core, job.stored.absence
         if (before is None) == (now is None):
             return
@@ -142,6 +160,7 @@ class Availability:
             core.notify(ResultsGivenUp(job.id, before.frames, before.nodes))
 
     def _absent(self, job: Job) -> Absent:
+        """Return the results that only offline nodes hold, apart from those of delivered frames."""
         absent: Absent = {}
         delivered = job.delivered()
         for index in job.facts.out_of_reach(self._core.here):
@@ -155,47 +174,57 @@ class Availability:
         return absent
 
     def _absence(self, job: Job, absent: Absent, cut_off: bool) -> Absence:
+        """Summarize the unavailable results for the job's status. There is no deadline while this node may be
+        cut off."""
         results = [job.facts.results[index][1] for found in absent.values() for index in found]
-        nodes = tuple(dict.fromkeys(node for holders in absent for node in self._awaited(job, holders)))
+        nodes = tuple(
+            dict.fromkeys(node for holders in absent for node in self._returning_holders(job, holders))
+        )
         return Absence(
             frames=len({result.unit.frame for result in results}),
             nodes=nodes,
             pixels=tuple(result.pixels for result in results),
             since=min(map(self._core.away_since, nodes), default=self._core.now),
-            due=None if cut_off else min(self._due(job, holders) for holders in absent),
+            due=None if cut_off else min(self._deadline(job, holders) for holders in absent),
         )
 
-    def _decides(self, job: Job) -> bool:
-        """A leading keeper of a release without pools cannot name their workers, so a newer keeper does that."""
+    def _records_losses(self, job: Job) -> bool:
+        """Return whether this node records the job's losses, which is normally the first keeper's task. A
+        keeper of a release without pools cannot name their workers, so a newer keeper does that."""
         core = self._core
         return core.leads(job) or (bool(job.logs.workers) and core.pool_keepers(job)[:1] == [core.me])
 
-    def _awaited(self, job: Job, holders: tuple[NodeId, ...]) -> list[NodeId]:
+    def _returning_holders(self, job: Job, holders: tuple[NodeId, ...]) -> list[NodeId]:
         """The holders that may come back."""
         return [node for node in holders if node not in self._core.removed and node not in job.logs.workers]
 
-    def _due(self, job: Job, holders: tuple[NodeId, ...]) -> float:
-        """When what only these hold is given up, unless one of them comes back."""
-        awaited = self._awaited(job, holders)
+    def _deadline(self, job: Job, holders: tuple[NodeId, ...]) -> float:
+        """Return when the results of these holders are given up, unless one of them comes back."""
+        awaited = self._returning_holders(job, holders)
         if not awaited:
             return self._core.now
         return max(map(self._core.away_since, awaited)) + self._core.config.away_seconds
 
-    def _cut_off(self, job: Job, absent: Absent) -> bool:
-        """Whether this node had rather wait for the others, for it may be itself that is away."""
+    def _may_be_cut_off(self, job: Job, absent: Absent) -> bool:
+        """Return whether this node must keep waiting, because it may be the one that is cut off.
+
+        That is so if it has heard from no other node, or if it misses more than two nodes and more than it
+        sees. Nodes that left at about the same time as the holders count as missed. It also waits if
+        `away_seconds` is 0.
+        """
         core = self._core
         if core.config.away_seconds <= 0:
             return True
         if not core.peers and not core.heard:
             return True
-        missed = {node for holders in absent for node in self._awaited(job, holders)}
+        missed = {node for holders in absent for node in self._returning_holders(job, holders)}
         times = {core.away_since(node) for node in missed}
         missed |= {
             node
             for node, at in core.gone.items()
             if node not in core.removed and any(abs(at - time) <= _TOGETHER_SECONDS for time in times)
         }
-        return len(missed) > max(_SURVIVED, 1 + len(core.peers))
+        return len(missed) > max(_TOLERATED_LOSSES, 1 + len(core.peers))
 
     def _give_up(self, job: Job, absent: Absent) -> None:
         for holders, found in absent.items():
@@ -204,6 +233,7 @@ class Availability:
             )
 
     def _give_up_on(self, job: Job, holders: tuple[NodeId, ...], pixels: list[Digest]) -> None:
+        """Record in the ledger that these holders no longer have these results."""
         # Releases without pools know a worker only as its pool.
         pools = sorted({job.logs.workers[node].pool for node in holders if node in job.logs.workers})
         for first in range(0, len(pixels), MAX_AWAY):

@@ -1,10 +1,10 @@
-"""Results are held by two nodes before they count: second copies, publishing, and copies made again.
+"""Replicates each result to a second node before it is published, and replaces replicas that are lost.
 
-Rendered pixels are on this node's disk (fsynced). Another node is asked to copy them, the
-submitter if it is there; when it has them the RESULT goes into the ledger. Alone, or when nobody manages
-in time, the result is published with one holder, and copied when there is somebody to copy to. Each
-holder sees to it that at least one other live node holds what it holds. A slow link carries one copy at a time
-(`state/links.py`), and `uploads.py` keeps the job from waiting for it.
+A new result is first synced to this node's disk. Another node, normally the submitter, is asked to copy it,
+and the result enters the ledger when that node confirms. If this node is alone, or no node makes the copy in
+time, the result is published with one holder and copied later. Each holder ensures that at least one other
+live node has its results. A slow link carries one copy at a time (`state/links.py`), and `uploads.py` keeps
+the job from waiting for it.
 
 A pool's worker never counts as that other node, and publishes nothing until a permanent member has a copy.
 """
@@ -33,7 +33,7 @@ from mesh.wire.fields import MAX_SECONDS
 from mesh.wire.ledger import Entry, HolderFact, names_of
 from mesh.wire.records import StoredRecord
 
-_TRIES = 3
+_MAX_TRIES = 3
 _REFUSAL_SECONDS = 60.0
 _AVOIDANCE_FACTOR = 10
 """A node that has wasted time on a copy is asked last for this many times as long."""
@@ -42,17 +42,18 @@ _MAX_AVOIDANCE_SECONDS = 3600.0
 
 @dataclass(slots=True)
 class PendingCopy:
-    """A second copy that is to be made, or being made."""
+    """A second copy that is queued or in progress."""
 
     size: int
     block: bytes = b""
-    """All of the pixels' blob, where it is so small that it travels with the request."""
+    """The whole result, if it is small enough to travel with the request."""
     units: list[StoredRecord] = field(default_factory=list)
-    """Not in the ledger until the copy is there; empty where a lost copy is replaced."""
+    """The units that are published when the copy is confirmed. It is empty if a lost copy is being
+    replaced."""
     asked: NodeId | None = None
     asked_at: float = 0.0
     until: float = 0.0
-    """When whoever was asked is late."""
+    """The deadline for the asked node's answer."""
     patient_until: float = 0.0
     """Until then a late node is asked again instead of being replaced, because its transfer may only be slow."""
     is_unlisted: bool = False
@@ -77,9 +78,11 @@ class Copies:
         self._refused: dict[tuple[JobId, NodeId], float] = {}
         """Nodes that could not copy a result of a job, and when. Others are asked first for a while."""
         self._avoided_until: dict[NodeId, float] = {}
-        """For nodes that have kept this one waiting in vain, such as those behind a link outside its hours."""
+        """The nodes that have let a request wait without success, such as those behind a link outside its
+        hours."""
         self._incoming: dict[Digest, dict[tuple[JobId, NodeId], CopyPixels]] = {}
-        """Pixels that are being fetched to be held here too, and who asked for that: several may have rendered the same."""
+        """The results that this node is fetching as copies, with their requests. Several nodes may have
+        rendered the same result."""
 
     @property
     def busy(self) -> bool:
@@ -87,7 +90,8 @@ class Copies:
         return bool(self._pending or self._incoming)
 
     def unpublished(self, job: Job) -> list[StoredRecord]:
-        """Units on this disk that are not in the ledger before their copies are made."""
+        """Return the job's units that are on this disk and wait for their second copy before they are
+        published."""
         return [unit for key, pending in self._pending.items() if key[0] == job.id for unit in pending.units]
 
     def waiting_for(self, key: CopyKey) -> list[StoredRecord]:
@@ -105,7 +109,8 @@ class Copies:
     # --- the renderer's side ------------------------------------------------------------------------
 
     def on_stored(self, job: Job, done: RenderDone, pieces: tuple[Digest, ...] = ()) -> None:
-        """A unit's pixels are on this disk: have them copied, then publish. A last step was made of `pieces`."""
+        """Persist and pin a result that the engine has stored, and start its replication. `pieces` are the
+        inputs of a post-processing step."""
         core = self._core
         epoch = job.facts.rerenders.epoch(done.unit.frame)  # a new epoch would have stopped the unit
         origin = done.lineage or names_of(pieces)
@@ -129,12 +134,14 @@ class Copies:
         self.copy_then_publish(job, record, done.block)
 
     def copy_then_publish(self, job: Job, record: StoredRecord, block: bytes = b"") -> None:
+        """Queue a second copy of a stored result, which is published once that is confirmed. If another live
+        node already holds identical data, it is published at once."""
         key = (job.id, record.pixels)
         job.stored.eviction.asked.discard(record.pixels)
         if (copy := job.stored.copies.get(record.pixels)) and copy.is_evictable:
             self._save(job, record.pixels, replace(copy, others=(), is_evictable=False))
-        if copy and self._has_other(job, record.pixels):
-            # The very same pixels are held by two already, as black buckets are.
+        if copy and self._has_other_holder(job, record.pixels):
+            # Two nodes already hold identical data, which is common for black buckets.
             self._publish(job, record, self._live_others(job, record.pixels))
             return
         if copy is None:
@@ -146,8 +153,8 @@ class Copies:
             self._enqueue(key)
 
     def publish_restored(self, job: Job) -> None:
-        """Units rendered in an earlier life; by now others have been heard of. Whether their pixels are still here is
-        looked at as soon as they are counted among the copies."""
+        """Copy and publish the units that an earlier process run rendered, now that the peers are known. A
+        scrub then checks that their results are still on disk."""
         records, job.stored.unpublished = job.stored.unpublished, []
         for record in records:
             self.copy_then_publish(job, record)
@@ -155,6 +162,11 @@ class Copies:
             self._core.wake((Alarm.SCRUB,), self._core.now + self._core.config.settle_seconds)
 
     def on_copied(self, job: Job, sender: NodeId, answer: PixelsCopied) -> None:
+        """Handle the answer to a copy request: publish the waiting units if it succeeded, or else try another
+        node.
+
+        A known holder also sends a negative answer unasked when it has lost its copy, which is then replaced.
+        """
         key = (job.id, answer.pixels)
         pending = self._pending.get(key)
         copy = job.stored.copies.get(answer.pixels)
@@ -165,7 +177,7 @@ class Copies:
             self._core.wake((Alarm.COPIES,), self._core.now + self._core.config.settle_seconds)
         if pending is None or pending.asked != sender:
             return
-        self._free(key, pending, has_arrived=answer.copied and not answer.is_duplicate)
+        self._take_off_link(key, pending, has_arrived=answer.copied and not answer.is_duplicate)
         if answer.copied:
             del self._pending[key]
             for record in pending.units:
@@ -173,12 +185,15 @@ class Copies:
             self.pump()
         else:
             now = self._core.now
-            self._refused = {one: at for one, at in self._refused.items() if at + _REFUSAL_SECONDS > now}
+            self._refused = {
+                refusal: at for refusal, at in self._refused.items() if at + _REFUSAL_SECONDS > now
+            }
             self._refused[job.id, sender] = now
             self._avoid(sender, pending)
             self._enqueue(key)
 
     def _avoid(self, node: NodeId, pending: PendingCopy) -> None:
+        """Prefer other nodes for a multiple of the time that this one has wasted on the request."""
         now = self._core.now
         seconds = min(_AVOIDANCE_FACTOR * (now - pending.asked_at), _MAX_AVOIDANCE_SECONDS)
         self._avoided_until = {other: until for other, until in self._avoided_until.items() if until > now}
@@ -188,7 +203,8 @@ class Copies:
         return node in self._avoided_until and self._core.now < self._avoided_until[node]
 
     def on_progress(self, job: Job, sender: NodeId, progress: CopyProgress) -> None:
-        """A transfer that moves is not late, and neither are those behind it."""
+        """Extend the deadline of a transfer that is making progress, and of the other active transfers to
+        that node."""
         key = (job.id, progress.pixels)
         pending = self._pending.get(key)
         if pending is None or pending.asked != sender or pending.link is None:
@@ -209,7 +225,7 @@ class Copies:
         for record in records:
             self._publish(job, record, self._live_others(job, pixels))
         if pending.asked is not None:
-            self._ask(job, pixels, pending, pending.asked)
+            self._request_copy(job, pixels, pending, pending.asked)
 
     def drop_unsent(self, job: Job, done: IntervalSet) -> None:
         """Give up the results that still wait for a link, if other nodes have delivered the same units."""
@@ -226,13 +242,14 @@ class Copies:
                 self._core.claims_changed(job)
 
     def look_for_late(self, job: Job) -> None:
-        """Gives up on those who have not answered in time."""
+        """Handle the job's copy requests that have timed out, and set the timer for the next deadline. A
+        request is repeated while its link may just be slow, and then goes to another node."""
         core = self._core
         for (job_id, pixels), pending in list(self._pending.items()):
             if job_id != job.id or pending.asked is None or core.now < pending.until:
                 continue
             if core.now < pending.patient_until:  # the request or its answer may have been lost
-                self._ask(job, pixels, pending, pending.asked)
+                self._request_copy(job, pixels, pending, pending.asked)
             else:
                 self._avoid(pending.asked, pending)
                 self.on_late(job, pixels, pending.asked)
@@ -243,21 +260,24 @@ class Copies:
             core.wake((Alarm.UNCOPIED, job.id), min(waits))
 
     def on_late(self, job: Job, pixels: Digest, asked: NodeId) -> None:
-        """The node asked has not answered in time, or cannot be reached."""
+        """Choose another node for a copy, because `asked` has timed out or is unreachable."""
         pending = self._pending.get((job.id, pixels))
         if pending is not None and pending.asked == asked:
-            self._free((job.id, pixels), pending)
+            self._take_off_link((job.id, pixels), pending)
             self._enqueue((job.id, pixels))
 
     def on_peer_down(self, node: NodeId) -> None:
-        """Nobody waits for the answers of a node whose process has ended, whatever it had read."""
+        """Send the open requests of a dead node to other nodes, whether or not it had received them."""
         for (job_id, pixels), pending in list(self._pending.items()):
             job = self._core.jobs.get(job_id)
             if pending.asked == node and job is not None:
                 self.on_late(job, pixels, node)
 
     def _publish(self, job: Job, record: StoredRecord, holders: tuple[NodeId, ...]) -> None:
+        """Append the result to the ledger with its other `holders`, and remove the unit from this node's
+        claim."""
         core = self._core
+        # The ledger says that this node has lost identical data before, so correct that first.
         if job.facts.holders.has_lost(core.me, record.pixels):
             self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, record.pixels)))
         self._recorder.append(job, Entry(result=record.as_result(holders[:8])))
@@ -271,7 +291,7 @@ class Copies:
         self._queue[key] = None
         self.pump()
 
-    def _free(self, key: CopyKey, pending: PendingCopy, *, has_arrived: bool = False) -> None:
+    def _take_off_link(self, key: CopyKey, pending: PendingCopy, *, has_arrived: bool = False) -> None:
         """Take a copy off its link."""
         pending.asked = None
         link, pending.link = pending.link, None
@@ -284,31 +304,35 @@ class Copies:
     def _cancel(self, key: CopyKey) -> PendingCopy:
         pending = self._pending.pop(key)
         self._queue.pop(key, None)
-        self._free(key, pending)
+        self._take_off_link(key, pending)
         return pending
 
     def pump(self) -> None:
-        """Ask for the copies that the links have room for, and park the others."""
+        """Start the copies that the links have capacity for, and park the others."""
         for link in self.busy_links():
-            while (key := link.next_parked()) and self._has_room(link):
-                self._place(key)
+            while (key := link.next_parked()) and self._has_capacity(link):
+                self._start_copy(key)
         while self._queue:
-            self._place(next(iter(self._queue)))
+            self._start_copy(next(iter(self._queue)))
 
-    def _has_room(self, link: Link) -> bool:
+    def _has_capacity(self, link: Link) -> bool:
         active = sum(len(busy.active) for busy in self._busy_links)
         return active < self._core.config.copies_at_once and not link.is_congested(self._core.now)
 
-    def _place(self, key: CopyKey) -> None:
-        """Choose a node for a copy. A parked copy gets a new choice, because nodes may have come or gone."""
+    def _start_copy(self, key: CopyKey) -> None:
+        """Choose a node for a copy and ask it, or park the copy if the link to that node is busy.
+
+        A parked copy gets a new choice, because nodes may have come or gone. A backup that is no longer
+        needed is dropped.
+        """
         core, pending = self._core, self._pending[key]
         job, pixels = core.jobs[key[0]], key[1]
         self._queue.pop(key, None)
-        self._free(key, pending)
+        self._take_off_link(key, pending)
         if not pending.units and (job.cancelled or not job.stored.copies[pixels].needs_backup):
             del self._pending[key]
             return
-        target = self._target(job, pixels, pending)
+        target = self._choose_holder(job, pixels, pending)
         if target is None:
             self._postpone(job, pixels, pending)
             return
@@ -316,19 +340,22 @@ class Copies:
             pending.link = link = core.link_to(target)
             self._busy_links[link] = None
             self._has_changed = True
-            if not self._has_room(link):
+            if not self._has_capacity(link):
                 link.park(key, pending.size, is_backup=not pending.units)
                 return
             link.begin(key, pending.size, core.now)
             pending.patient_until = core.now + link.patience()
         pending.tried[target] = None
         pending.asked_at = core.now
-        self._ask(job, pixels, pending, target)
+        self._request_copy(job, pixels, pending, target)
 
     def _postpone(self, job: Job, pixels: Digest, pending: PendingCopy) -> None:
-        """No node takes the copy now."""
+        """Handle a copy that no node takes now: publish its units without it, and retry later.
+
+        A pool's worker keeps waiting instead, because its disk may disappear with it.
+        """
         core = self._core
-        if core.pooled and pending.units and not self._has_other(job, pixels):
+        if core.pooled and pending.units and not self._has_other_holder(job, pixels):
             pending.tried.clear()
             core.wake((Alarm.COPIES,), core.now + core.config.settle_seconds)
             return
@@ -338,7 +365,8 @@ class Copies:
         if core.peers:
             core.wake((Alarm.COPIES,), core.now + core.config.recopy_seconds)
 
-    def _ask(self, job: Job, pixels: Digest, pending: PendingCopy, target: NodeId) -> None:
+    def _request_copy(self, job: Job, pixels: Digest, pending: PendingCopy, target: NodeId) -> None:
+        """Send the copy request to `target`, and set its timeout."""
         core = self._core
         pending.asked = target
         pending.until = self._deadline(pending)
@@ -358,24 +386,30 @@ class Copies:
     def _deadline(self, pending: PendingCopy) -> float:
         return self._core.now + self._core.config.copy_seconds + pending.size / 1e6
 
-    def _target(self, job: Job, pixels: Digest, pending: PendingCopy) -> NodeId | None:
-        """Choose the submitter, or else one of the nearest permanent members. Returns None when enough were tried."""
+    def _choose_holder(self, job: Job, pixels: Digest, pending: PendingCopy) -> NodeId | None:
+        """Choose the node for a second copy. Returns None if there is none, or if enough were tried.
+
+        The submitter comes first, because it needs the result anyway. Otherwise it is one of the nearest
+        nodes. Cloud machines and nodes that recently were slow or refused are a last resort.
+        """
         core = self._core
-        if len(pending.tried) >= _TRIES:
+        if len(pending.tried) >= _MAX_TRIES:
             return None
-        not_these = {core.me, *pending.tried, *job.stored.copies[pixels].others}
-        refused = {node: core.now - at for (of, node), at in self._refused.items() if of == job.id}
-        not_these.update(node for node, age in refused.items() if age < core.config.settle_seconds)
-        may_ask_submitter = job.submitter not in not_these and core.here(job.submitter)
+        excluded = {core.me, *pending.tried, *job.stored.copies[pixels].others}
+        refused = {node: core.now - at for (job_id, node), at in self._refused.items() if job_id == job.id}
+        excluded.update(node for node, age in refused.items() if age < core.config.settle_seconds)
+        may_ask_submitter = job.submitter not in excluded and core.here(job.submitter)
         if may_ask_submitter and not self._is_avoided(job.submitter):
             return job.submitter
-        free = [node for node in core.possible_holders(job) if node not in not_these and core.here(node)]
-        if may_ask_submitter and all(map(self._is_avoided, core.peers.lasting(free))):
+        candidates = [node for node in core.possible_holders(job) if node not in excluded and core.here(node)]
+        if may_ask_submitter and all(map(self._is_avoided, core.peers.lasting(candidates))):
             return job.submitter
-        free = core.peers.lasting(free) or free
-        free = [node for node in free if not self._is_avoided(node)] or free
-        free = [node for node in free if refused.get(node, _REFUSAL_SECONDS) >= _REFUSAL_SECONDS] or free
-        chosen = rendezvous(pixels, self._nearest(free), 1)
+        candidates = core.peers.lasting(candidates) or candidates
+        candidates = [node for node in candidates if not self._is_avoided(node)] or candidates
+        candidates = [
+            node for node in candidates if refused.get(node, _REFUSAL_SECONDS) >= _REFUSAL_SECONDS
+        ] or candidates
+        chosen = rendezvous(pixels, self._nearest(candidates), 1)
         return chosen[0] if chosen else None
 
     def _nearest(self, nodes: list[NodeId]) -> list[NodeId]:
@@ -389,25 +423,32 @@ class Copies:
     # --- the copier's side --------------------------------------------------------------------------
 
     def on_copy_wanted(self, job: Job, sender: NodeId, request: CopyPixels) -> None:
+        """Handle another node's request to hold a copy of a result.
+
+        It is confirmed at once if the result is already safe here, and refused if there is no free space.
+        Otherwise the result is stored from the request or fetched, and `on_blob` answers.
+        """
         core = self._core
         copy = job.stored.copies.get(request.pixels)
         if not request.entry:  # a new result, which an answer about an earlier one does not cover
             job.stored.eviction.asked.discard(request.pixels)
         if copy and (not copy.is_evictable or (copy.is_delivered and request.entry)):
-            copy.held_by(self._others(job, request))
-            self._keep(job, request.pixels)
+            copy.held_by(self._other_holders(job, request))
+            self._mark_shared(job, request.pixels)
             if request.is_unlisted:
                 self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, request.pixels)))
             is_duplicate = request.size >= LARGE_BYTES
             core.send(sender, PixelsCopied(job.id, request.pixels, copied=True, is_duplicate=is_duplicate))
             return
+        # The sender repeats a request whose fetch is still running.
         if not request.block and (job.id, sender) in self._incoming.get(request.pixels, ()):
             self._incoming[request.pixels][job.id, sender] = request
             return
-        coming = sum(
-            max((one.size for one in asked.values()), default=0) for asked in self._incoming.values()
+        incoming_bytes = sum(
+            max((incoming.size for incoming in asked.values()), default=0)
+            for asked in self._incoming.values()
         )
-        if not self._room.admits_copy(job, request.size, coming):
+        if not self._room.admits_copy(job, request.size, incoming_bytes):
             core.send(sender, PixelsCopied(job.id, request.pixels, copied=False))
             return
         self._incoming.setdefault(request.pixels, {})[job.id, sender] = request
@@ -425,7 +466,12 @@ class Copies:
                 self._core.send(asker, CopyProgress(job_id, root, min(seconds, MAX_SECONDS)))
 
     def on_blob(self, root: Digest, here: bool) -> None:
-        """A blob that was asked for is here, or could not be had."""
+        """Finish the copy requests for a result that has arrived or could not be fetched, and answer their
+        senders.
+
+        A result that has arrived is pinned and recorded. This node adds itself to the ledger as a holder if
+        the sender will not do so.
+        """
         core = self._core
         requests = self._incoming.pop(root, None)
         for (job_id, asker), request in (requests or {}).items():
@@ -436,10 +482,10 @@ class Copies:
             is_duplicate = has_other_source and request.size >= LARGE_BYTES
             if here:
                 copy = replace(job.stored.copies.get(root) or Copy(request.size), is_evictable=False)
-                copy.held_by(self._others(job, request))
+                copy.held_by(self._other_holders(job, request))
                 core.out.extend(() if request.block else (Pin(job.id, root),))
                 self._save(job, root, copy)
-                self._keep(job, root)
+                self._mark_shared(job, root)
                 if request.entry or job.ended:  # the frame may have been delivered long ago
                     job.stored.eviction.mark = None
                     core.touch(job)
@@ -447,27 +493,32 @@ class Copies:
                 if request.entry or job.facts.holders.has_lost(core.me, root):
                     self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, root)))
             core.send(asker, PixelsCopied(job.id, root, copied=here, is_duplicate=is_duplicate))
+            # A pool's worker does not count as a holder, so the result needs another copy.
             if here and core.peers.is_pooled(asker):
                 self._queue_if_needed(job, root)
                 self.pump()
-        if requests is not None and not (requests and all(one.block for one in requests.values())):
+        if requests is not None and not (requests and all(request.block for request in requests.values())):
             core.out.append(Unpin(COPYING, root, expires=not here))
 
-    def _keep(self, job: Job, pixels: Digest) -> None:
+    def _mark_shared(self, job: Job, pixels: Digest) -> None:
         """Other nodes now rely on this copy, so `drop_unsent` must not discard it with an identical result of this node."""
         if pending := self._pending.get((job.id, pixels)):
             pending.is_new = False
 
-    def _others(self, job: Job, request: CopyPixels) -> tuple[NodeId, ...]:
-        """Who else holds the pixels by the asker's account, which may be older than what the ledger says."""
+    def _other_holders(self, job: Job, request: CopyPixels) -> tuple[NodeId, ...]:
+        """Return the other holders that the request names, without those that the ledger knows to have lost
+        the result."""
         known = job.facts.holders.believed(request.pixels, request.holders)
         return tuple(node for node in known if node != self._core.me)
 
     def recall(self, job: Job, result: JobResult) -> None:
-        """Vouches again for pixels that this node is said to hold: a torn write may have lost its own note."""
+        """Restore the record and the pin of a result that the ledger lists this node as holding.
+
+        A torn write may have lost the local record. A scrub then checks that the data is really here.
+        """
         core = self._core
         if core.me in result.holders:
-            self._keep(job, result.pixels)
+            self._mark_shared(job, result.pixels)
         if core.me in result.holders and result.pixels not in job.stored.copies:
             others = tuple(node for node in result.holders if node != core.me)
             job.stored.put(result.pixels, Copy(result.size, others))
@@ -480,7 +531,10 @@ class Copies:
     # --- copies that need no backup -----------------------------------------------------------------
 
     def mark_delivered(self, job: Job, result: JobResult) -> None:
-        """The submitter holds every result that it has delivered, because it can read it from the files."""
+        """Record on the submitter that a result's files are delivered, so that it needs no further copies.
+
+        The submitter counts as a holder of such a result, because it can read it back from the files.
+        """
         core, pixels = self._core, result.pixels
         if self._stop_copying(job, pixels):
             copy = job.stored.copies.get(pixels)
@@ -491,13 +545,16 @@ class Copies:
                 self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, pixels)))
 
     def make_evictable(self, job: Job, pixels: Digest) -> None:
+        """Unpin a result so that the cache may evict it, unless an unpublished unit still waits for its
+        copy."""
         if self._stop_copying(job, pixels):
             self._save(job, pixels, replace(job.stored.copies[pixels], is_evictable=True))
             # An audit may still want to compare it.
             self._core.out.append(Unpin(job.id, pixels, expires=not job.manifest.audited))
 
     def _stop_copying(self, job: Job, pixels: Digest) -> bool:
-        """Returns False if that is impossible, because another result with these pixels waits for its copy."""
+        """Cancel the pending backup of a result. Returns False if the copy is still needed, because an
+        unpublished unit with identical data waits for it."""
         pending = self._pending.get((job.id, pixels))
         if pending is None or pending.units:
             return pending is None
@@ -507,10 +564,10 @@ class Copies:
             self.pump()
         return True
 
-    # --- copies made again --------------------------------------------------------------------------
+    # --- replacing lost copies ----------------------------------------------------------------------
 
     def lost_by(self, job: Job, node: NodeId, pixels: Digest) -> None:
-        """`node` has them no more."""
+        """Note that `node` no longer holds the result, and set a timer to replace that copy."""
         if pixels in job.stored.copies:
             job.stored.copies[pixels].gone_from(node)
             self._core.wake((Alarm.COPIES,), self._core.now + self._core.config.settle_seconds)
@@ -524,37 +581,42 @@ class Copies:
         self.pump()
 
     def _queue_if_needed(self, job: Job, pixels: Digest) -> None:
+        """Queue a copy of a result that needs a backup and has no other live holder, unless one is in
+        progress."""
         key = (job.id, pixels)
         if (
             key not in self._pending
             and job.stored.copies[pixels].needs_backup
-            and not self._has_other(job, pixels)
+            and not self._has_other_holder(job, pixels)
         ):
             self._pending[key] = PendingCopy(job.stored.copies[pixels].size)
         if key in self._pending and self._pending[key].asked is None and self._pending[key].link is None:
             self._queue[key] = None
 
     def on_holder_gone(self, node: NodeId) -> None:
-        """`node` has been away for long enough: it does not count as a holder any more."""
+        """Stop counting a node that has been offline for long as a holder, and replace its copies."""
         for job in self._core.jobs.values():
             for copy in job.stored.copies.values():
                 copy.gone_from(node)
             self.make_again(job)
 
     def confirm(self, job: Job, pixels: Digest) -> None:
-        """They are on this disk after a start, or after it proved damaged. One of those who had them as well is told, and
-        gets them again where it has not: neither may know what became of the other meanwhile."""
+        """Ask one other holder to confirm or restore its copy of a result that a scrub has found on this
+        disk.
+
+        After a restart or a disk fault, neither node may know what has happened to the other's copy.
+        """
         others = self._live_others(job, pixels)
         if others and job.stored.copies[pixels].needs_backup:
             request = CopyPixels(job.id, pixels, job.stored.copies[pixels].size, (self._core.me,), entry=True)
             self._core.send(others[0], request)
 
     def lost(self, job: Job, pixels: Digest) -> None:
-        """They can no longer be read from this disk: nobody can copy them, and units that are not in the ledger yet are
-        to be rendered again."""
+        """Handle a result that can no longer be read from this disk: notify its other holders, and cancel its
+        pending copy. Units that were not published yet are rendered again."""
         copy = job.stored.copies[pixels]
         for other in copy.others:
-            # Who keeps no ledger of the job would not hear of it, and may have the last copy.
+            # A holder that is no keeper would not learn of the loss, and may have the last copy.
             self._core.send(other, PixelsCopied(job.id, pixels, copied=False))
         job.stored.drop(pixels)
         self._core.persist(job.id, ("copy", pixels.hex()), None)
@@ -578,7 +640,8 @@ class Copies:
             self._recorder.append(job, Entry(holder=HolderFact(pixels, held=False)))
 
     def drop_job(self, job: Job) -> None:
-        """Forgets all copies of a job; units not yet published are lost, which is meant."""
+        """Cancel all of a job's pending and incoming copies. Its unpublished units are discarded on
+        purpose."""
         self._discard(job, job.stored.unpublished)
         job.stored.unpublished = []
         for key in [key for key in self._pending if key[0] == job.id]:
@@ -595,7 +658,7 @@ class Copies:
     def _live_others(self, job: Job, pixels: Digest) -> tuple[NodeId, ...]:
         return tuple(sorted(filter(self._core.here, job.stored.copies[pixels].others)))
 
-    def _has_other(self, job: Job, pixels: Digest) -> bool:
+    def _has_other_holder(self, job: Job, pixels: Digest) -> bool:
         """Whether another live node holds the pixels. Cloud machines count only if no other node could."""
         core = self._core
         others = list(filter(core.here, job.stored.copies[pixels].others))

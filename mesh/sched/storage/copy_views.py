@@ -26,30 +26,39 @@ def delivered_results(job: Job, frame: int) -> list[ResultFact]:
 
 
 def unconfirmed_frames(job: Job, after: int) -> set[int]:
+    """Return the frames that are not delivered and have a result from index `after` on that is not delivered
+    either."""
     copies, facts = job.stored.copies, (fact for _, fact in job.facts.results[after:])
     frames = {
-        one.unit.frame for one in facts if not (one.pixels in copies and copies[one.pixels].is_delivered)
+        fact.unit.frame for fact in facts if not (fact.pixels in copies and copies[fact.pixels].is_delivered)
     }
     return {frame for frame in frames if not delivered_results(job, frame)}
 
 
 def final_results(job: Job, frame: int) -> list[JobResult]:
+    """Return the valid results that go into a frame's files. If the job has post-processing, the pieces are
+    left out."""
     facts, layout = job.facts, job.layout
     indices = filter(facts.counts, facts.results_of(layout.place(frame)))
     return [
-        facts.result(at)
-        for at in indices
-        if not layout.has_last_step or facts.results[at][1].unit.stop == layout.buckets
+        facts.result(index)
+        for index in indices
+        if not layout.has_last_step or facts.results[index][1].unit.stop == layout.buckets
     ]
 
 
 def single_copies(core: Core, job: Job) -> FrameSet:
-    """A machine that is offline may never return. A pool's worker does not count, because its disk leaves with it."""
+    """Return the finished, undelivered frames that depend on a single machine.
+
+    An offline machine may never return, so a result with only one online holder is unsafe. A pool's worker
+    does not count, because its disk leaves with it.
+    """
     facts, layout, delivered = job.facts, job.layout, job.delivered()
     finished, unsafe = layout.whole(facts.done), {*core.removed, *job.logs.workers}
 
     def has_spare(holders: tuple[NodeId, ...]) -> bool:
-        """If all of several holders are offline, the job reports that instead."""
+        """Return whether a result has a second holder. If all of several holders are offline, the job reports
+        that instead."""
         lasting = {*holders} - unsafe
         return len(lasting) > 1 and sum(map(core.here, lasting)) != 1
 
@@ -68,7 +77,9 @@ def single_copies(core: Core, job: Job) -> FrameSet:
         if fact.pixels in facts.holders.ever_lost or not has_spare((author, *fact.holders))
     }
     return FrameSet.of(
-        one for one in sorted(doubtful) if one not in delivered and one in finished and not is_safe(one)
+        frame
+        for frame in sorted(doubtful)
+        if frame not in delivered and frame in finished and not is_safe(frame)
     )
 
 

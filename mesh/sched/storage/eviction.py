@@ -1,7 +1,8 @@
 """Decides which results and scenes no longer have to be pinned (docs/design/eviction.md).
 
-Only a job's submitter knows what is in its files, so holders ask it, by digest. They ask soon after anything has changed, and
-then ever more rarely, until the job has long ended. An evictable copy stays in the cache while there is room, and in the ledger until somebody misses it.
+Only a job's submitter knows what is in its files, so holders ask it, by digest. They ask soon after a change,
+and then back off until the job has long ended. An evictable copy stays in the cache while there is free
+space, and in the ledger until a node fails to fetch it.
 """
 
 from __future__ import annotations
@@ -30,7 +31,8 @@ _MIN_PAUSE, _MAX_PAUSE = 1.0, 600.0
 _PAUSE_PER_PEER = 0.01
 """This limits the requests that reach a submitter, however large the farm is."""
 FETCH_SECONDS = 240.0
-"""For so long after its job's end, a frame that was rendered again stays pinned for the client that missed it."""
+"""For this long after its job's end, a frame that was rendered again stays pinned for the client that
+missed it."""
 _NOTHING_TO_WRITE = DeliveryState.DELIVERED, DeliveryState.REPLACED
 
 
@@ -56,11 +58,17 @@ class Eviction:
     def update(self, job: Job) -> None:
         """Plan the next request about a job, and about its source."""
         self._finished = None
-        self._plan(job)
+        self._plan_request(job)
         if job.manifest.inputs and (source := self._core.jobs.get(job.manifest.inputs.job)):
-            self._plan(source)
+            self._plan_request(source)
 
-    def _plan(self, job: Job) -> None:
+    def _plan_request(self, job: Job) -> None:
+        """Set the timer for the next eviction request, if this node pins something that the submitter could
+        release.
+
+        Any relevant change resets the back-off. Requests stop once the job has ended and the pause is at its
+        maximum, unless disk space is short.
+        """
         core, state = self._core, job.stored.eviction
         has_scene = self._has_pinned_scene(job)
         if not (has_scene or (job.stored.pinned_bytes and _has_candidates(job))):
@@ -79,6 +87,8 @@ class Eviction:
             core.wake((Alarm.EVICT, job.id), core.now + state.pause)
 
     def ask(self, job: Job) -> None:
+        """Ask the submitter which of the next batch of pinned results may be evicted, and whether the scene
+        may. The pause doubles after each full pass."""
         core, state = self._core, job.stored.eviction
         copies = job.stored.copies if _has_candidates(job) else {}
         pinned = [root for root, copy in copies.items() if not copy.is_evictable]
@@ -90,11 +100,13 @@ class Eviction:
         if state.cursor >= len(pinned):
             state.pause = min(_MAX_PAUSE, 2 * state.pause)
         if job.submitter == core.me:
-            self.on_allowed(job, core.me, tuple(self._allowed(job, core.me, roots, self._room.shortage)))
+            self.on_allowed(job, core.me, tuple(self._evictable(job, core.me, roots, self._room.shortage)))
         elif roots and core.here(job.submitter):
             core.send(job.submitter, EvictionRequest(job.id, tuple(roots), self._room.shortage))
 
     def on_allowed(self, job: Job, sender: NodeId, roots: Sequence[Digest]) -> None:
+        """Unpin the results and the scene that the submitter has released. Only roots of the last request
+        count, because others may have been stored again since."""
         state = job.stored.eviction
         for root in roots if sender == job.submitter else ():
             if root in state.asked:
@@ -107,6 +119,7 @@ class Eviction:
         self._room.review()
 
     def finished_scenes(self) -> frozenset[tuple[JobId, Digest]]:
+        """Return the job and root of each scene whose job has ended and has nothing left to deliver."""
         if self._finished is None:
             idle = filter(self._is_scene_idle, self._core.jobs.values())
             self._finished = frozenset(
@@ -115,7 +128,8 @@ class Eviction:
         return self._finished
 
     def _is_scene_idle(self, job: Job) -> bool:
-        """A bake or a movie's segments are never delivered, so the jobs that read them decide."""
+        """Return whether the job has ended and has nothing left to deliver. A bake or a movie's segments are
+        never delivered, so the jobs that read them decide."""
         if job.end.unix_ms is None or not job.ended:
             return False
         readers = self._readers(job) if RULES[kind_of(job.manifest)].is_intermediate else []
@@ -129,7 +143,8 @@ class Eviction:
         return _MIN_PAUSE + _PAUSE_PER_PEER * len(self._core.peers)
 
     def _has_pinned_scene(self, job: Job) -> bool:
-        """The submitter never unpins the scene."""
+        """Return whether this node pins the scene of an ended job and could release it. The submitter never
+        unpins the scene."""
         me = self._core.me
         is_held = job.submitter != me and me in job.facts.scene_holders
         return is_held and not job.stored.is_scene_evictable and job.end.unix_ms is not None
@@ -137,6 +152,8 @@ class Eviction:
     # --- the submitter's side -----------------------------------------------------------------------
 
     def on_delivered(self, job: Job, roots: Sequence[Digest], written: Container[int]) -> None:
+        """On the submitter, mark the results whose files have been written, and unpin those that are no
+        longer needed here."""
         core, job.stored.written = self._core, written
         for result in filter(None, map(job.facts.result_of, roots if job.submitter == core.me else ())):
             self._copies.mark_delivered(job, result)
@@ -144,19 +161,27 @@ class Eviction:
         pinned = [
             root for root in roots if root in job.stored.copies and not job.stored.copies[root].is_evictable
         ]
-        for root in tuple(self._allowed(job, core.me, pinned, self._room.shortage)):
+        for root in tuple(self._evictable(job, core.me, pinned, self._room.shortage)):
             self._copies.make_evictable(job, root)
         self._room.review()
         core.touch(job)
 
     def on_request(self, job: Job, sender: NodeId, request: EvictionRequest) -> None:
         if job.submitter == self._core.me and (
-            allowed := tuple(self._allowed(job, sender, request.roots, request.shortage))
+            allowed := tuple(self._evictable(job, sender, request.roots, request.shortage))
         ):
             self._core.send(sender, EvictionAllowed(job.id, allowed))
 
-    def _allowed(self, job: Job, holder: NodeId, roots: Sequence[Digest], shortage: int) -> Iterator[Digest]:
-        """Delivered results that are still useful are given up only to cover the holder's `shortage`."""
+    def _evictable(
+        self, job: Job, holder: NodeId, roots: Sequence[Digest], shortage: int
+    ) -> Iterator[Digest]:
+        """Yield the roots that `holder` may evict.
+
+        Those are a surplus copy of the scene, the pieces of finished frames, and delivered results. Delivered
+        results that are still useful, and results that a rerender replaces, are released only to cover the
+        holder's `shortage` of bytes. The results of chained jobs and the sums of progressive stills are never
+        released here.
+        """
         delivered, is_finished = cache(partial(delivered_results, job)), cache(partial(_is_finished, job))
         readers = [reader for reader in self._readers(job) if not reader.ended]
         # The files of the built-in renderer cannot be turned back into its results.
@@ -164,14 +189,16 @@ class Eviction:
         is_recent = job.end.unix_ms is None or self._core.since(job.end.unix_ms) < FETCH_SECONDS
 
         def is_delivered(fact: ResultFact) -> bool:
-            """A result of a later epoch is a retake that this node has not heard of."""
+            """Return whether the result's frame is delivered. A result of a later epoch is not: it belongs to a
+            rerender that this node has not learned of yet."""
             found = delivered(fact.unit.frame) if fact.unit.frame in job.stored.written else []
-            return any(fact.epoch <= one.epoch for one in found)
+            return any(fact.epoch <= other_fact.epoch for other_fact in found)
 
         def is_useful(frame: int) -> bool:
-            """If its files were ever missed, it has probably been rendered again for somebody."""
+            """Return whether a delivered frame's result may still be read. If a client ever missed it, it has
+            probably been rendered again for that client."""
             was_missed = is_recent and any(
-                one.pixels in job.facts.holders.ever_lost for one in delivered(frame)
+                other_fact.pixels in job.facts.holders.ever_lost for other_fact in delivered(frame)
             )
             return is_last_copy or was_missed or any(_reads(reader, frame) for reader in readers)
 
@@ -179,12 +206,19 @@ class Eviction:
             facts = job.facts.facts_of(root)
             if root == job.scene_root and self._is_scene_surplus(job, holder):
                 yield root
-            if not facts or job.manifest.traits.chained or any(job.layout.is_sum(one.unit) for one in facts):
+            if (
+                not facts
+                or job.manifest.traits.chained
+                or any(job.layout.is_sum(other_fact.unit) for other_fact in facts)
+            ):
                 continue
-            if all(_is_piece(job, one) and is_finished(one.unit.frame, one.epoch) for one in facts):
+            if all(
+                _is_piece(job, other_fact) and is_finished(other_fact.unit.frame, other_fact.epoch)
+                for other_fact in facts
+            ):
                 yield root
             elif all(map(is_delivered, reversed(facts))):
-                is_free = not any(is_useful(one.unit.frame) for one in facts)
+                is_free = not any(is_useful(other_fact.unit.frame) for other_fact in facts)
                 if is_free or shortage > 0:
                     shortage -= 0 if is_free else facts[0].size
                     yield root
@@ -193,7 +227,8 @@ class Eviction:
                 yield root
 
     def _is_scene_surplus(self, job: Job, holder: NodeId) -> bool:
-        """Whether enough nodes that rank before the holder have its files. Those are never told to evict them."""
+        """Return whether the job has ended, and enough nodes that rank before `holder` have all of its scene
+        files. The first nodes in that ranking therefore never evict them."""
         core, masks = self._core, job.facts.scene_holders
         lasting = core.peers.lasting(
             node for node in masks if node in core.peers and not core.peers.is_pooled(node)

@@ -18,7 +18,7 @@ from mesh.sched.state.job import Job
 from mesh.sched.storage.parts import PartFetcher
 from mesh.wire.copies import CopyParts
 
-_DEALING_SECONDS = 2.0
+_FIRST_DELAY_SECONDS = 2.0
 """How long the first requests wait, so that nodes have claimed their frames by then."""
 _REMINDER_SECONDS = 10.0
 """Open requests are repeated, because a message may be lost and a node forgets them when it restarts."""
@@ -49,13 +49,14 @@ class PartCopies:
         self._watch = watch
 
     def spread(self, job: Job) -> None:
-        """Ask for the copies that are missing, if that is this node's task."""
+        """Periodically request the missing copies of the scene's parts. This is the submitter's task, or the
+        first keeper's while the submitter is offline."""
         core, state = self._core, job.stored.parts
         is_mine = job.submitter == core.me or (not core.alive(job.submitter) and core.leads(job))
         if not (state.scene.ranges and is_mine):
             return
         if state.next_check is None:
-            state.next_check = core.now + _DEALING_SECONDS
+            state.next_check = core.now + _FIRST_DELAY_SECONDS
         if core.now >= state.next_check:
             state.next_check = core.now + core.config.settle_seconds
             self._watch(job)
@@ -65,6 +66,11 @@ class PartCopies:
         core.wake((Alarm.DURABLE, job.id), state.next_check)
 
     def _request(self, job: Job) -> None:
+        """Plan which nodes should hold each part, and ask them for the parts that they lack.
+
+        All sets of parts are bit masks. The plan starts from what nodes hold or were already asked for, and
+        ignores parts that no online node has. A request is sent when it changes, and repeated periodically.
+        """
         core, state, every = self._core, job.stored.parts, job.stored.parts.scene.every
         nodes = self._candidates(job)
         held = {node: job.facts.parts_of(node) & every for node in (core.me, *core.peers.nodes())}
@@ -92,7 +98,11 @@ class PartCopies:
     def _assign(
         self, job: Job, parts: int, nodes: list[NodeId], planned: dict[NodeId, int], share: int
     ) -> None:
-        """Add each part to what one more node is to hold."""
+        """Add one more holder for each of `parts` to `planned`.
+
+        A node that claims a part's frames is preferred while it has fewer than `share` parts, because it
+        would fetch the part anyway.
+        """
         unclaimed = []
         for number in numbers_in(parts):
             frames = job.layout.positions(job.stored.parts.scene.frames_of(1 << number))
@@ -111,13 +121,14 @@ class PartCopies:
                 planned[node] |= 1 << number
 
     def _candidates(self, job: Job) -> list[NodeId]:
-        """Prefer the nodes of this site, and among those the ones that may render the job."""
+        """Return the nodes that could hold copies. Nodes with free space are preferred, then those at this
+        site, then those that may render the job."""
         core = self._core
         infos = (core.peers.get(node) for node in core.possible_holders(job))
-        able = [one for one in infos if one and one.features & Feature.SCENE_PARTS and not one.full]
-        able = [one for one in able if one.node not in job.stored.crowded] or able
-        near = [one for one in able if one.site == core.capacity.site] or able
-        nodes = [one.node for one in near if core.can_render(job, one)] or [one.node for one in near]
+        able = [peer for peer in infos if peer and peer.features & Feature.SCENE_PARTS and not peer.full]
+        able = [peer for peer in able if peer.node not in job.stored.crowded] or able
+        near = [peer for peer in able if peer.site == core.capacity.site] or able
+        nodes = [peer.node for peer in near if core.can_render(job, peer)] or [peer.node for peer in near]
         return nodes if job.submitter == core.me else [core.me, *nodes]
 
 

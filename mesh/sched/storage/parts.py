@@ -22,7 +22,8 @@ from mesh.wire.effects import Fetch
 from mesh.wire.ledger import Entry, SceneFact
 
 _FRAMES_AHEAD = 2
-"""The files of so many further frames are fetched while one renders. Frames after those may still go to other nodes."""
+"""The files of this many further frames are prefetched. Frames after those may still go to other
+nodes."""
 _COPIES_AT_ONCE = 4
 """Safety copies are fetched a few at a time, so that they do not delay the files that a renderer waits for."""
 _MAX_HOLDERS = 16
@@ -85,7 +86,12 @@ class PartFetcher:
             self.keep(job)
 
     def on_blob(self, root: Digest, *, here: bool, is_postponed: bool) -> list[Job]:
-        """Handle the end of any fetch. Returns the jobs that have gained a part."""
+        """Handle the end of a fetch, if it was for a part of a scene. Returns the jobs that have gained the
+        part.
+
+        A new part is announced in the ledger. A failed one is retried after a pause, which depends on the
+        job's rank if the disk was full.
+        """
         core, selection = self._core, self._fetches.pop(root, None)
         if selection is None or selection.part is None:
             return []
@@ -113,6 +119,7 @@ class PartFetcher:
         return jobs if here else []
 
     def _fetch(self, job: Job, parts: int) -> None:
+        """Start to fetch those of `parts` that are neither in progress nor waiting for a retry."""
         state = job.stored.parts
         for number in numbers_in(parts & ~(state.coming | state.failed)):
             state.coming |= 1 << number

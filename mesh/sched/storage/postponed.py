@@ -1,4 +1,4 @@
-"""Decides when a node tries again to fetch files for which its disk had no room."""
+"""Decides when a node retries a fetch that failed for lack of free space."""
 
 from __future__ import annotations
 
@@ -13,28 +13,33 @@ _RETRY_SECONDS = 3.0
 _MAX_POSTPONED_SECONDS = 60.0
 
 
-def postpone(core: Core, job: Job, alarm: Alarm) -> None:
-    """The disk has no room for the job's files yet. The submitter asks other nodes for copies, and earlier jobs try again sooner."""
-    job.stored.postponed = alarm
+def postpone(core: Core, job: Job, timer: Alarm) -> None:
+    """Set a timer to retry a fetch that did not fit onto the disk. The more jobs start before this one, the
+    longer the pause.
+
+    If this node was asked for a safety copy, the submitter is notified so that it asks other nodes.
+    """
+    job.stored.postponed = timer
     own = core.start_order(job)
     ahead = sum(
-        core.start_order(one) < own
-        for one in (core.jobs if job.replica.is_dormant else core.awake).values()
-        if not one.ended
+        core.start_order(other) < own
+        for other in (core.jobs if job.replica.is_dormant else core.awake).values()
+        if not other.ended
     )
-    core.wake((alarm, job.id), core.now + min(_MAX_POSTPONED_SECONDS, _RETRY_SECONDS * (1 + ahead)))
+    core.wake((timer, job.id), core.now + min(_MAX_POSTPONED_SECONDS, _RETRY_SECONDS * (1 + ahead)))
     if job.submitter in core.peers and (job.stored.scene_askers or job.stored.parts.asked):
         core.send(job.submitter, SceneCopied(job.id, copied=False))
 
 
 def retry_first(core: Core, jobs: Iterable[Job]) -> None:
-    """A job has ended, was edited or may start, so the first of these that is postponed may be needed now."""
-    alarms: dict[AlarmKey, tuple[int, ...]] = {
-        (alarm, job.id): core.start_order(job)
+    """Retry at once the postponed fetch of the job that starts first. Call this when a job has ended, was
+    edited or may start."""
+    timers: dict[AlarmKey, tuple[int, ...]] = {
+        (timer, job.id): core.start_order(job)
         for job in jobs
-        if (alarm := job.stored.postponed)
-        and core.waiting_for((alarm, job.id))
+        if (timer := job.stored.postponed)
+        and core.waiting_for((timer, job.id))
         and not (job.ended or job.paused)
     }
-    if alarms:
-        core.wake(min(alarms, key=alarms.__getitem__), core.now)
+    if timers:
+        core.wake(min(timers, key=timers.__getitem__), core.now)

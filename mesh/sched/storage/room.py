@@ -1,7 +1,8 @@
 """Stops undelivered results from filling this node's disk (docs/design/eviction.md).
 
-They may take three quarters of the space that there is for them. The rest is a reserve, in which frames are delivered, small jobs
-run, and a job that holds nothing here gets one frame at a time. A node that has no room for a job records that in the job's ledger.
+They may take three quarters of the space that is available for results. The rest is a reserve, in which
+frames are delivered, small jobs run, and a job that holds nothing here gets one frame at a time. A node that
+has no free space for a job records that in the job's ledger.
 """
 
 from __future__ import annotations
@@ -36,11 +37,13 @@ class ResultRoom:
         """The bytes that are lacking for the reserve and the next results."""
 
     def measured(self, free: int) -> None:
+        """Take a new measurement of the disk's free bytes."""
         self._space = free + sum(job.stored.pinned_bytes for job in self._core.jobs.values())
         self.review()
 
     def review(self) -> None:
-        """Call this after results were pinned or unpinned."""
+        """Recompute the shortage, and touch the jobs that it affects. Call this after results were pinned or
+        unpinned."""
         if self._space is None:
             return
         jobs, was_short = self._core.jobs.values(), self.shortage > 0
@@ -53,6 +56,8 @@ class ResultRoom:
                 self._core.touch(job)
 
     def update(self, job: Job) -> None:
+        """Record in the ledger whether this node has free space for the job, and refresh the job's list of
+        full nodes."""
         core, stored, is_full, full = self._core, job.stored, self._is_full(job), job.facts.without_room
         # An entry may have no effect, if an earlier run of this node had a later boot number.
         if is_full != (core.me in full) and stored.reported_room != (is_full, core.me in full):
@@ -64,7 +69,9 @@ class ResultRoom:
         job.stored.without_room = dict.fromkeys((*others, core.me) if is_full else others)
 
     def admits_copy(self, job: Job, size: int, coming: int) -> bool:
-        """`coming` is the size of the copies that are still being fetched. `size` is only the sender's word."""
+        """Return whether a copy of `size` bytes fits, beside the `coming` bytes that are still being fetched.
+        The sender's `size` is unverified, so it raises the estimate of a result's size only up to the
+        reserve."""
         self.expect(job, min(size, self._reserve))
         return self._fits(job, size + coming)
 
@@ -79,7 +86,11 @@ class ResultRoom:
         return reserve_of(self._space or 0)
 
     def _is_full(self, job: Job) -> bool:
-        """Post-processing and encoding are not held up, because they release the results that they read. A bake stays."""
+        """Return whether this node must start no more units of the job for lack of free space.
+
+        Post-processing and encoding are never held up, because they release the results that they read. A job
+        that reads a bake releases nothing, so it can be held up.
+        """
         work, stored, inputs = job.work, job.stored, job.manifest.inputs
         releases = work.last_steps and not (inputs and inputs.dedicated)
         if not (self._pinned or work.runs) or releases or job.facts.awaiting_last_step:
@@ -89,10 +100,16 @@ class ResultRoom:
         return bool(renders) and not self._fits(job, need) and not job.ended
 
     def _need(self, job: Job) -> int:
-        """The next result is on the disk twice for a moment, and so may be one of those that are under way."""
+        """Return the bytes that the job's next results need: one for each running unit or slot, and one more
+        because a result is on the disk twice for a moment."""
         return job.stored.largest * (1 + max(1, len(job.work.runs), self._core.at_once(job)))
 
     def _fits(self, job: Job, size: int) -> bool:
+        """Return whether `size` more bytes of the job fit without using the reserve.
+
+        A small job may use three quarters of the reserve, and a job that holds nothing here may use half of
+        it.
+        """
         if self._space is None:
             return True
         reserve, left = self._reserve, self._space - self._pinned - size

@@ -1,11 +1,13 @@
-"""Having a job's scene where it is needed: to render, and so that a submission outlives its submitter.
+"""Fetches a job's scene for rendering, and replicates it so that the job outlives its submitter.
 
-Every node that may render a job fetches its scene as soon as it knows the job and has room, so that nobody sits on
-claimed work while downloading. The submitter also asks a few nodes to copy it, able to render or not. Of a scene
-that is split, both concern only the common files; `parts.py` and `part_copies.py` handle the rest.
+Every node that may render a job fetches its scene as soon as it knows the job and has free space, so that no
+node holds claimed work while it downloads. The submitter also asks a few nodes for safety copies, whether or
+not they can render. If a scene is split, both apply only to its common files; `parts.py` and `part_copies.py`
+handle the rest.
 
-A site that the scene would reach only after the job's end is left out. Nobody knows beforehand what a link carries, nor how much
-of the scene is there from other jobs, so the transfer begins, is measured, and stops. It goes on when the job takes longer.
+A site that would get the scene only after the job's end is left out. The speed of a link, and how much of the
+scene a site has from other jobs, are unknown beforehand. So the transfer starts, is measured, and is stopped
+if it is too slow. It resumes if the job takes longer.
 """
 
 from __future__ import annotations
@@ -35,12 +37,14 @@ from mesh.wire.jobs import EditName
 from mesh.wire.ledger import Entry, SceneFact
 from mesh.wire.records import EndedRecord
 
-_HOLDERS = 16
-_AGAIN_SECONDS = 3.0
+_MAX_HOLDERS = 16
+_RETRY_SECONDS = 3.0
 _MARGIN = 1.25
-"""Both times are estimates: a transfer is stopped only where it is clearly too late, so that it does not stop and go."""
+"""A transfer is stopped only if it takes this many times as long as the job. Both times are estimates,
+and it should not stop and start repeatedly."""
 _MEASURE_SECONDS = 120.0
-"""After so long a transfer that was stopped gets another try: the link may have been busy with something else."""
+"""A stopped transfer is tried again after this time, because the link may have been busy with something
+else."""
 
 
 class Scenes:
@@ -54,7 +58,11 @@ class Scenes:
         self._recorder = recorder
 
     def want(self, job: Job) -> None:
-        """Fetches the scene if this node has use for it."""
+        """Start to fetch the scene if this node can render the job or has to keep a copy.
+
+        If an ended job has reopened, its scene is fetched again, because files may have been evicted. The
+        fetch is put off while the job may be over, or would be over before the scene arrives.
+        """
         core = self._core
         self._follow_edit(job)
         if job.stored.is_scene_evictable and not job.ended:  # only a fetch shows what is left of it
@@ -72,7 +80,7 @@ class Scenes:
             return  # or every passing worker would fetch the scene, and add to the ledger
         if self._may_have_ended(job) or self._comes_too_late(job, margin=1.0):
             self._ask_how_long(job)
-            core.wake((Alarm.SCENE, job.id), core.now + _AGAIN_SECONDS)
+            core.wake((Alarm.SCENE, job.id), core.now + _RETRY_SECONDS)
         elif core.i_can_render(job) or job.stored.scene_asked or job.facts.parts_of(core.me) > 0:
             job.stored.scene = SceneState.FETCHING
             job.stored.fetch_began = core.now
@@ -82,7 +90,8 @@ class Scenes:
             core.out.append(Fetch(root, self._holders(job), fellows, tentative=True, selection=common))
 
     def _is_needed_by_workers(self, job: Job) -> bool:
-        """A pool's workers cannot fetch from a submitter of a release without pools, so the first keeper does."""
+        """Return whether this node must fetch the scene for a pool's workers. They cannot fetch from a
+        submitter of a release without pools, so the first keeper does."""
         core = self._core
         submitter = core.peers.get(job.submitter)
         if job.stored.scene_asked or submitter is None or submitter.features & Feature.WORKER_POOLS:
@@ -94,13 +103,15 @@ class Scenes:
         )
 
     def _may_have_ended(self, job: Job) -> bool:
-        """A pool's worker asks a keeper before it fetches the scene of a job that has been finished before."""
+        """Return whether this node is a pool's worker, the job has ended once, and no keeper has reported on
+        it yet. The worker then asks a keeper before it fetches the scene."""
         core = self._core
         is_informed = job.replica.hinted_at >= 0 or core.follows(job)
         return core.pooled and not is_informed and job.edits.get(EditName.DURATION) is not None
 
     def _follow_edit(self, job: Job) -> None:
-        """If an edit has replaced the job's tree, fetch the new one and make it durable. Running units keep the old one."""
+        """If an edit has replaced the job's file tree, reset the scene's state so that the new tree is
+        fetched and replicated. Running units keep the old one."""
         stored, old = job.stored, job.stored.replaced_root or job.manifest.scene_root
         if old == job.scene_root:
             return
@@ -113,13 +124,15 @@ class Scenes:
         stored.parts.coming = 0
 
     def let_go(self, job: Job) -> None:
-        """The job has ended. Who was asked for a copy still makes it, unless the job is cancelled: frames may be rendered again."""
+        """Stop fetching the scene of a job that has ended. A safety copy is still completed unless the job is
+        cancelled, because frames may be rendered again."""
         job.stored.is_scene_unchecked |= job.end.unix_ms is not None
         if job.stored.scene is SceneState.FETCHING and (job.cancelled or not job.stored.scene_asked):
-            self._stop(job)
+            self._stop_fetch(job)
 
     def make_evictable(self, job: Job) -> None:
-        """The scene is likely to have a next version, so it stays in the cache like anything that was used recently."""
+        """Unpin the scene of an ended job. It stays in the cache like anything that was used recently,
+        because it is likely to have a next version."""
         if job.ended and job.end.unix_ms is not None:
             job.stored.is_scene_evictable = True
             record = EndedRecord(job.end.unix_ms, job.end.forgotten, is_scene_evictable=True)
@@ -128,7 +141,8 @@ class Scenes:
             self._core.out.extend(Unpin(job.id, root, expires=False) for root in roots)
 
     def on_coming(self, root: Digest, seconds: float) -> None:
-        """The rest of a scene takes so long: stops where the job will be over by then, and tells the ledger."""
+        """Handle an estimate that the rest of a scene takes `seconds` to arrive. The fetch stops if the job
+        will be over by then, and the ledger records whether this node is too far away."""
         core = self._core
         for job in self._fetching(root):
             job.stored.scene_seconds, job.stored.scene_measured = seconds, core.now
@@ -137,7 +151,7 @@ class Scenes:
                 fact = SceneFact(held=False, too_far=min(seconds, MAX_SECONDS) if late else 0.0)
                 self._recorder.append(job, Entry(scene=fact))
             if late:
-                self._stop(job)
+                self._stop_fetch(job)
                 core.touch(job)
             else:
                 self._ask_how_long(job)
@@ -157,11 +171,12 @@ class Scenes:
         return core.capacity.site not in map(core.site_of, (job.submitter, *job.facts.scene_holders))
 
     def _ask_how_long(self, job: Job) -> None:
-        """A keeper answers the claim of a node without the scene, however empty, with how long the job still takes."""
+        """Ask a keeper for the job's remaining time by sending a claim. A keeper answers any claim of a node
+        without the scene with a summary, even an empty claim."""
         if not self._core.follows(job):
             self._core.claims_changed(job)
 
-    def _stop(self, job: Job) -> None:
+    def _stop_fetch(self, job: Job) -> None:
         job.stored.scene = SceneState.ABSENT
         if not self._fetching(job.scene_root):
             self._core.out.append(DropBlob(job.scene_root))
@@ -171,20 +186,23 @@ class Scenes:
         return [job for job in jobs if job.stored.scene is SceneState.FETCHING and job.scene_root == root]
 
     def on_blob(self, root: Digest, here: bool, parts: SceneParts | None, *, is_postponed: bool) -> list[Job]:
-        """Returns the jobs whose scene has just come."""
+        """Handle the end of a scene's fetch, and return the jobs whose scene has arrived. A failed fetch is
+        retried after a pause."""
         core = self._core
         ready = []
         for job in self._fetching(root):
             core.touch(job)
             if not here:
                 job.stored.scene = SceneState.ABSENT
-                if core.me in job.facts.scene_holders:  # as an earlier life said, whose disk has lost it
+                if (
+                    core.me in job.facts.scene_holders
+                ):  # recorded by an earlier process run; the disk has lost it
                     self._recorder.append(job, Entry(scene=SceneFact(held=False)))
                 if is_postponed:
                     postpone(core, job, Alarm.SCENE)
                 else:
                     self._watch(job)  # only the ledger names the holders other than the submitter
-                    core.wake((Alarm.SCENE, job.id), core.now + _AGAIN_SECONDS)
+                    core.wake((Alarm.SCENE, job.id), core.now + _RETRY_SECONDS)
                 continue
             self.have(job, parts, transfer=min(core.now - job.stored.fetch_began, MAX_SECONDS))
             self._parts.keep(job)
@@ -217,7 +235,7 @@ class Scenes:
             self._recorder.append(job, Entry(scene=fact))
 
     def gone(self, job: Job) -> None:
-        """What was here cannot be read from this disk: it is fetched again, from whoever has it."""
+        """Record that the scene can no longer be read from this disk, so that it is fetched again."""
         if job.stored.scene is SceneState.HERE:
             job.stored.scene = SceneState.ABSENT
             job.stored.parts.scene = replace(job.stored.parts.scene, here=0)
@@ -226,7 +244,8 @@ class Scenes:
     # --- durability of a submission -----------------------------------------------------------------
 
     def make_durable(self, job: Job) -> None:
-        """The submitter's side: asks until enough other nodes hold manifest and scene."""
+        """On the submitter, ask peers for safety copies of the scene until enough hold one, and then report
+        the job as durable. Nodes that can render the job are preferred, and then those at this site."""
         core = self._core
         if job.submitter != core.me or job.ended:
             return
@@ -245,18 +264,19 @@ class Scenes:
             if node in core.peers and node not in job.stored.durable_on and node not in job.stored.crowded
         ]
         able = [node for node in core.other_able(job) if not core.peers.is_pooled(node)]
-        fresh = [node for node in able or peers if node not in job.stored.asked_to_copy]
-        fresh = fresh or [node for node in peers if node not in job.stored.asked_to_copy]
+        unasked = [node for node in able or peers if node not in job.stored.asked_to_copy]
+        unasked = unasked or [node for node in peers if node not in job.stored.asked_to_copy]
         lacking = enough - len(live) - len(waiting)
-        near = [node for node in fresh if core.site_of(node) == core.capacity.site]
+        near = [node for node in unasked if core.site_of(node) == core.capacity.site]
         # Copies at this site are made soonest, and force nothing through a slow link.
-        far = [node for node in fresh if node not in near] if len(near) < lacking else []
+        far = [node for node in unasked if node not in near] if len(near) < lacking else []
         for node in (*rendezvous(job.id, near, lacking), *rendezvous(job.id, far, lacking - len(near))):
             job.stored.asked_to_copy[node] = None
             core.send(node, CopyScene(job.id))
 
     def _parts_are_copied(self, job: Job) -> bool:
-        """After a restart, the ledger shows that the scene is split before the disk has told into what."""
+        """Return whether every part of the scene has a safety copy. After a restart, the ledger shows that
+        the scene is split before its parts have been read from disk, and the answer is no until then."""
         if job.facts.parts_of(self._core.me) > 0 and job.stored.scene is not SceneState.HERE:
             return False
         return not uncopied_parts(self._core, job)
@@ -281,7 +301,8 @@ class Scenes:
                 self._core.send(asker, SceneCopied(job.id, copied=True))
 
     def _spreads_parts(self, node: NodeId) -> bool:
-        """A node of release 0.1.0 takes a confirmed copy for the whole scene."""
+        """Return whether the node distributes the parts of a split scene itself. A node of release 0.1.0 does
+        not, and takes a confirmed copy for the whole scene."""
         peer = self._core.peers.get(node)
         return peer is not None and bool(peer.features & Feature.SCENE_PARTS)
 
@@ -294,16 +315,17 @@ class Scenes:
         self.make_durable(job)
 
     def on_request_failed(self, job: Job, to: NodeId) -> None:
-        """The request did not arrive; another time, perhaps."""
+        """Set a timer to ask again, because a request for a safety copy did not arrive."""
         job.stored.asked_to_copy.pop(to, None)
-        self._core.wake((Alarm.DURABLE, job.id), self._core.now + _AGAIN_SECONDS)
+        self._core.wake((Alarm.DURABLE, job.id), self._core.now + _RETRY_SECONDS)
 
     def _holders(self, job: Job) -> tuple[NodeId, ...]:
-        """Live nodes that have it, near ones first; the submitter last, for everybody asks it."""
+        """Return live nodes to fetch the scene from, the nearest first. The submitter is added last if it is
+        not among them, because every node asks it."""
         core = self._core
         known = [node for node in job.facts.scene_holders if node in core.peers]
-        if len(known) > _HOLDERS:
-            known = core.rng.sample(known, _HOLDERS)
+        if len(known) > _MAX_HOLDERS:
+            known = core.rng.sample(known, _MAX_HOLDERS)
         known.sort(key=self._distance)
         if job.submitter != core.me and job.submitter not in known:
             known.append(job.submitter)

@@ -32,7 +32,8 @@ class SlowUploads:
         """The jobs that had slow uploads at the last review."""
 
     def update(self, job: Job) -> None:
-        """Call this whenever a job has changed."""
+        """Drop the job's redundant uploads, and review the slow links if their transfers have changed. Call
+        this whenever a job has changed."""
         if job.stored.uploads:
             self.drop_redundant(job, job.work.stored if job.complete else job.facts.done)
         if self._copies.take_changed() and (self._delayed or self._slow_links()):
@@ -40,11 +41,16 @@ class SlowUploads:
         self._plan_review()
 
     def drop_redundant(self, job: Job, done: IntervalSet) -> None:
+        """Drop the results that wait for a slow link, if their positions are `done` already."""
         if job.stored.uploads and (redundant := done.common(job.work.stored)):
             self._copies.drop_unsent(job, redundant)
 
     def review(self) -> None:
-        """Estimate when each unpublished result will have arrived."""
+        """Estimate when each unpublished result on a slow link will arrive, and list it in this node's claim.
+
+        The submitter publishes its own results at once instead. A job whose results would wait for too long
+        is marked as backlogged, which pauses its rendering here.
+        """
         core = self._core
         self._copies.pump()
         uploads: dict[JobId, list[Upload]] = {job_id: [] for job_id in self._delayed}
