@@ -1,1 +1,1 @@
-"""How all come to know the same: entries, claims, jobs and edits on their way from node to node."""
+"""Replication: how jobs, edits, ledger entries and claims get from node to node."""

@@ -1,9 +1,10 @@
-"""The tree along which all nodes are told of a new job, and along which its work is dealt out.
+"""The broadcast tree along which a new job is announced and its work is first distributed.
 
-All nodes stand in a row, in the order of (site, NodeId), and a subtree is a stretch of it. Whoever is to tell a subtree
-cuts it into smaller ones, and tells the first node of each, which tells the others: one subtree for each other site, so
-that a slow link is crossed once, and halves of halves in its own site (a binomial tree). Each node then asks whoever
-told it for the work of its whole subtree. Each cuts by its own view of who is there; nobody need agree.
+All nodes are sorted by their keys, (site, NodeId), and a subtree is a range of that order. A node divides its
+range into smaller ones, and sends the job to the first node of each, which does the same. Other sites stay
+whole, so that a slow link is crossed once. The node's own site is halved repeatedly (a binomial tree). Each
+node then asks its parent for the work of its whole subtree. Every node divides by its own view of the
+membership, so no agreement is needed.
 """
 
 from __future__ import annotations
@@ -15,57 +16,65 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import DIGEST_SIZE, NodeId
 from mesh.sched.state.peers import key_of, node_of
 
-_LOTS = 8
-"""Parts that all other sites together are cut into, at most."""
+_MAX_SITE_GROUPS = 8
+"""The most subtrees for the other sites that sort before this node's site, and again for those after
+it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Subtree:
-    """A stretch of the row of nodes, and who tells the rest of it."""
+    """A range of node keys, and the node that forwards the job to the rest of it."""
 
     root: NodeId
     low: bytes
     high: bytes
     """One past the last key."""
     count: int
-    """Nodes in it, the root among them."""
+    """The number of its nodes, including the root."""
 
 
 def alone(key: bytes) -> Subtree:
+    """Return the subtree that has only the node with this key."""
     return Subtree(node_of(key), key, key + b"\0", 1)
 
 
-def subtrees_of(row: Sequence[bytes], site: str) -> list[Subtree]:
-    """Cuts a stretch of the row, which is ascending and without the node that cuts it, at `site`."""
-    start = bisect_left(row, key_of(site, NodeId(b"")))
-    stop = bisect_left(row, _end_of(key_of(site, NodeId(b""))))
-    subtrees = [_subtree(lot) for rest in (row[:start], row[stop:]) for lot in _lots(rest)]
+def subtrees_of(keys: Sequence[bytes], site: str) -> list[Subtree]:
+    """Divide sorted node keys into subtrees, for a node at `site` whose own key is not among them.
+
+    Other sites stay whole. The nodes of `site` form subtrees of a half, a quarter and so on.
+    """
+    start = bisect_left(keys, key_of(site, NodeId(b"")))
+    stop = bisect_left(keys, _end_of(key_of(site, NodeId(b""))))
+    subtrees = [_subtree(group) for rest in (keys[:start], keys[stop:]) for group in _site_groups(rest)]
     while start < stop:
         half = (stop - start + 1) // 2
-        subtrees.append(_subtree(row[stop - half : stop]))
+        subtrees.append(_subtree(keys[stop - half : stop]))
         stop -= half
     return subtrees
 
 
 def _subtree(keys: Sequence[bytes]) -> Subtree:
-    """The first of a stretch tells the rest, so that what it has to tell is a stretch again."""
+    """Make the first key the root, so that the remaining keys form a range again."""
     return Subtree(node_of(keys[0]), keys[0], keys[-1] + b"\0", len(keys))
 
 
-def _lots(row: Sequence[bytes]) -> list[list[bytes]]:
-    """Whole sites together, in about equal lots where there are many."""
-    lots: list[list[bytes]] = []
+def _site_groups(keys: Sequence[bytes]) -> list[list[bytes]]:
+    """Group the keys by site. If there are many sites, neighbouring ones are merged into groups of about
+    equal size."""
+    groups: list[list[bytes]] = []
     first = 0
-    while first < len(row):
-        stop = bisect_left(row, _end_of(row[first][:-DIGEST_SIZE]))
-        if len(lots) == _LOTS or (lots and len(lots[-1]) + stop - first <= len(row) // _LOTS):
-            lots[-1] += row[first:stop]
+    while first < len(keys):
+        stop = bisect_left(keys, _end_of(keys[first][:-DIGEST_SIZE]))
+        if len(groups) == _MAX_SITE_GROUPS or (
+            groups and len(groups[-1]) + stop - first <= len(keys) // _MAX_SITE_GROUPS
+        ):
+            groups[-1] += keys[first:stop]
         else:
-            lots.append(list(row[first:stop]))
+            groups.append(list(keys[first:stop]))
         first = stop
-    return lots
+    return groups
 
 
 def _end_of(prefix: bytes) -> bytes:
-    """Above every key that begins with `prefix`."""
+    """Return a key that sorts after every node key with this site prefix."""
     return prefix + b"\xff" * (DIGEST_SIZE + 1)

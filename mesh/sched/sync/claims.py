@@ -1,7 +1,7 @@
-"""Claims: saying what this node means to finish, and remembering what the others said.
+"""Builds this node's claim, the work that it intends to finish, and stores the claims of other nodes.
 
-A claim replaces what its node said before, and is renewed as long as there is progress. Keepers pass claims on, and so does
-a node through which somebody watches the job.
+A claim replaces the previous claim of its node, and is a lease that is renewed while the work continues.
+Keepers forward claims, and so does a node through which another watches the job.
 """
 
 from __future__ import annotations
@@ -27,13 +27,14 @@ class Claims:
         self._core = core
 
     def plan_renewal(self, job: Job) -> None:
+        """Set a timer to renew this node's claim after a third of its lease."""
         core = self._core
         if not job.replica.own_claim_fresh and self._would_expire(job):
             due = job.replica.own_claim_at + core.config.lease_seconds / 3
             core.wake((Alarm.RENEW, job.id), max(core.now, due))
 
     def renew(self, job: Job) -> None:
-        """Says again what this node claims, since it makes progress."""
+        """Send this node's claim again, if it would otherwise expire."""
         if self._would_expire(job):
             self._core.claims_changed(job)
 
@@ -49,7 +50,11 @@ class Claims:
         return any(not (is_dormant and peer.features & Feature.DORMANT_JOBS) for peer in peers)
 
     def restate(self, job: Job, peer: NodeId) -> None:
-        """A keeper that has restarted or was cut off lacks the claims of a dormant job, and would adopt its work."""
+        """Send a dormant job's claims again when the keeper `peer` has restarted or reconnected.
+
+        Those claims are not renewed, so the keeper would lack them and adopt their work. A keeper also
+        resends the claims of the nodes that are not keepers.
+        """
         core, replica = self._core, job.replica
         if not (replica.is_dormant and peer in job.keepers):
             return
@@ -61,6 +66,7 @@ class Claims:
                 core.touch(job)
 
     def take_fresh(self, job: Job) -> list[ClaimSet]:
+        """Return the claims that have changed since the last flush, and mark them as sent."""
         claims = []
         if job.replica.own_claim_fresh:
             job.replica.own_claim_fresh, job.replica.own_claim_at = False, self._core.now
@@ -70,7 +76,7 @@ class Claims:
         return claims
 
     def of_others(self, job: Job, nodes: Iterable[NodeId]) -> Iterator[ClaimSet]:
-        """What these nodes said last, to be passed on."""
+        """Yield the latest claims of these nodes as messages with their current age, to be forwarded."""
         for node in nodes:
             claim = job.replica.claims.get(node)
             if claim is not None:
@@ -92,6 +98,8 @@ class Claims:
                 )
 
     def mine(self, job: Job) -> ClaimSet:
+        """Build this node's claim with a new sequence number: its positions, spare work, speed, running units
+        and slow uploads."""
         core = self._core
         activities = tuple(
             Activity(
@@ -121,45 +129,52 @@ class Claims:
             uploads=uploads,
         )
 
-    def hear(self, job: Job, sender: NodeId, said: ClaimSet) -> None:
+    def hear(self, job: Job, sender: NodeId, claim: ClaimSet) -> None:
+        """Store another node's claim unless it is stale, and mark it for forwarding if keepers or watchers
+        need it.
+
+        The claims of banned nodes are ignored. A recent claim also proves that a node that seemed to have
+        vanished is alive.
+        """
         core = self._core
-        if said.node == core.me:
+        if claim.node == core.me:
             return
-        if said.node in job.barred.distrusted:
+        if claim.node in job.barred.distrusted:
             return
-        peer = core.peers.get(said.node)
-        if peer is not None and peer.boot > said.boot:
-            return  # words of an earlier life
-        known = job.replica.claims.get(said.node)
-        # What is older than a lease holds nothing back: it may have been made up by another node.
-        # A dormant job's claims are not renewed, so there only their own node can overrule them.
-        stands = known is not None and (
+        peer = core.peers.get(claim.node)
+        if peer is not None and peer.boot > claim.boot:
+            return  # from an earlier boot
+        known = job.replica.claims.get(claim.node)
+        # A claim whose lease has expired does not block one with a lower sequence number, because another
+        # node may have forged it. A dormant job's claims are not renewed, so only their own node can
+        # overrule those.
+        is_valid = known is not None and (
             core.now - known.at <= core.config.lease_seconds
-            or (job.replica.is_dormant and sender != said.node)
+            or (job.replica.is_dormant and sender != claim.node)
         )
-        if known is not None and stands and (known.boot, known.stamp) >= (said.boot, said.stamp):
+        if known is not None and is_valid and (known.boot, known.stamp) >= (claim.boot, claim.stamp):
             return
-        at = core.now - min(said.age, 2 * core.config.lease_seconds)
-        if said.node in core.vanished:
-            if at < core.vanished[said.node] + core.config.settle_seconds:
-                return  # words from before it ended, that others pass on
-            del core.vanished[said.node]
-        spans = from_numbers(said.spans, job.layout.total)
-        spare = min(said.spare, job.layout.total)
-        activities = tuple(one for one in said.activities if job.layout.has(one.unit))
-        job.replica.claims[said.node] = WorkClaim(
-            said.boot,
-            said.stamp,
+        stated_at = core.now - min(claim.age, 2 * core.config.lease_seconds)
+        if claim.node in core.vanished:
+            if stated_at < core.vanished[claim.node] + core.config.settle_seconds:
+                return  # a forwarded claim from before its process ended
+            del core.vanished[claim.node]
+        spans = from_numbers(claim.spans, job.layout.total)
+        spare = min(claim.spare, job.layout.total)
+        activities = tuple(activity for activity in claim.activities if job.layout.has(activity.unit))
+        job.replica.claims[claim.node] = WorkClaim(
+            claim.boot,
+            claim.stamp,
             spans,
             spare,
-            said.speed,
+            claim.speed,
             activities,
-            at,
-            said.seat,
-            said.lanes,
-            sending_pace=said.sending_pace,
-            uploads=tuple(upload for upload in said.uploads if job.layout.has(upload.unit)),
+            stated_at,
+            claim.seat,
+            claim.lanes,
+            sending_pace=claim.sending_pace,
+            uploads=tuple(upload for upload in claim.uploads if job.layout.has(upload.unit)),
         )
         core.touch(job)
         if (core.keeps(job) and sender not in job.keepers) or job.replica.watchers:
-            job.replica.fresh_claims[said.node] = None
+            job.replica.fresh_claims[claim.node] = None

@@ -1,8 +1,9 @@
-"""How jobs and edits reach every node, and who keeps a job's ledger.
+"""Spreads jobs and their edits to every node, and appoints each job's keepers.
 
-A job's offer goes to all of a small mesh, and down a tree in a large one (`broadcast_tree.py`). Edits are passed on by each
-node that learns something from them, to all or to a few at random. Nodes that this misses are found where others compare
-what they know with them: half a second after a job was heard of, and every few seconds (`roll_call.py`).
+A new job is offered to all nodes of a small mesh, and down a tree in a large one (`broadcast_tree.py`). Edits
+spread by gossip: their author sends them to all or to a few random nodes, and nodes that learn something new
+forward them. Anti-entropy finds the nodes that were missed: half a second after a job was received, and then
+every few seconds (`roll_call.py`).
 """
 
 from __future__ import annotations
@@ -32,11 +33,11 @@ _URGENT = (
     EditName.FINISH,
     EditName.LIMIT_REACHED,
 )
-"""What is to stop all nodes at once."""
+"""The edits that must stop all nodes at once."""
 _MAX_SUBTREES = 8
-"""That a node tells of one job: its own, and those of nodes that could not be reached."""
+"""The most subtrees that a node forwards one job to: its own, and those of unreachable nodes."""
 _ABOVE_ALL = b"\xff" * 512
-"""Above every key in the row."""
+"""Sorts after every node key."""
 
 
 class Dissemination:
@@ -44,34 +45,40 @@ class Dissemination:
         self._core = core
         self._recorder = recorder
         self._rights = rights
-        self._told: tuple[int, set[JobId]] = -1, set()
-        """The number of a step, and the jobs whose edits it has sent."""
+        self._edits_sent: tuple[int, set[JobId]] = -1, set()
+        """The number of an event, and the jobs whose edits were sent while it was handled."""
         self._refused: dict[tuple[JobId, NodeId, NodeId], None] = {}
-        """Forged edits that people were told of: they come again and again."""
+        """The forged edits that were reported already, because they keep arriving."""
 
     # --- jobs ---------------------------------------------------------------------------------------
 
     def announce(self, job: Job) -> None:
-        """Has all others told of a job that begins here."""
+        """Offer a job that was submitted here to all nodes: directly to its keepers and in a small mesh, and
+        otherwise through the broadcast tree."""
         row = self._core.peers.row(b"", _ABOVE_ALL)
-        few = len(row) <= self._core.config.small_mesh
+        is_small = len(row) <= self._core.config.small_mesh
         keepers = [key for key in row if node_of(key) in job.keepers]
-        told = row if few else keepers
-        self._hand_out(job, [alone(key) for key in told] + ([] if few else self._cut(job, row)))
+        direct = row if is_small else keepers
+        self._offer_to_subtrees(
+            job, [alone(key) for key in direct] + ([] if is_small else self._subtrees(job, row))
+        )
 
     def pass_on(self, job: Job, low: bytes, high: bytes) -> None:
-        """Has all nodes of a subtree told. They will ask this node for their parts of the work."""
-        self._hand_out(job, self._cut(job, self._core.peers.row(low, high)))
+        """Forward the job to the nodes with keys from `low` to `high`. They will ask this node for their
+        shares."""
+        self._offer_to_subtrees(job, self._subtrees(job, self._core.peers.row(low, high)))
 
-    def _cut(self, job: Job, row: list[bytes]) -> list[Subtree]:
-        """Keepers are told by the submitter, for the job is safe only once they know of it."""
+    def _subtrees(self, job: Job, row: list[bytes]) -> list[Subtree]:
+        """Divide these nodes into subtrees, without the keepers. The submitter notifies those directly,
+        because the job is safe only once they know it."""
         core = self._core
         rest = [key for key in row if node_of(key) not in job.keepers]
         if job.features:  # a node of 0.1.0 would not pass the job on to its subtree
             rest = [key for key in rest if core.reads_extensions(node_of(key))]
         return subtrees_of(rest, core.capacity.site)
 
-    def _hand_out(self, job: Job, subtrees: list[Subtree]) -> None:
+    def _offer_to_subtrees(self, job: Job, subtrees: list[Subtree]) -> None:
+        """Offer the job to the root of each subtree, and record it as a child that will ask for its share."""
         core = self._core
         for subtree in subtrees:
             job.tree.children[subtree.root] = subtree.count
@@ -80,30 +87,40 @@ class Dissemination:
         core.wake((Alarm.RUMOUR, job.id), core.now + core.config.rumour_seconds)
 
     def on_dealt(self, job: Job) -> None:
-        """Who has not asked for its part by now may steal it."""
+        """End the first distribution. A node that has not asked for its share by now has to steal."""
         job.tree.parent = None
         job.tree.children.clear()
 
     def rumour(self, job: Job) -> None:
-        """By now all should know of the job: those who do not are found by chance."""
+        """Send the job's edits to a few random peers of a large mesh, to find nodes that the broadcast has
+        missed."""
         core = self._core
         if len(core.peers) > core.config.small_mesh:
             for node in core.peers.sample(core.rng, core.config.fanout):
                 core.send(node, JobEdits(job.id, job.edits.all()))
 
     def on_offer(self, sender: NodeId, offer: JobOffer) -> Job | None:
-        """Returns the job if it is new."""
+        """Handle a job offer, and return the job if it is new here.
+
+        A new job is opened if its signature is valid and its submitter is within the memory allowance. For a
+        known job, the edits are merged. In both cases the offer is forwarded to the subtree that it names.
+        """
         core = self._core
-        if offer.job in core.dropped and not self._revived(sender, offer):
+        if offer.job in core.dropped and not self._try_revive(sender, offer):
             return None
         job = core.jobs.get(offer.job)
         record = JobRecord(offer.manifest, offer.policy, offer.submitter, offer.signature)
         if job is not None:
-            awaited = job.signature == UNSIGNED and offer.submitter == job.submitter
-            if awaited and offer.policy.order == job.policy.order and self._rights.may_submit(job.id, record):
+            # A job that was converted from an old data format waits for its submitter's new signature.
+            needs_signature = job.signature == UNSIGNED and offer.submitter == job.submitter
+            if (
+                needs_signature
+                and offer.policy.order == job.policy.order
+                and self._rights.may_submit(job.id, record)
+            ):
                 self._recorder.accept_signed(job, record)
             self.on_edits(job, sender, offer.edits)
-            self._tell_subtree(job, sender, offer)
+            self._forward_offer(job, sender, offer)
             return None
         if not self._rights.may_submit(offer.job, record):
             core.notify(JobRefused(offer.job, offer.manifest.name, sender))
@@ -111,43 +128,48 @@ class Dissemination:
         if not core.allowance.has_room(offer.submitter, offer.manifest):
             core.notify(TooManyJobs(offer.submitter))
             return None
-        edits = [edit for edit in offer.edits if self._may(offer.job, offer.submitter, sender, edit)]
+        edits = [edit for edit in offer.edits if self._accepts_edit(offer.job, offer.submitter, sender, edit)]
         job = self._recorder.open(record, offer.job, edits)
         self._recorder.write_down(job)
         if self._leads_for_workers(job):
             core.wake((Alarm.APPOINT, job.id), core.now)
-        self._tell_subtree(job, sender, offer)
+        self._forward_offer(job, sender, offer)
         return job
 
-    def _revived(self, sender: NodeId, offer: JobOffer) -> bool:
-        """Whether a job that this node has forgotten goes on: people have said retry since it was over. Where they have not,
-        `sender` was away meanwhile, and is told that it was over."""
+    def _try_revive(self, sender: NodeId, offer: JobOffer) -> bool:
+        """Reopen a job that this node has dropped, if the offer has a retry from after its end. Returns
+        whether it did.
+
+        Otherwise the sender was offline when the job ended, and is notified that the job was deleted or
+        forgotten. A job that was set aside stays so, without an answer.
+        """
         core, job = self._core, offer.job
-        over = core.dropped[job]
-        if over is None or send_tombstone(core, sender, job):
+        ended_ms = core.dropped[job]
+        if ended_ms is None or send_tombstone(core, sender, job):
             return False
-        retries = (edit for edit in offer.edits if edit.name in REVIVING and edit.counter > over)
-        if any(self._may(job, offer.submitter, sender, edit) for edit in retries):
+        retries = (edit for edit in offer.edits if edit.name in REVIVING and edit.counter > ended_ms)
+        if any(self._accepts_edit(job, offer.submitter, sender, edit) for edit in retries):
             del core.dropped[job]
             core.persist(job, ("ended",), None)
             return True
         core.send(sender, JobForgotten(job))
         return False
 
-    def _tell_subtree(self, job: Job, sender: NodeId, offer: JobOffer) -> None:
-        """Tells a subtree, if the offer came with one."""
+    def _forward_offer(self, job: Job, sender: NodeId, offer: JobOffer) -> None:
+        """Forward the job to the subtree that the offer names, if any, with the sender as this node's
+        parent."""
         if offer.low < offer.high and not job.ended and job.tree.subtrees < _MAX_SUBTREES:
             job.tree.subtrees += 1
             job.tree.parent = sender if self._core.i_can_render(job) else None
             self.pass_on(job, offer.low, offer.high)
 
     def on_offer_failed(self, job: Job, to: NodeId, offer: JobOffer) -> None:
-        """The root of a subtree cannot be reached: others take its place."""
+        """Divide the subtree of an unreachable root again, and offer the job to the new roots."""
         core = self._core
         job.tree.children.pop(to, None)
         row = [key for key in core.peers.row(offer.low, offer.high) if node_of(key) != to]
         if row and not job.ended:
-            self._hand_out(job, self._cut(job, row))
+            self._offer_to_subtrees(job, self._subtrees(job, row))
 
     def ask_for(self, node: NodeId, job_id: JobId) -> None:
         if job_id not in self._core.dropped:
@@ -160,10 +182,14 @@ class Dissemination:
         edits = job.edits.all()
         return JobOffer(job.id, job.manifest, job.policy, job.submitter, job.signature, edits, low, high)
 
-    def _audience(self, job: Job, sender: NodeId | None, urgent: bool) -> list[NodeId]:
-        """Whom to pass edits on to: everybody in a small mesh; else the keepers and a few at random. What is
-        urgent goes more ways than one, for any connection may stand still for a second where packets are
-        lost; keepers tell all who work on the job."""
+    def _receivers(self, job: Job, sender: NodeId | None, urgent: bool) -> list[NodeId]:
+        """Return the nodes to send new edits to. `sender` is None for this node's own edits.
+
+        Those go to all peers of a small mesh, or else to the keepers and a few random peers. In a large mesh,
+        receivers forward them to a few random peers. Urgent edits take extra routes, because packet loss can
+        stall any connection for a second: every node forwards them, and keepers also send them to all nodes
+        with a claim.
+        """
         core = self._core
         if sender is None and len(core.peers) <= core.config.small_mesh:
             return core.peers.nodes()
@@ -189,28 +215,33 @@ class Dissemination:
         words: tuple[str, ...] = (),
         nodes: tuple[NodeId, ...] = (),
     ) -> None:
-        """Writes a register here and has everybody told. A pool's worker leaves that to the keepers."""
+        """Sign and apply an edit of one of the job's registers, and send it to the other nodes. A pool's
+        worker leaves that to the keepers."""
         if self._core.pooled:
             return
         edit = job.edits.draft(self._core.me, name, subject, number, words, nodes, self._core.unix_ms())
-        self._tell(job, None, self._recorder.edit(job, [self._rights.sign_edit(job.id, edit)]))
+        self._spread_edits(job, None, self._recorder.edit(job, [self._rights.sign_edit(job.id, edit)]))
 
     def delete(self, job: Job) -> None:
         """Have every node drop the job. The cancel stops the nodes that do not know deletions."""
         names = (EditName.CANCELLED, 1), (EditName.DELETED, 0)
         now = self._core.unix_ms()
         drafts = [job.edits.draft(self._core.me, name, number=number, unix_ms=now) for name, number in names]
-        self._tell(
-            job, None, self._recorder.edit(job, [self._rights.sign_edit(job.id, one) for one in drafts])
+        self._spread_edits(
+            job, None, self._recorder.edit(job, [self._rights.sign_edit(job.id, draft) for draft in drafts])
         )
 
     def on_edits(self, job: Job, sender: NodeId, edits: tuple[Edit, ...]) -> None:
-        self._tell(
-            job, sender, self._recorder.edit(job, edits, partial(self._may, job.id, job.submitter, sender))
+        self._spread_edits(
+            job,
+            sender,
+            self._recorder.edit(job, edits, partial(self._accepts_edit, job.id, job.submitter, sender)),
         )
 
-    def _may(self, job: JobId, submitter: NodeId, sender: NodeId, edit: Edit) -> bool:
-        """Whether the edit counts; where it is forged, people are told who passed it on."""
+    def _accepts_edit(self, job: JobId, submitter: NodeId, sender: NodeId, edit: Edit) -> bool:
+        """Return whether a received edit is acceptable. A forged one is reported once, with the node that
+        sent it."""
+        # Counters are timestamps. One from the far future would win against all later edits.
         if edit.counter > self._core.latest():
             return False
         if edit.subject and not self._core.allowance.has_room(submitter):
@@ -223,43 +254,50 @@ class Dissemination:
             self._core.notify(EditRefused(job, edit, sender))
         return False
 
-    def _tell(self, job: Job, sender: NodeId | None, news: list[Edit]) -> None:
-        """People here, and all other nodes."""
-        if not news:
+    def _spread_edits(self, job: Job, sender: NodeId | None, new_edits: list[Edit]) -> None:
+        """Report newly applied edits to this node's clients, and send all of the job's edits to other
+        nodes."""
+        if not new_edits:
             return
         core = self._core
         core.touch(job)
-        for edit in news:
+        for edit in new_edits:
             if edit.name is EditName.KEEPERS:
-                # Any member may write it, also such that nobody is left who keeps the ledger.
+                # Any member may write this register, even so that no live keeper is left.
                 core.wake((Alarm.APPOINT, job.id), core.now + core.config.rescue_seconds)
             elif edit.name is EditName.DELETED or not job.deleted:
                 core.notify(JobEdited(job.id, edit))
                 core.notify(JobChanged(job.id))
         message = JobEdits(job.id, job.edits.all())
-        urgent = any(edit.name in _URGENT for edit in news)
-        told = self._take_unsent(job)
-        for node in dict.fromkeys((*told, *self._audience(job, sender, urgent))):
+        urgent = any(edit.name in _URGENT for edit in new_edits)
+        earlier_receivers = self._take_unsent(job)
+        for node in dict.fromkeys((*earlier_receivers, *self._receivers(job, sender, urgent))):
             core.send(node, message)
 
     def _take_unsent(self, job: Job) -> list[NodeId]:
-        """Drop this step's messages with the job's edits, so that the parts of one change arrive together. Returns their receivers."""
+        """Remove the job's edit messages that this event has already queued, and return their receivers. The
+        caller sends them one newer message, so that the parts of one change arrive together."""
         core = self._core
-        if self._told[0] != core.events:
-            self._told = core.events, set()
-        if job.id not in self._told[1]:
-            self._told[1].add(job.id)
+        if self._edits_sent[0] != core.events:
+            self._edits_sent = core.events, set()
+        if job.id not in self._edits_sent[1]:
+            self._edits_sent[1].add(job.id)
             return []
-        receivers = [one.to for one in core.out if isinstance(one, Send) and _has_edits_of(job, one)]
-        core.out[:] = [one for one in core.out if not _has_edits_of(job, one)]
+        receivers = [
+            effect.to for effect in core.out if isinstance(effect, Send) and _has_edits_of(job, effect)
+        ]
+        core.out[:] = [effect for effect in core.out if not _has_edits_of(job, effect)]
         return receivers
 
     # --- keepers ------------------------------------------------------------------------------------
 
     def appoint(self, job: Job) -> None:
-        """Sees to it that enough live nodes keep the ledger. The first live keeper does that; where none
-        is left, everybody who notices, and the newest word wins. A submitter who was left out puts itself back,
-        and any node steps in if no keeper can know of a rerender."""
+        """Rewrite the job's list of keepers if it lacks live nodes.
+
+        This is the task of the first live keeper. If none is left, every node that notices does it, and the
+        last writer wins. A submitter that is not on the list puts itself back, and any node steps in if no
+        keeper can know of a rerender.
+        """
         core = self._core
         if job.end.forgotten or not core.may_keep(job, core.me):
             return
@@ -269,7 +307,7 @@ class Dissemination:
             others = (node for node in old if node != core.me)
             self.write(job, EditName.KEEPERS, nodes=(core.me, *others)[: max(2, core.config.keepers)])
             return
-        left_out = (job.submitter == core.me or self._is_needed(job)) and not core.keeps(job)
+        left_out = (job.submitter == core.me or self._lacks_current_keeper(job)) and not core.keeps(job)
         if first not in (None, core.me) and not left_out:
             return
         best = self._best_keepers(job)
@@ -284,14 +322,20 @@ class Dissemination:
             return False
         return any(peer.pooled for peer in core.peers.infos())
 
-    def _is_needed(self, job: Job) -> bool:
+    def _lacks_current_keeper(self, job: Job) -> bool:
+        """Return whether the job has rerenders that no other live keeper can know of."""
         return bool(job.facts.rerenders) and not self._core.current_keepers(job)
 
     def _best_keepers(self, job: Job) -> list[NodeId]:
+        """Return the new list of keepers: the submitter and the present keepers if they are still eligible,
+        filled up by rendezvous hashing.
+
+        If possible, at least one keeper other than this node is not a cloud machine.
+        """
         core = self._core
         count = core.config.keepers
         chosen = [node for node in job.keepers if core.may_keep(job, node)]
-        if self._is_needed(job) and core.me not in chosen[:count]:
+        if self._lacks_current_keeper(job) and core.me not in chosen[:count]:
             chosen.insert(1, core.me)
         if core.may_keep(job, job.submitter) and job.submitter not in chosen:
             chosen.insert(0, job.submitter)

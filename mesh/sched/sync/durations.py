@@ -40,7 +40,7 @@ def ended_ms(job: Job) -> int | None:
 
 
 def _current(job: Job) -> Edit | None:
-    """The register, unless the job was retried or rerendered since. It then ends again."""
+    """Return the DURATION edit, unless the job was retried or rerendered since and so has to end again."""
     edit = job.edits.get(EditName.DURATION)
     if edit is None or job.facts.rerenders.newest > edit.counter:
         return None

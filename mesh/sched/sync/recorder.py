@@ -1,10 +1,11 @@
-"""Keeping a job's ledger on this node: every new entry and edit, mine or another's, goes through here.
+"""Writes this node's replica of a job's ledger. Every new entry and edit, local or received, goes through
+here.
 
-It is written to disk, added to the facts, and marked as news for those who follow the ledger. What this node does about it
-is decided elsewhere (`consequences.py`).
+It is persisted, applied to the job's facts, and marked to be sent to the nodes that follow the ledger.
+`consequences.py` decides how this node reacts.
 
-Entries count only as their author wrote them. Every node checks that before it takes them over, and passes on nothing else.
-So whoever sends a forgery has made it.
+An entry counts only with its author's signature. Every node verifies that before it stores or forwards the
+entry, so a node that sends a forged entry is the forger.
 """
 
 from __future__ import annotations
@@ -36,16 +37,16 @@ _LINKS = (EditName.AFTER, EditName.SUCCESSOR, EditName.PART_OF)
 
 
 class Intake(Enum):
-    """What came of entries that another node passed on."""
+    """The outcome of merging entries from another node."""
 
     WHOLE = "whole"
     GAP = "gap"
-    """Some before them are missing."""
+    """Earlier entries of the log are missing."""
     FORGED = "forged"
 
 
 class Listener(Protocol):
-    """Is told of every entry and edit, and sees to what comes of them."""
+    """Is notified of every new entry and edit, and reacts to it."""
 
     def entered(self, job: Job, author: NodeId, entry: Entry, change: Change) -> None: ...
 
@@ -55,7 +56,7 @@ class Listener(Protocol):
 
 
 class Recorder:
-    """The only one who writes a job's facts, edits and logs."""
+    """The only writer of a job's facts, edits and logs."""
 
     def __init__(self, core: Core, rights: Rights) -> None:
         self._core = core
@@ -64,12 +65,13 @@ class Recorder:
         self._unwritten: dict[JobId, int] = {}
         """The first entry of this node's log that is not on disk, by job."""
         self._refused: dict[tuple[JobId, NodeId, NodeId], None] = {}
-        """Forgeries that people were told of: they come again and again."""
+        """The forgeries that were reported already, because they keep arriving."""
 
     # --- the job itself -----------------------------------------------------------------------------
 
     def open(self, record: JobRecord, job_id: JobId, edits: Iterable[Edit] = ()) -> Job:
-        """Opens a job's ledger; the caller has made sure that it is new, and that the edits may be."""
+        """Create and register a job, and apply its edits. The caller has checked that it is new and that the
+        edits are valid. Nothing is persisted yet."""
         core = self._core
         layout, limits = Layout(record.manifest, record.policy.order), record.manifest.progressive
         facts = Facts(layout, core.config.attempts)
@@ -94,13 +96,13 @@ class Recorder:
         job.controls = job.edits.controls(job.policy.controls)
         core.foreign_deliveries += _foreign_delivery(core, job) is not None
         core.allowance.weigh(job)
-        job.facts.rerender(_requests(job))
+        job.facts.rerender(_rerender_requests(job))
         _read_session(job)
-        self._forgive(job)
+        self._apply_retry(job)
         return job
 
     def write_down(self, job: Job) -> None:
-        """Puts the job itself on disk, and what people have said of it."""
+        """Persist the job's record and its edits."""
         self._core.persist(job.id, ("job",), job.record())
         if job.edits.all():
             self._write_edits(job)
@@ -119,20 +121,21 @@ class Recorder:
     def edit(
         self, job: Job, edits: Iterable[Edit], may: Callable[[Edit], bool] = lambda _: True
     ) -> list[Edit]:
-        """Applies the new edits that `may` allows, and returns them."""
+        """Merge the edits that are new and that `may` allows, persist them, and update what depends on them.
+        Returns those edits."""
         delivery = _foreign_delivery(self._core, job)
-        news = job.edits.join(edits, may)
-        if news:
+        new_edits = job.edits.join(edits, may)
+        if new_edits:
             job.controls = job.edits.controls(job.policy.controls)
             self._core.foreign_deliveries += _foreign_delivery(self._core, job) not in (None, delivery)
             self._core.allowance.weigh(job)
-            self._core.links += any(edit.name in _LINKS for edit in news)
+            self._core.links += any(edit.name in _LINKS for edit in new_edits)
             self._write_edits(job)
             _read_session(job)
-            if any(edit.name in (EditName.RERENDER, EditName.CONTINUE) for edit in news):
+            if any(edit.name in (EditName.RERENDER, EditName.CONTINUE) for edit in new_edits):
                 self._rerender(job)
-            self.listener.edited(job, retry=self._forgive(job))
-        return news
+            self.listener.edited(job, retry=self._apply_retry(job))
+        return new_edits
 
     def inherit(self, job: Job, requests: tuple[Rerender, ...]) -> None:
         """Apply the rerender requests that a job with inputs derives from its source."""
@@ -144,12 +147,12 @@ class Recorder:
 
     def _rerender(self, job: Job) -> None:
         before = job.facts.rerenders
-        job.facts.rerender(_requests(job))
+        job.facts.rerender(_rerender_requests(job))
         job.replica.doubt()
         self.listener.rerendered(job, before)
 
-    def _forgive(self, job: Job) -> bool:
-        """Whether people have said retry since this node last looked."""
+    def _apply_retry(self, job: Job) -> bool:
+        """Apply a retry edit that is newer than the job's failures, and return whether there was one."""
         retry = job.edits.get(EditName.RETRY)
         if retry is None or retry.counter <= job.facts.failures.epoch:
             return False
@@ -158,7 +161,7 @@ class Recorder:
         return True
 
     def pardon(self, job: Job, nodes: frozenset[NodeId]) -> None:
-        """People let these take part whatever they published before."""
+        """Set the nodes that a user has included in the job despite their earlier incorrect results."""
         self._core.touch(job)
         job.facts.pardon(nodes)
         job.replica.doubt()
@@ -166,24 +169,27 @@ class Recorder:
     # --- entries ------------------------------------------------------------------------------------
 
     def append(self, job: Job, entry: Entry) -> None:
-        """A new entry of this node's own log."""
+        """Append an entry to this node's own log, apply it, and mark it to be persisted and sent."""
         core = self._core
         name = self._own_log(core.boot)
+        # A worker's log bears the name of its pool, so its first entry identifies the worker.
         if core.pooled and entry.worker is None and not job.logs.height(name):
             worker = WorkerFact(core.me, core.config.name, self._rights.sign_worker(*name))
             job.logs.assign(name, worker)
             self.append(job, Entry(worker=worker))
         number = job.logs.append(name, encode_record(entry))
         self._unwritten.setdefault(job.id, number)
-        self._enter(job, name, entry)
-        self._mark(job, name, number, for_keepers=True)
+        self._apply_entry(job, name, entry)
+        self._mark_unsent(job, name, number, for_keepers=True)
 
     def _own_log(self, boot: Boot) -> LogName:
         """A worker writes in the name of its pool, which every release knows as a member. Its ID keeps the logs apart."""
         me, pool = self._core.me, self._core.config.pool
         return (me, boot) if pool is None else (pool, Boot(boot + int.from_bytes(me[:7])))
 
-    def _take(self, job: Job, news: LogRun, digests: bytes) -> None:
+    def _store_run(self, job: Job, news: LogRun, digests: bytes) -> None:
+        """Store new entries of a log. If the first one proves that a pool's worker writes the log, record
+        that worker."""
         job.logs.take(news, digests)
         worker = read(news.entries[0]).worker if news.first == 1 else None
         # Only this node's own entries can lack a proof.
@@ -196,7 +202,7 @@ class Recorder:
             self._core.notify(JobChanged(job.id))
 
     def write_logs(self) -> None:
-        """Puts this node's new entries on disk: those of one event in one record."""
+        """Persist this node's new entries. The entries of one event share a record."""
         core = self._core
         for job_id, first in self._unwritten.items():
             job = core.jobs.get(job_id)
@@ -209,11 +215,16 @@ class Recorder:
         self._core.persist(job.id, log_key(run), run)
 
     def sign_logs(self, job: Job) -> None:
-        """Before others are told of them: they take nothing that its author has not signed."""
+        """Sign this node's new entries. Call this before sending them, because other nodes refuse unsigned
+        entries."""
         job.logs.sign(lambda name, height, digest: self._rights.sign_log(_head(job, name[1], height, digest)))
 
     def join(self, job: Job, run: LogRun, sender: NodeId) -> Intake:
-        """Takes over what is new of entries from another node."""
+        """Verify, store and apply the new entries in a run of a log that `sender` has sent.
+
+        Returns GAP if earlier entries are missing, and FORGED if the run is too large or not signed by its
+        author. WHOLE also covers runs that are ignored, such as those of an excluded log.
+        """
         name = (run.author, run.boot)
         if (job.id, name) in self._core.left_out:
             return Intake.WHOLE
@@ -226,23 +237,26 @@ class Recorder:
             return self._refuse(job, run.author, sender)
         digests = digests_of(news)
         if not self._is_signed(job, news, digests):
-            return self._doubt(job, run, sender)
+            return self._handle_mismatch(job, run, sender)
         if not self._rights.is_member(run.proof):
-            return Intake.WHOLE  # who let the author in is not known here yet; ledgers are compared again
-        self._take(job, news, digests)
+            return Intake.WHOLE  # its author's admission is unknown here; anti-entropy retries
+        self._store_run(job, news, digests)
         self._write_run(job, news)
         for entry in news.entries:
-            self._enter(job, name, read(entry))
-        self._mark(job, name, news.first, for_keepers=sender not in job.keepers)
+            self._apply_entry(job, name, read(entry))
+        self._mark_unsent(job, name, news.first, for_keepers=sender not in job.keepers)
         return Intake.WHOLE
 
     def _is_signed(self, job: Job, run: LogRun, digests: bytes) -> bool:
         head = _head(job, run.boot, run.first - 1 + len(run.entries), last_of(digests))
         return self._rights.has_written(run.author, head, run.proof)
 
-    def _doubt(self, job: Job, run: LogRun, sender: NodeId) -> Intake:
-        """Entries that do not go on from what is here as their author has signed. Where they are signed as they came, the
-        author has told others something else, and who passes that on is not to blame."""
+    def _handle_mismatch(self, job: Job, run: LogRun, sender: NodeId) -> Intake:
+        """Find out who is to blame for entries whose signature does not match the log that is stored here.
+
+        If the run is correctly signed in itself, its author has signed two versions of the log. The log is
+        then excluded, and the sender is innocent. Otherwise the sender has forged the run.
+        """
         if self._is_signed(job, run, digests_of(run)):
             self._core.left_out[job.id, (run.author, run.boot)] = None
             self._core.notify(LogContradicted(job.id, run.author))
@@ -250,6 +264,7 @@ class Recorder:
         return self._refuse(job, run.author, sender)
 
     def _refuse(self, job: Job, author: NodeId, sender: NodeId) -> Intake:
+        """Report a forged run, once for each job, author and sender."""
         refused = (job.id, author, sender)
         if refused not in self._refused and len(self._refused) < _MAX_REFUSED:
             self._refused[refused] = None
@@ -257,19 +272,23 @@ class Recorder:
         return Intake.FORGED
 
     def restore(self, job: Job, run: LogRun) -> None:
-        """Entries from this node's disk. A run that leaves a gap, after a torn write, is left out: others
-        have it, or it was never told to anybody."""
+        """Apply entries from this node's disk, without notifying the listener.
+
+        A run that follows a gap, after a torn write, is skipped: either other nodes have it, or it was never
+        sent. Only this node's own entries may be unsigned.
+        """
         news = job.logs.news(run)
         if (
             news is not None
             and news.entries
             and (news.proof or news.author in (self._core.me, self._core.config.pool))
         ):
-            self._take(job, news, digests_of(news))
+            self._store_run(job, news, digests_of(news))
             for entry in news.entries:
                 job.facts.learn(job.logs.writer((news.author, news.boot)), read(entry), news.boot)
 
-    def _enter(self, job: Job, name: LogName, entry: Entry) -> None:
+    def _apply_entry(self, job: Job, name: LogName, entry: Entry) -> None:
+        """Apply an entry to the job's facts, and notify the listener."""
         self._core.touch(job)
         author = job.logs.writer(name)
         change = job.facts.learn(author, entry, name[1])
@@ -277,7 +296,8 @@ class Recorder:
             job.replica.doubt()
         self.listener.entered(job, author, entry, change)
 
-    def _mark(self, job: Job, name: LogName, first: int, for_keepers: bool) -> None:
+    def _mark_unsent(self, job: Job, name: LogName, first: int, for_keepers: bool) -> None:
+        """Mark a log's entries from `first` on for the next flush."""
         if for_keepers:
             job.replica.fresh_logs.setdefault(name, first)
         if job.replica.watchers:
@@ -285,8 +305,11 @@ class Recorder:
 
 
 def _foreign_delivery(core: Core, job: Job) -> object:
-    """A value that changes when another machine has written a job's first frames, whenever it has written the last,
-    and when it has given its file names back."""
+    """Return a value for detecting progress in another submitter's delivery, or None if there is none.
+
+    It changes when that machine has written the job's first frames, whenever it has written the last one, and
+    when it has released its file names.
+    """
     edit = job.edits.get(EditName.DELIVERED)
     if edit is None or job.submitter == core.me:
         return None
@@ -295,7 +318,7 @@ def _foreign_delivery(core: Core, job: Job) -> object:
     return edit.counter if edit.number == len(job.manifest.frames) else edit.words[:1]
 
 
-def _requests(job: Job) -> Rerenders:
+def _rerender_requests(job: Job) -> Rerenders:
     """Return everything that gives frames of the job a new epoch."""
     return Rerenders(
         (*job.edits.rerenders().requests, *job.inherited, *continuations(job.edits, job.manifest))

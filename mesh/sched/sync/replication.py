@@ -1,9 +1,10 @@
-"""How ledgers and claims travel: from workers to a keeper, among keepers, and to those who watch.
+"""Replicates ledgers and claims: from workers to a keeper, among keepers, and to watchers.
 
-A keeper sends what is new to the other keepers, gathered over a few hundredths of a second. A node that keeps no ledger
-sends its own entries and claims to one keeper, its home, which passes them on. Any of this may be lost with its receiver or
-connection. So keepers compare checksums every second (`LedgerPulse`). Where these differ, or where a node has a new home,
-the two tell each other how much they have of each log (`LedgerVector`), and send the rest.
+A keeper sends new entries to the other keepers, in batches of a few hundredths of a second. Any other node
+sends its own entries and claims to one keeper, its *home*, which forwards them. A message can be lost with
+its receiver or its connection, so keepers also run anti-entropy: they compare checksums every second
+(`LedgerPulse`). If those differ, or if a node has a new home, the two nodes exchange version vectors with the
+length of each log (`LedgerVector`), and send each other what is missing.
 """
 
 from __future__ import annotations
@@ -35,17 +36,17 @@ from mesh.wire.ledger import (
 )
 
 _MAX_BYTES = 512 << 10
-"""Of entries in one message."""
+"""The most bytes of entries in one message."""
 _MAX_NUMBERS = 16_384
-"""Span numbers in one message."""
-_HINTS = 4
-"""Nodes with spare work that a worker is told of in a summary."""
-_CATCH_UP = 2
-"""Keepers that a new keeper asks at once; the pulses do the rest."""
+"""The most span numbers in one message."""
+_MAX_HINTS = 4
+"""How many nodes with spare work a summary names."""
+_CATCH_UP_KEEPERS = 2
+"""How many keepers a new keeper syncs with at once. The pulses cover the others."""
 _FEW_JOBS, _PULSE_SECONDS_A_JOB = 16, 8.0
 """Each further job lengthens the pauses of the inactive ones, so that their pulses together keep a low, fixed rate."""
-_EVERYBODY = b"\xff" * 33
-"""Above every NodeId."""
+_ABOVE_ALL_NODES = b"\xff" * 33
+"""Sorts after every NodeId."""
 
 
 class Replication:
@@ -56,29 +57,35 @@ class Replication:
         claims: Claims,
         hints: Callable[[Job, NodeId, int], list[Hint]],
     ) -> None:
-        """`hints` names at most so many nodes that a worker might ask for work."""
+        """`hints(job, worker, count)` returns up to `count` nodes that the worker might steal from."""
         self._core = core
         self._recorder = recorder
         self._claims = claims
         self._hints = hints
 
-    # --- sending news -------------------------------------------------------------------------------
+    # --- sending changes ----------------------------------------------------------------------------
 
     def plan_flush(self, job: Job) -> None:
-        """Has news sent: at once after a quiet time, or when this node has nothing left to do; else gathered."""
+        """Send the job's unsent entries and claims now, or set a timer to send them in a batch.
+
+        They go at once if the last flush is at least `flush_seconds` ago, or if this node has just run out of
+        work.
+        """
         if (
             job.replica.fresh_logs
             or job.replica.fresh_for_watchers
             or job.replica.own_claim_fresh
             or job.replica.fresh_claims
         ):
-            quiet = job.replica.flushed_at + self._core.config.flush_seconds
-            if quiet <= self._core.now or (job.replica.own_claim_fresh and not job.work):
+            next_flush = job.replica.flushed_at + self._core.config.flush_seconds
+            if next_flush <= self._core.now or (job.replica.own_claim_fresh and not job.work):
                 self.flush(job)
             else:
-                self._core.wake((Alarm.FLUSH, job.id), quiet)
+                self._core.wake((Alarm.FLUSH, job.id), next_flush)
 
     def flush(self, job: Job) -> None:
+        """Send the unsent entries and claims. A keeper sends them to the other keepers, and any other node to
+        its home. Watchers get them too, and expired watchers are dropped."""
         core = self._core
         job.replica.flushed_at = core.now
         claims = self._claims.take_fresh(job)
@@ -89,23 +96,24 @@ class Replication:
             home = self.find_home(job)
             if home is not None:
                 targets = [home]
-        # With nobody to tell now, whoever comes will compare vectors.
-        runs = self._runs(job, job.replica.fresh_logs) if targets else []
+        # Without a receiver the marks can be dropped, because a later one compares version vectors.
+        runs = self._signed_runs(job, job.replica.fresh_logs) if targets else []
         job.replica.fresh_logs.clear()
         for target in targets:
-            self._send(job, target, runs, claims)
+            self._send_deltas(job, target, runs, claims)
         watchers = [
             node for node, until in job.replica.watchers.items() if until > core.now and node in core.peers
         ]
         if watchers:
-            runs = self._runs(job, job.replica.fresh_for_watchers)
+            runs = self._signed_runs(job, job.replica.fresh_for_watchers)
             for target in watchers:
-                self._send(job, target, runs, claims)
+                self._send_deltas(job, target, runs, claims)
         job.replica.fresh_for_watchers.clear()
         job.replica.watchers = {node: job.replica.watchers[node] for node in watchers}
 
     def find_home(self, job: Job) -> NodeId | None:
-        """The keeper that this node reports to; a new one is first told what this node has."""
+        """Return the keeper that this node reports to, and choose a new one if necessary. A new home gets
+        this node's claim and version vector."""
         core = self._core
         keepers = core.current_keepers(job) or core.live_keepers(job)
         if job.replica.home in keepers:
@@ -119,62 +127,65 @@ class Replication:
                 self.compare(job, home)
         return home
 
-    def _runs(self, job: Job, fresh: dict[LogName, int]) -> list[LogRun]:
+    def _signed_runs(self, job: Job, fresh: dict[LogName, int]) -> list[LogRun]:
         self._recorder.sign_logs(job)
         return [run for name, first in fresh.items() for run in job.logs.run(name, first)]
 
-    def _send(self, job: Job, to: NodeId, runs: Iterable[LogRun], claims: Iterable[ClaimSet]) -> None:
-        """Runs and claims that the receiver has not made in its present life, in messages of bounded size.
+    def _send_deltas(self, job: Job, to: NodeId, runs: Iterable[LogRun], claims: Iterable[ClaimSet]) -> None:
+        """Send log runs and claims in messages of bounded size, without the receiver's own claim and its
+        current log.
 
-        A node may have lost the end of a log of an earlier life, in a torn write: it is told of that.
+        Its logs of earlier boots are sent, because it may have lost their ends in a torn write.
         """
         peer = self._core.peers.get(to)
-        life = (to, None if peer is None else peer.boot)
-        packed: list[LogRun] = []
+        receiver_log = (to, None if peer is None else peer.boot)
+        packed_runs: list[LogRun] = []
         length = 0
         for run in runs:
-            if (run.author, run.boot) == life:
+            if (run.author, run.boot) == receiver_log:
                 continue
-            more = length_of(run.entries)
-            if packed and (length + more > _MAX_BYTES or len(packed) >= MAX_RUNS):
-                self._core.send(to, LedgerDelta(job.id, tuple(packed), ()))
-                packed, length = [], 0
-            packed.append(run)
-            length += more
-        said: list[ClaimSet] = []
+            run_length = length_of(run.entries)
+            if packed_runs and (length + run_length > _MAX_BYTES or len(packed_runs) >= MAX_RUNS):
+                self._core.send(to, LedgerDelta(job.id, tuple(packed_runs), ()))
+                packed_runs, length = [], 0
+            packed_runs.append(run)
+            length += run_length
+        packed_claims: list[ClaimSet] = []
         numbers = 0
         for claim in claims:
             if claim.node == to:
                 continue
-            if numbers + len(claim.spans) > _MAX_NUMBERS or len(said) >= MAX_CLAIMS:
-                self._core.send(to, LedgerDelta(job.id, tuple(packed), tuple(said)))
-                packed, said, numbers = [], [], 0
-            said.append(claim)
+            if numbers + len(claim.spans) > _MAX_NUMBERS or len(packed_claims) >= MAX_CLAIMS:
+                self._core.send(to, LedgerDelta(job.id, tuple(packed_runs), tuple(packed_claims)))
+                packed_runs, packed_claims, numbers = [], [], 0
+            packed_claims.append(claim)
             numbers += len(claim.spans) + 16 + 8 * len(claim.uploads)
-        if packed or said:
-            self._core.send(to, LedgerDelta(job.id, tuple(packed), tuple(said)))
+        if packed_runs or packed_claims:
+            self._core.send(to, LedgerDelta(job.id, tuple(packed_runs), tuple(packed_claims)))
 
     # --- receiving ----------------------------------------------------------------------------------
 
     def on_delta(self, job: Job, sender: NodeId, delta: LedgerDelta) -> None:
+        """Merge received entries and claims. A gap in a log starts a comparison with the sender, and a keeper
+        may answer a worker with a summary."""
         core = self._core
-        whole = True
+        has_no_gap = True
         if delta.runs:
             self.compare_soon(job)
         for run in delta.runs:
             intake = self._recorder.join(job, run, sender)
             if intake is Intake.FORGED:
-                return  # nor is anything else worth hearing that it says with it
-            whole = whole and intake is not Intake.GAP
-        if not whole:
+                return  # the rest of a forger's message is not trusted either
+            has_no_gap = has_no_gap and intake is not Intake.GAP
+        if not has_no_gap:
             self.compare(job, sender)
         for claim in delta.claims:
             self._claims.hear(job, sender, claim)
         if core.keeps(job) and sender not in job.keepers:
-            self._sum_up(job, sender, delta)
+            self._answer_worker(job, sender, delta)
 
-    def _sum_up(self, job: Job, worker: NodeId, delta: LedgerDelta) -> None:
-        """Tells a worker how the job stands, and what of its claims is done already."""
+    def _answer_worker(self, job: Job, worker: NodeId, delta: LedgerDelta) -> None:
+        """Send a worker a summary if it needs one, with the claimed positions that are already done."""
         claim = job.replica.claims.get(worker)
         redundant = () if claim is None else job.facts.done.common(claim.spans).numbers(MAX_SPAN_NUMBERS)
         # Before a worker ends a unit as stalled, it must know how long the other nodes' frames have taken.
@@ -183,8 +194,11 @@ class Replication:
             self.tell_summary(job, worker, redundant)
 
     def tell_summary(self, job: Job, worker: NodeId, redundant: tuple[int, ...] = ()) -> None:
+        """Send a worker the job's progress, hints about victims, and the `redundant` spans that it need not
+        render. A worker without the scene also gets the job's remaining time, to decide whether to fetch
+        it."""
         facts = job.facts
-        hints = () if job.ended else tuple(self._hints(job, worker, _HINTS))
+        hints = () if job.ended else tuple(self._hints(job, worker, _MAX_HINTS))
         left = None if worker in facts.scene_holders else self._core.seconds_left(job)
         summary = JobSummary(
             job.id,
@@ -202,20 +216,23 @@ class Replication:
     # --- comparing ----------------------------------------------------------------------------------
 
     def count_workers(self, job: Job) -> None:
-        """Once in a while, where this node hears of them."""
+        """Sample how many nodes are working on the job, if this node follows its ledger and a sample is
+        due."""
         core = self._core
         if core.follows(job) and (job.replica.is_dormant or job.replica.usage.is_due(core.now)):
             job.replica.usage.count(core.now, job.nodes_at_work())
 
     def plan_pulse(self, job: Job, *, is_active: bool) -> None:
-        """A keeper compares its ledger every second while the job is active, and otherwise ever more rarely."""
+        """Set the timer for the next pulse: every second while the job is active, and otherwise with
+        back-off."""
         core = self._core
         if is_active:
             job.replica.pulse_pause = 0.0
         core.wake((Alarm.PULSE, job.id), core.now + max(job.replica.pulse_pause, core.config.pulse_seconds))
 
     def pulse(self, job: Job) -> None:
-        """Compares with one other keeper, chosen at random."""
+        """Send the ledger's checksum to a random other keeper, and double the pause before the next pulse, up
+        to a limit."""
         core = self._core
         longer = max(2 * job.replica.pulse_pause, core.config.pulse_seconds)
         crowded = (len(core.jobs) - _FEW_JOBS) * _PULSE_SECONDS_A_JOB * core.rng.uniform(0.5, 1.5)
@@ -231,18 +248,22 @@ class Replication:
             self.compare_soon(job)
 
     def compare_soon(self, job: Job) -> None:
-        """Something may differ: compare soon."""
+        """Reset the back-off of the pulses, because the replicas may differ."""
         job.replica.pulse_pause = 0.0
         self._core.touch(job)
 
     def compare(self, job: Job, other: NodeId, watch: bool = False) -> None:
-        """Tells `other` what this node has, so that both send what the other lacks."""
+        """Send this node's version vector to `other`, so that each sends the entries that the other lacks.
+
+        A long vector is split into ranges of authors. Only a node that follows the ledger asks for logs that
+        it does not have yet. With `watch`, it also subscribes to future changes.
+        """
         heights = job.logs.heights()
         everything = self._core.follows(job) or watch
         low = b""
         while True:
             part, heights = heights[:MAX_HEIGHTS], heights[MAX_HEIGHTS:]
-            high = heights[0].author if heights else _EVERYBODY
+            high = heights[0].author if heights else _ABOVE_ALL_NODES
             bounds = (low, high) if everything else (b"", b"")
             self._core.send(other, LedgerVector(job.id, tuple(part), *bounds, answer=True, watch=watch))
             if not heights:
@@ -250,6 +271,11 @@ class Replication:
             low = high
 
     def on_vector(self, job: Job, sender: NodeId, vector: LedgerVector) -> None:
+        """Send the entries that the sender's version vector lacks, and all claims if it asks for the whole
+        ledger.
+
+        If the sender has entries that are missing here, this node answers with its own heights of those logs.
+        """
         core = self._core
         claims: list[ClaimSet] = []
         if vector.watch:
@@ -259,21 +285,22 @@ class Replication:
             if job.work:
                 claims.append(self._claims.mine(job))
         self._recorder.sign_logs(job)
-        self._send(job, sender, job.logs.missing(vector.heights, vector.low, vector.high), claims)
+        self._send_deltas(job, sender, job.logs.missing(vector.heights, vector.low, vector.high), claims)
         if vector.answer:
             lacking: list[LogHeight] = job.logs.lacking(vector.heights)
             if lacking:
                 answer = LedgerVector(job.id, tuple(lacking), b"", b"", answer=False, watch=False)
                 core.send(sender, answer)
 
-    # --- who follows --------------------------------------------------------------------------------
+    # --- keepers and watchers -----------------------------------------------------------------------
 
     def take_role(self, job: Job) -> None:
-        """Makes a new keeper catch up, and a node that keeps no ledger find its home."""
+        """Adapt to the current list of keepers: a new keeper catches up with the others, and a node that is
+        no keeper finds its home."""
         core = self._core
         keeps = core.keeps(job)
         if keeps and not job.replica.kept_before:
-            for other in core.live_keepers(job)[:_CATCH_UP]:
+            for other in core.live_keepers(job)[:_CATCH_UP_KEEPERS]:
                 self.compare(job, other)
             job.replica.own_claim_fresh = True
             if job.replica.summary_complete:
@@ -286,29 +313,32 @@ class Replication:
         job.replica.kept_before = keeps
 
     def watch(self, job: Job) -> None:
-        """Somebody here looks at the job: have its ledger sent here for a while."""
+        """Subscribe to the job's ledger at a keeper for `watch_seconds`. The subscription is renewed once a
+        third of it has passed."""
         core = self._core
         if core.keeps(job):
             return
-        fresh = job.replica.watching_until - core.now < core.config.watch_seconds * 2 / 3
+        needs_renewal = job.replica.watching_until - core.now < core.config.watch_seconds * 2 / 3
         keepers = core.live_keepers(job)
-        if fresh and keepers:
+        if needs_renewal and keepers:
             job.replica.watching_until = core.now + core.config.watch_seconds
             core.wake((Alarm.AWAY, job.id), core.now + core.config.settle_seconds)
             self.compare(job, rendezvous(core.me, keepers, 1)[0], watch=True)
 
     def on_summary(self, job: Job, sender: NodeId, summary: JobSummary) -> IntervalSet:
-        """Returns what of this node's work others have done."""
+        """Store a keeper's summary of the job. Releases and returns the positions that other nodes have
+        finished."""
         core = self._core
         job.replica.hinted_at = core.now
         if summary.done > job.replica.summary_done:
             job.replica.worked_at = core.now
         if core.follows(job):
-            # The ledger itself is here, or on its way: done is what it says, and nothing is before it does.
+            # This node has the ledger or is fetching it, so only the ledger decides whether the job is
+            # complete.
             if summary.complete and not job.facts.complete:
                 self.compare(job, sender)
         else:
-            # Or it is not after all: one keeper knew more than another, whose word came first.
+            # This may also reset the flag: an earlier summary may have come from a keeper that knew less.
             job.replica.summary_complete = summary.complete
         job.replica.summary_done = summary.done
         job.replica.summary_failed = summary.failed
@@ -327,5 +357,5 @@ class Replication:
             self._core.touch(job)
 
     def on_send_failed(self, job: Job, to: NodeId) -> None:
-        """News did not arrive: ask again soon what `to` lacks, if it is still there."""
+        """Set a timer to compare ledgers with a node that did not receive a message."""
         self._core.wake((Alarm.COMPARE, job.id, to), self._core.now + self._core.config.pulse_seconds)
