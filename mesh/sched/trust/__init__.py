@@ -1,1 +1,2 @@
-"""Whose pixels are true: results are rendered again by others, and forgers get no more work."""
+"""Detects incorrect results: other nodes render samples of them again, and a node that is caught is
+banned."""

@@ -1,15 +1,15 @@
-"""Audits: other nodes render a piece of a result again. Which results, when, and what is done about a difference.
+"""Audits: keepers render a sample of other nodes' results again, and compare.
 
-Every keeper of a ledger throws its own dice over each result of another node (`verdicts.audit_chance`). Of those that it
-picks it renders one bucket again, for at most the budgeted share of all work, and writes into the ledger what it found.
-Where the pixels differ, all keepers that can render the same bucket again do so, and `Verdicts` says who was wrong. That
-node gets no more work here, and what it rendered is rendered again.
+Each keeper selects results of other nodes at random (`verdicts.audit_chance`), within a budgeted share of all
+work. It renders one bucket of each again, and records its finding in the ledger. If the pixels differ, all
+keepers that can render that bucket do so, and `Verdicts` decides which node was wrong. That node is banned,
+and its results are rendered again.
 
-Two kinds of results are audited whatever the budget: all that a convicted node rendered for other jobs, and those that may
-take the place of another (`rivals.py`).
+Two kinds of results are audited regardless of the budget: everything that a banned node rendered for other
+jobs, and results that may replace another (`rivals.py`).
 
-Pixels are compared to the bit where an engine is exact on every machine, and else within the tolerance that its
-engine declares; of those that declare none nothing is audited (`mesh/model/traits.py`).
+Pixels are compared bit for bit if the engine is exact on every machine, and otherwise within the tolerance
+that it declares. An engine that declares none is not audited (`mesh/model/traits.py`).
 """
 
 from __future__ import annotations
@@ -52,12 +52,12 @@ from mesh.wire.effects import (
 from mesh.wire.jobs import EditName, Participation
 from mesh.wire.ledger import AuditFact, Entry, ResultFact
 
-_MOST_WAITING = 64
+_MAX_WAITING = 64
 
 
 @dataclass(frozen=True, slots=True)
 class Check:
-    """A piece of a result that is to be rendered again here."""
+    """A planned audit: the `piece` of another node's result that this node renders again."""
 
     job: JobId
     renderer: NodeId
@@ -80,23 +80,29 @@ class Audits:
         self._running: dict[Attempt, Check] = {}
         self._clocks: dict[Attempt, StallClock] = {}
         self._comparing: dict[Digest, list[tuple[Check, Digest]]] = {}
-        """Rendered again; the result's own pixels are on their way here."""
+        """The audits that are rendered and wait for the original result to be fetched, by its digest."""
         self._seen: dict[JobId, int] = {}
         """How many results of each job were considered."""
-        self._taken: dict[tuple[JobId, NodeId, Digest], Check | None] = {}
-        """The results whose checks were made or planned here, each with its check if that is a routine one."""
+        self._selected: dict[tuple[JobId, NodeId, Digest], Check | None] = {}
+        """The results whose audits were made or planned here, each with its check if that is a routine
+        one."""
         self._planned: dict[JobId, int] = {}
-        """How many of these were chosen by dice."""
+        """How many audits of each job were selected at random. These count against the budget."""
         self._distrusted: dict[JobId, frozenset[NodeId]] = {}
-        """Of each job, nodes caught elsewhere whose results were all considered."""
+        """For each job, the banned nodes whose results have all been considered."""
         self._rivals: dict[JobId, Rivals] = {}
 
     # --- choosing -----------------------------------------------------------------------------------
 
     def choose(self, job: Job) -> None:
-        """Called whenever something happened to the job."""
+        """Apply the job's pardons and, on a keeper that can render it, queue audits. Call this whenever the
+        job has changed.
+
+        It selects a random sample of the new results, their rivals, the results of banned nodes, and disputed
+        results on which this node has not voted.
+        """
         core = self._core
-        self._pardon(job)
+        self._apply_pardons(job)
         if job.cancelled or not job.manifest.audited or core.config.audit_share <= 0:
             return
         if not core.keeps(job) or job.stored.scene is not SceneState.HERE or not core.i_can_render(job):
@@ -104,92 +110,106 @@ class Audits:
         first = self._seen.get(job.id, 0)
         self._seen[job.id] = len(job.facts.results)
         for author, fact in job.facts.results[first:]:
-            if author != core.me and self._comparable(job, author, fact):
-                self._consider(job, author, fact)
-        self._look_at_rivals(job, first)
-        self._look_again(job, first)
+            if author != core.me and self._is_auditable(job, author, fact):
+                self._maybe_audit(job, author, fact)
+        self._audit_rivals(job, first)
+        self._audit_banned_nodes(job, first)
         for (renderer, pixels), ballot in job.facts.verdicts.disputes():
-            # Nothing of a convicted node counts anyway.
+            # The results of a node that is banned in this job do not count anyway.
             if job.facts.verdicts.counts(renderer, pixels) and core.me not in (renderer, *ballot.votes):
                 unit = _unit_of(job, (renderer, pixels), ballot.piece.frame)
                 if unit is not None and not job.layout.is_last_step(unit.stop - 1):
-                    self._plan(Check(job.id, renderer, pixels, unit, ballot.piece), urgent=True)
+                    self._enqueue(Check(job.id, renderer, pixels, unit, ballot.piece), urgent=True)
 
-    def _look_at_rivals(self, job: Job, first: int) -> None:
-        """Whoever publishes what was done already may want to have it replaced by something false."""
+    def _audit_rivals(self, job: Job, first: int) -> None:
+        """Audit the rivals of the results from index `first` on. A node that publishes finished work again
+        may be trying to replace it with an incorrect result."""
         facts, rivals = job.facts, self._rivals.setdefault(job.id, Rivals())
         for index in range(first, len(facts.results)):
-            if self._comparable(job, *facts.results[index]):
+            if self._is_auditable(job, *facts.results[index]):
                 for rival in rivals.found(facts, job.layout, index, self._core.rng):
-                    self._see_to(job, *facts.results[rival])
+                    self._require_audit(job, *facts.results[rival])
 
-    def _look_again(self, job: Job, first: int) -> None:
-        """Whoever was caught in another job may have lied in this one. `first` is the first result that is new here."""
-        fresh = job.barred.distrusted - self._distrusted.get(job.id, frozenset())
+    def _audit_banned_nodes(self, job: Job, first: int) -> None:
+        """Audit the results of nodes that were banned for another job, because they may be incorrect here
+        too. After a new ban all results are scanned, and otherwise those from index `first` on."""
+        newly_banned = job.barred.distrusted - self._distrusted.get(job.id, frozenset())
         self._distrusted[job.id] = job.barred.distrusted
-        for author, fact in job.facts.results[0 if fresh else first :]:
+        for author, fact in job.facts.results[0 if newly_banned else first :]:
             if author in job.barred.distrusted:
-                self._see_to(job, author, fact)
+                self._require_audit(job, author, fact)
 
-    def _see_to(self, job: Job, author: NodeId, fact: ResultFact, *, urgent: bool = True) -> None:
-        """Has one keeper look at a result that nobody has looked at, whatever the budget."""
+    def _require_audit(self, job: Job, author: NodeId, fact: ResultFact, *, urgent: bool = True) -> None:
+        """Queue an audit regardless of the budget, if the result has none yet and rendezvous hashing picks
+        this keeper for it."""
         if (author, fact.pixels) in job.facts.verdicts.ballots:
             return
         mine = rendezvous(fact.pixels, self._auditors(job, author), 1) == [self._core.me]
-        if mine and self._comparable(job, author, fact):
-            self._plan(self._throw(job, author, fact), urgent=urgent)
+        if mine and self._is_auditable(job, author, fact):
+            self._enqueue(self._random_check(job, author, fact), urgent=urgent)
 
-    def _comparable(self, job: Job, author: NodeId, fact: ResultFact) -> bool:
-        """Whether it counts, and is of pixels: what a last step makes are files."""
+    def _is_auditable(self, job: Job, author: NodeId, fact: ResultFact) -> bool:
+        """Return whether a result can be audited: it is current and valid, and it has pixels. Post-processing
+        produces files instead."""
         finished = job.layout.is_last_step(fact.unit.stop - 1)
         if job.facts.is_replaced(fact):
             return False
         return not finished and job.facts.verdicts.counts(author, fact.pixels)
 
-    def _throw(self, job: Job, author: NodeId, fact: ResultFact) -> Check:
-        """Which bucket of it is looked at, nobody can foresee."""
+    def _random_check(self, job: Job, author: NodeId, fact: ResultFact) -> Check:
+        """Return an audit of a random bucket of the result, so that its author cannot predict which one is
+        checked."""
         unit = fact.unit
         bucket = self._core.rng.randrange(unit.start, unit.stop)
         return Check(job.id, author, fact.pixels, unit, Unit(unit.frame, bucket, bucket + 1))
 
     def _auditors(self, job: Job, author: NodeId) -> list[NodeId]:
-        """The keepers that could render a piece of `author`'s again."""
+        """Return the keepers that could audit a result of `author`."""
         core = self._core
         able = {core.me, *core.other_able(job)}
         return [node for node in job.keepers if node in able and node != author]
 
-    def _consider(self, job: Job, author: NodeId, fact: ResultFact) -> None:
+    def _maybe_audit(self, job: Job, author: NodeId, fact: ResultFact) -> None:
+        """Decide at random whether to audit a new result, within this keeper's part of the budget. The chance
+        depends on how often its author has passed audits."""
         core = self._core
-        if core.config.audit_share >= 1:  # every keeper's dice could skip the same result
-            self._see_to(job, author, fact, urgent=False)
+        if core.config.audit_share >= 1:  # all keepers might randomly skip the same result
+            self._require_audit(job, author, fact, urgent=False)
         budget = core.config.audit_share * job.facts.effort.buckets
         keepers = [node for node in job.keepers if node == core.me or core.alive(node)]
-        # Everybody keeps to a part of the budget, whatever others say that they have looked at: that may be a liar's word.
+        # Each keeper has its own part of the budget, and ignores the audits that others report, because
+        # those reports may be lies.
         if self._planned.get(job.id, 0) >= max(1.0, budget / len(keepers)):
             return
         auditors = len(keepers) - (author in keepers)
-        known = self._trust(author)
-        if core.rng.random() < audit_chance(core.config.audit_share, fact.unit.size, 1, known, auditors):
+        passed = self._passed_audits(author)
+        if core.rng.random() < audit_chance(core.config.audit_share, fact.unit.size, 1, passed, auditors):
             self._planned[job.id] = self._planned.get(job.id, 0) + 1
-            self._plan(self._throw(job, author, fact), urgent=False)
+            self._enqueue(self._random_check(job, author, fact), urgent=False)
 
-    def _trust(self, node: NodeId) -> int:
-        """Audits that found a node right, over all jobs known; none where it was once outvoted."""
+    def _passed_audits(self, node: NodeId) -> int:
+        """Return how many audits of all known jobs have confirmed the node's results, or 0 if it was ever
+        outvoted."""
         verdicts = [job.facts.verdicts for job in self._core.jobs.values()]
-        if any(one.outvoted(node) for one in verdicts):
+        if any(of_job.outvoted(node) for of_job in verdicts):
             return 0
-        return sum(one.confirmed.get(node, 0) for one in verdicts)
+        return sum(of_job.confirmed.get(node, 0) for of_job in verdicts)
 
-    def _plan(self, check: Check, *, urgent: bool) -> None:
-        taken = (check.job, *check.key)
-        routine = self._taken.get(taken)
+    def _enqueue(self, check: Check, *, urgent: bool) -> None:
+        """Queue an audit, unless the result already has one here.
+
+        An urgent audit goes to the front, and replaces a queued routine audit of the same result. A routine
+        audit is skipped if the queue is full, unless every result is to be audited.
+        """
+        key = (check.job, *check.key)
+        routine = self._selected.get(key)
         if urgent and routine is not None and routine in self._waiting:
             self._waiting.remove(routine)
-            del self._taken[taken]
+            del self._selected[key]
         may_skip = not urgent and self._core.config.audit_share < 1
-        if taken in self._taken or (may_skip and len(self._waiting) >= _MOST_WAITING):
+        if key in self._selected or (may_skip and len(self._waiting) >= _MAX_WAITING):
             return
-        self._taken[taken] = None if urgent else check
+        self._selected[key] = None if urgent else check
         if urgent:
             self._waiting.appendleft(check)
         else:
@@ -197,14 +217,17 @@ class Audits:
 
     # --- rendering again ----------------------------------------------------------------------------
 
-    def start(self, room: Callable[[], bool], fetch_frame: Callable[[Job, int], bool]) -> None:
-        """Begins the next check where there is room for it: before other work, for audits are few. Also of a
-        paused job, or all that a liar publishes meanwhile would count unseen.
+    def start(self, has_free_slot: Callable[[], bool], fetch_frame: Callable[[Job, int], bool]) -> None:
+        """Start the next queued audit if `has_free_slot()`, and drop those that are impossible or pointless
+        by now.
+
+        Audits go before other work, because they are few. They also run while a job is paused, or whatever a
+        cheating node publishes meanwhile would count unchecked.
 
         `fetch_frame(job, frame)` fetches the files of a frame, and returns whether they are here.
         """
         core = self._core
-        while self._waiting and room():
+        while self._waiting and has_free_slot():
             check = self._waiting.popleft()
             job = core.jobs.get(check.job)
             if (
@@ -214,7 +237,7 @@ class Audits:
                 or not job.facts.verdicts.counts(*check.key)
                 or job.stored.parts.failed & job.stored.parts.needed_by(check.piece.frame)
             ):
-                self._taken.pop((check.job, *check.key), None)
+                self._selected.pop((check.job, *check.key), None)
                 continue
             if not fetch_frame(job, check.piece.frame):
                 self._waiting.append(check)
@@ -231,7 +254,8 @@ class Audits:
             return
 
     def on_render(self, event: RenderEvent) -> bool:
-        """What the engine says of a check; False where the attempt is none."""
+        """Handle an engine event if it belongs to an audit, and return whether it did. A finished audit goes
+        on to the comparison."""
         check = self._running.get(event.attempt)
         if check is None:
             return False
@@ -242,7 +266,7 @@ class Audits:
         if isinstance(event, RenderDone | RenderFailed):
             self._end(event.attempt)
         if isinstance(event, RenderDone):
-            self._compare(check, event.pixels)
+            self._fetch_original(check, event.pixels)
         return True
 
     def on_stall(self, job: Job, attempt: Attempt) -> None:
@@ -266,16 +290,16 @@ class Audits:
     def interrupt(self) -> None:
         """Stop the running checks. They may be planned again."""
         for attempt, check in list(self._running.items()):
-            self._taken.pop((check.job, *check.key), None)
+            self._selected.pop((check.job, *check.key), None)
             self._stop(self._core.jobs[check.job], attempt)
 
     def drop(self, job: Job) -> None:
-        """The job is cancelled or forgotten."""
+        """Stop and forget all audits of a job that is cancelled or forgotten."""
         for attempt, check in list(self._running.items()):
             if check.job == job.id:
                 self._stop(job, attempt)
         self._waiting = deque(check for check in self._waiting if check.job != job.id)
-        self._taken = {taken: check for taken, check in self._taken.items() if taken[0] != job.id}
+        self._selected = {taken: check for taken, check in self._selected.items() if taken[0] != job.id}
         self._seen.pop(job.id, None)
         self._planned.pop(job.id, None)
         self._distrusted.pop(job.id, None)
@@ -288,7 +312,8 @@ class Audits:
 
     # --- comparing ----------------------------------------------------------------------------------
 
-    def _compare(self, check: Check, again: Digest) -> None:
+    def _fetch_original(self, check: Check, again: Digest) -> None:
+        """Fetch the original result, to compare it with this node's rendering `again`."""
         job = self._core.jobs.get(check.job)
         result = None if job is None else job.facts.result_of(check.pixels)
         if job is None or result is None:
@@ -298,13 +323,13 @@ class Audits:
         self._core.out.append(Fetch(check.pixels, holders))
 
     def on_blob(self, root: Digest, *, here: bool) -> None:
-        """A result's pixels are here, or cannot be had: then there is nothing to compare with."""
+        """Start the comparisons that waited for this result. If it could not be fetched, they are dropped."""
         for check, again in self._comparing.pop(root, ()):
             job = self._core.jobs.get(check.job)
             if here and job is not None:
                 tolerance = job.manifest.traits.tolerance or EXACT
-                most = job.manifest.picture.payload_bytes
-                compare = Compare(check.job, *check.key, check.unit, again, check.piece, most, tolerance)
+                max_bytes = job.manifest.picture.payload_bytes
+                compare = Compare(check.job, *check.key, check.unit, again, check.piece, max_bytes, tolerance)
                 self._core.out.append(compare)
 
     def on_compared(self, event: Compared) -> None:
@@ -313,15 +338,18 @@ class Audits:
             self._vote(job, event)
 
     def _vote(self, job: Job, found: Compared) -> None:
-        said = job.edits.get(EditName.EXCLUDED, found.renderer)
-        after = 0 if said is None else said.counter
+        """Sign the outcome of a comparison and append it to the ledger. It names the latest edit that
+        excluded or included the audited node, so that an earlier pardon does not cover it."""
+        edit = job.edits.get(EditName.EXCLUDED, found.renderer)
+        after = 0 if edit is None else edit.counter
         fact = AuditFact(found.renderer, found.pixels, found.piece, found.equal, after)
         self._recorder.append(job, Entry(audit=self._rights.sign_finding(job.id, job.submitter, fact)))
 
-    # --- what follows -------------------------------------------------------------------------------
+    # --- bans and pardons ---------------------------------------------------------------------------
 
     def judged(self, job: Job, auditor: NodeId, fact: AuditFact) -> None:
-        """An audit has come into the ledger, from here or elsewhere."""
+        """Handle any node's audit that has entered the ledger: report a dispute, and pass votes against the
+        result on to the list of bans."""
         core, verdicts = self._core, job.facts.verdicts
         core.touch(job)
         ballot = verdicts.ballots.get((fact.renderer, fact.pixels))
@@ -332,12 +360,15 @@ class Audits:
             self._convictions.found(job, fact.renderer, ballot)
 
     def apply_distrust(self) -> None:
-        """A node convicted in one job gets no work of any, until people let it in again."""
+        """Apply the current bans to all jobs. A node that is banned for one job gets no work of any, until a
+        user includes it again."""
         for job in self._core.jobs.values():
-            self._distrust(job)
+            self._apply_bans(job)
 
-    def _distrust(self, job: Job) -> None:
-        distrusted = (self._convictions.distrusted - self._let_in(job)) | self._core.removed
+    def _apply_bans(self, job: Job) -> None:
+        """Update the set of banned and removed nodes that get no work of this job, and expire their
+        claims."""
+        distrusted = (self._convictions.distrusted - self._included_nodes(job)) | self._core.removed
         if self._core.removed:
             distrusted |= {node for node in job.logs.workers if self._core.is_removed(job, node)}
         if distrusted == job.barred.distrusted:
@@ -347,19 +378,20 @@ class Audits:
         for node in distrusted:
             job.replica.lapse(node)
 
-    def _pardon(self, job: Job) -> None:
-        """Takes account of whom people let in again."""
+    def _apply_pardons(self, job: Job) -> None:
+        """Apply the edits with which users have included banned nodes in the job again."""
         for subject in job.edits.subjects(EditName.EXCLUDED):
             edit = job.edits.get(EditName.EXCLUDED, subject)
             if edit is not None:
                 self._convictions.pardon(job, NodeId(subject), edit)
-        included = self._let_in(job)
+        included = self._included_nodes(job)
         if included != job.facts.verdicts.pardoned:
             self._recorder.pardon(job, included)
-        self._distrust(job)
+        self._apply_bans(job)
 
-    def _let_in(self, job: Job) -> frozenset[NodeId]:
-        """Who takes part whatever it did elsewhere, and whatever it did here before people let it in."""
+    def _included_nodes(self, job: Job) -> frozenset[NodeId]:
+        """Return the nodes that a user has included in the job, despite bans for other jobs or earlier ones
+        for this job."""
         nodes = map(NodeId, job.edits.subjects(EditName.EXCLUDED))
         return frozenset(
             node
@@ -369,7 +401,8 @@ class Audits:
 
 
 def _unit_of(job: Job, key: ResultKey, frame: int) -> Unit | None:
-    """What somebody published as these pixels; None where that is not known here."""
+    """Return the unit of `frame` that was published with this author and digest, or None if it is unknown
+    here."""
     try:
         indices = job.facts.results_of(job.layout.place(frame))
     except KeyError:

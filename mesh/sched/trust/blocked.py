@@ -1,4 +1,4 @@
-"""A node that has failed at too many units of a job is blocked there, unless nobody else would be left to try."""
+"""Blocks a node from a job after too many failed units, unless no other node would be left to try."""
 
 from __future__ import annotations
 
@@ -10,19 +10,25 @@ from mesh.wire.jobs import Participation
 
 
 def reconsider_blocked(core: Core, job: Job) -> None:
-    """Failures, edits or nodes have come or gone."""
-    many = {
+    """Recompute the job's blocked nodes, and report new ones. Call this when failures, edits or peers have
+    changed.
+
+    A node that a user has included is never blocked. If every node that can render the job would be blocked,
+    none is.
+    """
+    failing = {
         node
         for node, count in job.facts.failures.by_node.items()
         if count >= core.config.node_failures and participation(job, node) is not Participation.INCLUDED
     }
     before = job.barred.blocked
+    # Clear the set first, so that the nodes that were blocked count as able below.
     job.barred.blocked = frozenset()
-    if many:
+    if failing:
         able = core.other_able(job)
         if core.can_render(job, core.myself()):
             able.append(core.me)
-        if not many.issuperset(able):
-            job.barred.blocked = frozenset(many)
+        if not failing.issuperset(able):
+            job.barred.blocked = frozenset(failing)
     for node in sorted(job.barred.blocked - before):
         core.notify(NodeBlocked(job.id, node))

@@ -1,9 +1,11 @@
-"""Nodes caught with false pixels, as the whole mesh knows them: they get no work of anybody's until people pardon them.
+"""The mesh-wide list of bans. A node that has published an incorrect result gets no work until a user pardons
+it.
 
-Where a result was found false, whoever follows that job's ledger puts the signed findings together and tells everybody.
-Each node checks them by itself, remembers them over restarts, and passes on what is new to it. So no node alone can convict
-another, and a liar cannot keep others from hearing of it. What rumours miss is mended where lists of jobs are compared. Two
-nodes that have told each other what they know agree, in whatever order that came.
+When audits find a result incorrect, each node that follows the job's ledger collects the signed findings into
+a ban and gossips it. Every receiver verifies the findings itself, persists the ban, and forwards what is new
+to it. So no single node can ban another, and a cheating node cannot suppress its ban. Anti-entropy repairs
+what gossip misses when nodes compare their lists of jobs. The list is a CRDT: two nodes that have exchanged
+their bans agree, in whatever order those arrived.
 """
 
 from __future__ import annotations
@@ -26,7 +28,7 @@ from mesh.wire.records import OF_MESH, ConvictionsRecord
 from mesh.wire.trust import MAX_CONVICTIONS, MAX_FINDINGS, Conviction, Convictions, Finding
 
 Key = tuple[JobId, NodeId]
-"""Where somebody was caught, and who."""
+"""The job in which a node was caught, and that node."""
 
 _MAX_REFUSED = 256
 
@@ -37,25 +39,26 @@ class ConvictionBook:
         self._rights = rights
         self._known: dict[Key, Conviction] = {}
         self._refused: dict[tuple[NodeId, Key], None] = {}
-        """Of what people were told: it comes again and again."""
+        """The invalid bans that were reported already, because they keep arriving."""
         self.distrusted: frozenset[NodeId] = frozenset()
-        """Who gets no work of any job, as far as nothing else was said of that job."""
+        """The banned nodes. They get no work of any job that has not explicitly included them."""
         self.on_change: Callable[[], None] = lambda: None
-        """What is to follow when `distrusted` has changed."""
+        """Called when `distrusted` has changed."""
 
     def standing(self, node: NodeId) -> list[Conviction]:
-        """What is held against a node: found false, and not pardoned."""
+        """Return the node's bans that are in force."""
         return [
             known for (_, whom), known in sorted(self._known.items()) if whom == node and is_standing(known)
         ]
 
     def bars(self, job: JobId, node: NodeId) -> bool:
-        """Whether it was caught in this very job, and people have said nothing since."""
+        """Return whether the node was banned for this job and has not been pardoned since."""
         known = self._known.get((job, node))
         return known is not None and is_standing(known)
 
     def brief(self, *, extensions: bool = True) -> int:
-        """A checksum of all convictions. Without `extensions`, it covers those that 0.1.0 can read."""
+        """Return a checksum of all bans for anti-entropy, or 0 if there are none. Without `extensions`, it
+        covers only those that 0.1.0 can read."""
         digest = blake2b(digest_size=7)
         covered = sorted(item for item in self._known.items() if extensions or not features_of(item[1]))
         for (job, node), known in covered:
@@ -65,76 +68,85 @@ class ConvictionBook:
                 digest.update(b"%b%b%d" % (finding.auditor, finding.fact.pixels, finding.fact.equal))
         return int.from_bytes(digest.digest(), "big") if covered else 0
 
-    # --- what is new --------------------------------------------------------------------------------
+    # --- updates ------------------------------------------------------------------------------------
 
     def found(self, job: Job, node: NodeId, ballot: Ballot) -> None:
-        """The ledger of a job shows what was found of a result of `node`: that it is false, or is not after all. Only what its
-        auditor signed by itself is worth passing on."""
+        """Create or update a ban from the audits of a result of `node`. Later votes can also overturn a ban.
+
+        Only findings that their auditors signed individually are used, because other nodes must be able to
+        verify them.
+        """
         known = self._known.get((job.id, node))
         findings = [
             Finding(auditor, fact)
             for auditor, fact in sorted(ballot.votes.items())
             if self._rights.has_found(job.id, job.submitter, auditor, fact)
         ]
-        # Those against it come first: where there are too many, enough are left.
+        # Findings against the result come first, so that enough of them survive the cut to MAX_FINDINGS.
         findings.sort(key=lambda finding: finding.fact.equal)
-        one = Conviction(job.id, job.submitter, tuple(findings[:MAX_FINDINGS]))
-        if findings and (_found_false(one) or (known is not None and _pixels(known) == _pixels(one))):
-            self._take_in([one], None)
+        ban = Conviction(job.id, job.submitter, tuple(findings[:MAX_FINDINGS]))
+        if findings and (_is_proven(ban) or (known is not None and _pixels(known) == _pixels(ban))):
+            self._merge([ban], None)
 
     def pardon(self, job: Job, node: NodeId, edit: Edit) -> None:
-        """People let `node` back into the job."""
+        """Attach an edit to the node's ban for this job, if it is a valid pardon and newer than the
+        findings."""
         known = self._known.get((job.id, node))
-        new = known is not None and edit.counter > _after(known) and edit != known.pardon
+        new = known is not None and edit.counter > _pardon_threshold(known) and edit != known.pardon
         if known is not None and new and self._is_pardon(known, node, edit):
-            self._take_in([replace(known, pardon=edit)], None)
+            self._merge([replace(known, pardon=edit)], None)
 
-    def hear(self, sender: NodeId, told: Convictions) -> None:
-        sound = [
-            one
-            for one in told.convictions
-            if one.findings and (self._known.get(_key(one)) == one or self._check(sender, one))
+    def hear(self, sender: NodeId, message: Convictions) -> None:
+        """Merge the valid bans in a message from another node."""
+        valid = [
+            ban
+            for ban in message.convictions
+            if ban.findings and (self._known.get(_key(ban)) == ban or self._verify(sender, ban))
         ]
-        self._take_in(sound, sender)
+        self._merge(valid, sender)
 
     def answer(self, to: NodeId) -> None:
-        """`to` knows something else."""
+        """Send all bans to a node whose checksum differs."""
         self._core.send(to, Convictions(self.known()))
 
     def known(self) -> tuple[Conviction, ...]:
         return tuple(self._known.values())
 
     def restore(self, record: ConvictionsRecord) -> None:
-        """What an earlier life wrote. It was checked then, but this node may have joined another mesh since."""
-        self._known = {_key(one): one for one in record.convictions if self._is_signed(one)}
+        """Load the persisted bans. They are verified again, because this node may have joined another mesh
+        since."""
+        self._known = {_key(ban): ban for ban in record.convictions if self._is_signed(ban)}
         self._refresh()
 
-    def _take_in(self, told: list[Conviction], sender: NodeId | None) -> None:
+    def _merge(self, bans: list[Conviction], sender: NodeId | None) -> None:
+        """Merge verified bans into the list. Changes are reported, persisted, and gossiped to nodes other
+        than `sender`."""
         core = self._core
-        news = []
-        for one in told:
-            key = _key(one)
+        changed = []
+        for ban in bans:
+            key = _key(ban)
             mine = self._known.get(key)
-            joined = one if mine is None else _join(mine, one)
-            if joined == mine or (mine is None and not self._make_room()):
+            joined = ban if mine is None else _join(mine, ban)
+            if joined == mine or (mine is None and not self._make_space()):
                 continue
             self._known[key] = joined
-            news.append(joined)
-            self._tell_people(key[1], mine, joined)
-        if not news:
+            changed.append(joined)
+            self._notify_change(key[1], mine, joined)
+        if not changed:
             return
         core.persist(OF_MESH, ("convictions",), ConvictionsRecord(self.known()))
-        few = len(core.peers) <= core.config.small_mesh
-        audience = core.peers.nodes() if few else core.peers.sample(core.rng, core.config.fanout)
-        # Whom it concerns is to hear of it soon: its owner can do something about it.
-        concerned = [node for one in news if (node := _key(one)[1]) in core.peers]
+        is_small = len(core.peers) <= core.config.small_mesh
+        audience = core.peers.nodes() if is_small else core.peers.sample(core.rng, core.config.fanout)
+        # The banned node should learn of it soon, because its owner can fix the cause.
+        concerned = [node for ban in changed if (node := _key(ban)[1]) in core.peers]
         for to in dict.fromkeys([*audience, *concerned]):
             if to != sender:
-                core.send(to, Convictions(tuple(news)))
+                core.send(to, Convictions(tuple(changed)))
         self._refresh()
 
-    def _make_room(self) -> bool:
-        """What is pardoned is forgotten where there is too much of it. False where nothing is."""
+    def _make_space(self) -> bool:
+        """Return whether one more ban fits into the list. If it is full, a ban that is no longer in force is
+        dropped."""
         if len(self._known) < MAX_CONVICTIONS:
             return True
         pardoned = next((key for key, known in self._known.items() if not is_standing(known)), None)
@@ -148,7 +160,8 @@ class ConvictionBook:
         if self.distrusted != before:
             self.on_change()
 
-    def _tell_people(self, node: NodeId, before: Conviction | None, after: Conviction) -> None:
+    def _notify_change(self, node: NodeId, before: Conviction | None, after: Conviction) -> None:
+        """Notify clients if the node's ban has come into force or was lifted."""
         core = self._core
         stood, stands = before is not None and is_standing(before), is_standing(after)
         if stands and not stood:
@@ -160,82 +173,91 @@ class ConvictionBook:
         elif stood and not stands:
             core.notify(NodePardoned(after.job, node, None if after.pardon is None else after.pardon.author))
 
-    # --- whether it is true -------------------------------------------------------------------------
+    # --- verification -------------------------------------------------------------------------------
 
-    def _check(self, sender: NodeId, one: Conviction) -> bool:
-        """Whether all of a conviction is signed by who it names; where not, people are told who passed it on. One that no
-        pardon could follow yet waits, as edits do."""
-        if _after(one) > self._core.latest():
+    def _verify(self, sender: NodeId, ban: Conviction) -> bool:
+        """Return whether a received ban is valid. An invalid one is reported once, with the node that sent
+        it.
+
+        It needs signed findings about one result from a quorum of distinct other nodes. A ban that is dated
+        so far ahead that no pardon could follow it yet is ignored for now, as such edits are.
+        """
+        if _pardon_threshold(ban) > self._core.latest():
             return False
-        node = one.findings[0].fact.renderer
-        auditors = [finding.auditor for finding in one.findings]
-        sound = (
+        node = ban.findings[0].fact.renderer
+        auditors = [finding.auditor for finding in ban.findings]
+        is_valid = (
             len(set(auditors)) == len(auditors)
             and node not in auditors
-            and len({(finding.fact.renderer, finding.fact.pixels) for finding in one.findings}) == 1
-            and len(_against(one)) >= QUORUM
-            and self._is_signed(one)
-            and (one.pardon is None or self._is_pardon(one, node, one.pardon))
+            and len({(finding.fact.renderer, finding.fact.pixels) for finding in ban.findings}) == 1
+            and len(_against(ban)) >= QUORUM
+            and self._is_signed(ban)
+            and (ban.pardon is None or self._is_pardon(ban, node, ban.pardon))
         )
-        refused = (sender, (one.job, node))
-        if not sound and refused not in self._refused and len(self._refused) < _MAX_REFUSED:
+        refused = (sender, (ban.job, node))
+        if not is_valid and refused not in self._refused and len(self._refused) < _MAX_REFUSED:
             self._refused[refused] = None
-            self._core.notify(ConvictionRefused(one.job, node, sender))
-        return sound
+            self._core.notify(ConvictionRefused(ban.job, node, sender))
+        return is_valid
 
-    def _is_signed(self, one: Conviction) -> bool:
-        """Whether its auditors are members, and found that."""
+    def _is_signed(self, ban: Conviction) -> bool:
+        """Return whether every finding is signed by its auditor, and that auditor is a member."""
         return all(
-            self._rights.has_found(one.job, one.submitter, finding.auditor, finding.fact)
-            for finding in one.findings
+            self._rights.has_found(ban.job, ban.submitter, finding.auditor, finding.fact)
+            for finding in ban.findings
         )
 
-    def _is_pardon(self, one: Conviction, node: NodeId, edit: Edit) -> bool:
-        """Whether people who may say so have let `node` in."""
-        said = (edit.name, edit.subject, edit.number)
-        meant = (EditName.EXCLUDED, node, Participation.INCLUDED.value)
+    def _is_pardon(self, ban: Conviction, node: NodeId, edit: Edit) -> bool:
+        """Return whether the edit includes `node` again, and its author has the right to pardon it."""
+        actual = (edit.name, edit.subject, edit.number)
+        expected = (EditName.EXCLUDED, node, Participation.INCLUDED.value)
         return (
-            said == meant
+            actual == expected
             and makes_sense(edit)
-            and self._rights.may_pardon(one.job, one.submitter, node, edit)
+            and self._rights.may_pardon(ban.job, ban.submitter, node, edit)
         )
 
 
-def is_standing(one: Conviction) -> bool:
-    """A pardon does not cover what was found after it."""
-    pardoned = one.pardon is not None and one.pardon.counter > _after(one)
-    return not pardoned and _found_false(one)
+def is_standing(ban: Conviction) -> bool:
+    """Return whether the ban is in force. A pardon does not cover findings that were made after it."""
+    pardoned = ban.pardon is not None and ban.pardon.counter > _pardon_threshold(ban)
+    return not pardoned and _is_proven(ban)
 
 
-def _found_false(one: Conviction) -> bool:
-    return is_false(len(_against(one)), len(one.findings))
+def _is_proven(ban: Conviction) -> bool:
+    return is_false(len(_against(ban)), len(ban.findings))
 
 
-def case(one: Conviction) -> tuple[Unit, tuple[NodeId, ...]]:
-    """What of the result was found false, and by whom."""
-    against = _against(one)
+def case(ban: Conviction) -> tuple[Unit, tuple[NodeId, ...]]:
+    """Return the piece that was found incorrect, and the auditors that found it so."""
+    against = _against(ban)
     return against[0].fact.unit, tuple(finding.auditor for finding in against)
 
 
-def _against(one: Conviction) -> list[Finding]:
-    return [finding for finding in one.findings if not finding.fact.equal]
+def _against(ban: Conviction) -> list[Finding]:
+    return [finding for finding in ban.findings if not finding.fact.equal]
 
 
-def _after(one: Conviction) -> int:
-    return min((finding.fact.after for finding in _against(one)), default=0)
+def _pardon_threshold(ban: Conviction) -> int:
+    """Return the edit counter that a pardon must exceed to cover this ban."""
+    return min((finding.fact.after for finding in _against(ban)), default=0)
 
 
-def _key(one: Conviction) -> Key:
-    return one.job, one.findings[0].fact.renderer
+def _key(ban: Conviction) -> Key:
+    return ban.job, ban.findings[0].fact.renderer
 
 
 def _join(mine: Conviction, theirs: Conviction) -> Conviction:
-    """The same whichever of the two was there first. Where a node falsified two results of one job, the one that was found
-    later counts. An auditor who has signed both that a result is false and that it is right counts as having said right."""
-    pardons = [one.pardon for one in (mine, theirs) if one.pardon is not None]
+    """Merge two bans of the same node and job. The result does not depend on their order.
+
+    If they are about different results, the one that was found incorrect later wins. Otherwise their findings
+    are united, and an auditor that has signed both outcomes counts as confirming the result. The newest
+    pardon is kept.
+    """
+    pardons = [ban.pardon for ban in (mine, theirs) if ban.pardon is not None]
     pardon = max(pardons, key=lambda edit: (edit.counter, edit.author, edit.proof), default=None)
     if _pixels(mine) != _pixels(theirs):
-        return replace(max(mine, theirs, key=_weight), pardon=pardon)
+        return replace(max(mine, theirs, key=_precedence), pardon=pardon)
     votes: dict[NodeId, Finding] = {}
     for finding in sorted([*mine.findings, *theirs.findings], key=_rank):
         votes.setdefault(finding.auditor, finding)
@@ -243,13 +265,13 @@ def _join(mine: Conviction, theirs: Conviction) -> Conviction:
     return Conviction(mine.job, mine.submitter, tuple(findings[:MAX_FINDINGS]), pardon)
 
 
-def _weight(one: Conviction) -> tuple[bool, int, Digest]:
-    return _found_false(one), _after(one), _pixels(one)
+def _precedence(ban: Conviction) -> tuple[bool, int, Digest]:
+    return _is_proven(ban), _pardon_threshold(ban), _pixels(ban)
 
 
 def _rank(finding: Finding) -> tuple[bool, int, bytes]:
     return not finding.fact.equal, finding.fact.after, finding.fact.proof
 
 
-def _pixels(one: Conviction) -> Digest:
-    return one.findings[0].fact.pixels
+def _pixels(ban: Conviction) -> Digest:
+    return ban.findings[0].fact.pixels

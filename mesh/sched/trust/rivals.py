@@ -1,12 +1,14 @@
-"""Rivals: results that collectors may take in place of others. They are audited even when the budget for audits is spent.
+"""Rivals are results that may be used in place of others. They are audited even when the audit budget is
+spent.
 
-Otherwise a node could wait until a frame is finished and its job's budget is spent, and then publish false pixels of it.
+Otherwise a node could wait until a frame is finished and its job's budget is spent, and then publish an
+incorrect result for it.
 
-Whoever puts a frame together goes from its first bucket to its last, and takes the result that reaches farthest each time
-(`mesh/model/units.py`). So a result can take another's place only where the two share buckets and it reaches at least as
-far. Which of them was published first does not matter, since nobody can tell who was not there.
+A frame is assembled from its first bucket to its last, each time with the result that reaches farthest
+(`mesh/model/units.py`). So a result can replace another only if the two overlap and it reaches at least as
+far. The order of publication does not matter, because a node that was offline cannot know it.
 
-Honest nodes seldom render anything twice, and where their engine is exact, the same unit has the same pixels. A
+Honest nodes seldom render anything twice, and with an exact engine the same unit has the same pixels. A
 result that a user asked to render again is no rival of its replacement.
 """
 
@@ -22,29 +24,34 @@ from mesh.sched.ledger.intervals import IntervalSet
 from mesh.sched.ledger.layout import Layout
 
 ALWAYS = 64
-"""So often a node may publish what was published before, and have each of these results audited. Of n beyond that about
-`ALWAYS * (1 + log(n / ALWAYS))` are: a node that goes on without end cannot keep others from work, and never knows which of
-them are audited."""
+"""This many overlapping results of a node are all audited. Of n results beyond that, about `ALWAYS * (1 +
+log(n / ALWAYS))` are. A node that publishes endlessly therefore cannot keep the auditors busy, and never
+knows which results are audited."""
 
 
-def may_replace(one: Unit, other: Unit) -> bool:
-    """Whether collectors may take `one` where they would have taken `other`, of the same frame."""
-    return one.start < other.stop <= one.stop
+def may_replace(unit: Unit, other: Unit) -> bool:
+    """Return whether the assembly of a frame may use `unit` where it would have used `other`."""
+    return unit.start < other.stop <= unit.stop
 
 
 class Rivals:
-    """Of one job."""
+    """Finds the rivals among one job's results."""
 
     __slots__ = ("_published", "_repeats")
 
     def __init__(self) -> None:
         self._published: dict[int, IntervalSet] = {}
-        """By the epoch that the frame had when the result arrived."""
+        """The positions that have results, by the epoch that the frame had when the result arrived."""
         self._repeats: dict[NodeId, int] = {}
         """How many results of each node shared buckets with earlier ones."""
 
     def found(self, facts: Facts, layout: Layout, index: int, rng: random.Random) -> Iterator[int]:
-        """Indices of results to be looked at, now that there is this one; each result is asked about once."""
+        """Yield the indices of the results to audit because of the new result at `index`. Call this once for
+        each result.
+
+        If it overlaps earlier results with other pixels, it is yielded if it may replace one of them, and so
+        is one result that may replace it.
+        """
         author, fact = facts.results[index]
         start, stop = layout.span(fact.unit)
         published = self._published.setdefault(facts.rerenders.epoch(fact.unit.frame), IntervalSet())
@@ -64,4 +71,4 @@ class Rivals:
             yield index
         replacing = [other for other in others if may_replace(facts.results[other][1].unit, fact.unit)]
         if replacing:
-            yield rng.choice(replacing)  # one of them, for somebody may have published any number
+            yield rng.choice(replacing)  # only one, because a node may have published any number
