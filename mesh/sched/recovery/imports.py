@@ -56,7 +56,9 @@ class Imports:
     def records(self) -> Iterator[RestoredRecord]:
         """The records that are still on disk."""
         return (
-            RestoredRecord(job, imported_key(one), one) for job, held in self._open.items() for one in held
+            RestoredRecord(job, imported_key(record), record)
+            for job, held in self._open.items()
+            for record in held
         )
 
     def restore(self, job: Job, records: list[object]) -> None:
@@ -67,7 +69,11 @@ class Imports:
             self._sign_edits(job)
 
     def review(self) -> None:
-        """Runs every few seconds. For the first seconds after a start, the node only gathers what others know."""
+        """Advance every incomplete import, and forget those that are complete. This runs every few seconds.
+
+        For the first seconds after a start, the node mainly gathers what others know. After that it signs its
+        own jobs and publishes the results that the ledger lacks.
+        """
         core = self._core
         settled = core.now >= core.woke_at + core.config.recopy_seconds
         for job_id, held in list(self._open.items()):
@@ -84,15 +90,20 @@ class Imports:
                 del self._open[job_id]
 
     def _sign_job(self, job: Job) -> None:
-        """This waits until the node has settled, because the signature includes its warrant. A member renews its warrant
-        when it first meets an upgraded admin, and nodes of 0.1.0 accept only the renewed one."""
+        """Sign a converted job that this node submitted.
+
+        The caller waits until the node has settled, because the signature includes its warrant. A member
+        renews its warrant when it first meets an upgraded admin, and nodes of 0.1.0 accept only the renewed
+        one.
+        """
         if job.signature == UNSIGNED and job.submitter == self._core.me:
             record = replace(job.record(), signature=self._rights.sign_job(job.id, job.policy))
             if self._rights.may_submit(job.id, record):
                 self._recorder.accept_signed(job, record)
 
     def _sign_edits(self, job: Job) -> None:
-        """An edit stays unsigned if its author has lost the right to make it."""
+        """Sign the converted edits that this node may sign. An edit stays unsigned if its author has lost the
+        right to make it."""
         signed = [self._rights.sign_edit(job.id, edit) for edit in self._edits_to_sign(job)]
         self._recorder.edit(job, signed, partial(self._rights.may_edit, job.id, job.submitter))
 
@@ -103,22 +114,25 @@ class Imports:
                 yield replace(edit, author=me, counter=edit.counter + (2 if edit.author == me else 1))
 
     def _ask_for_signature(self, job: Job) -> None:
-        """Any peer may have the signed job, even if the submitter has left again."""
+        """Ask the submitter for the signed job. If it is offline, ask a random peer, which may have received
+        it."""
         core = self._core
         if job.signature == UNSIGNED and job.submitter != core.me:
             for node in [job.submitter] if job.submitter in core.peers else core.peers.sample(core.rng, 1):
                 self._dissemination.ask_for(node, job.id)
 
     def _publish_missing(self, job: Job, held: list[ImportedRecord]) -> None:
+        """Publish the imported results that this node holds and the ledger lacks, and delete all records in
+        `held`."""
         core = self._core
         while held:
-            one = held.pop(0)
-            missing = job.layout.has(one.unit) and not job.facts.done.covers(*job.layout.span(one.unit))
-            if missing and one.pixels in job.stored.copies:
+            record = held.pop(0)
+            missing = job.layout.has(record.unit) and not job.facts.done.covers(*job.layout.span(record.unit))
+            if missing and record.pixels in job.stored.copies:
                 self._recorder.append(
-                    job, Entry(result=ResultFact(one.unit, one.pixels, one.size, one.seconds))
+                    job, Entry(result=ResultFact(record.unit, record.pixels, record.size, record.seconds))
                 )
-            core.persist(job.id, imported_key(one), None)
+            core.persist(job.id, imported_key(record), None)
 
 
 def _has_unsigned(job: Job) -> bool:

@@ -57,15 +57,21 @@ class Migration:
         return self._rights.may_submit(job_id, record)
 
     def resolve(self, job_id: JobId, record: JobRecord, stored: Sequence[RestoredRecord]) -> None:
-        """Moves, deletes or reports a job that is not signed for this mesh."""
-        core, records = self._core, [one.record for one in stored]
-        ended = next((one for one in records if isinstance(one, EndedRecord)), None)
+        """Handle a stored job that is not signed for this mesh.
+
+        This node's own job is moved to this mesh if possible. Any other job is deleted if it is known to be
+        from another mesh, and otherwise kept and reported.
+        """
+        core, records = self._core, [item.record for item in stored]
+        ended = next((item for item in records if isinstance(item, EndedRecord)), None)
         can_move = record.submitter == core.me and (ended is None or not _others_rendered(records, core.me))
         moved = self.origin is Origin.OTHER_MESH
         # A warrant of an unknown admin suggests a move. That is enough to take a job along, but not to delete one.
         probably = self.origin is Origin.UNKNOWN and not self._rights.is_member(record.signature)
         if can_move and (moved or probably):
-            for key in dict.fromkeys(one.key for one in stored):  # keys of other releases are not among them
+            for key in dict.fromkeys(
+                item.key for item in stored
+            ):  # keys of other releases are not among them
                 core.persist(job_id, key, None)
             self._move(job_id, record, records, ended)
         elif moved:
@@ -79,6 +85,8 @@ class Migration:
     def _move(
         self, job_id: JobId, record: JobRecord, records: Sequence[object], ended: EndedRecord | None
     ) -> None:
+        """Sign the job and its edits for this mesh, and start its ledger with the results that this node
+        rendered."""
         core = self._core
         signature = self._rights.sign_job(job_id, record.policy)
         edits = (replace(edit, author=core.me) for edit in _user_edits(records))

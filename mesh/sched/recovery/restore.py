@@ -82,9 +82,15 @@ class Recovery:
         self._core.out += (Unpin(READING), Unpin(COPYING))
 
     def _open(self, job_id: JobId, stored: list[RestoredRecord]) -> None:
-        records = [one.record for one in stored]
-        own = next((record for record in records if isinstance(record, JobRecord)), None)
-        if own is None:
+        """Open one job from its stored records, or pass it to the migration if it is not signed for this
+        mesh.
+
+        Without a `JobRecord`, a lone `EndedRecord` marks a dropped job, and anything else is a leftover that
+        is deleted.
+        """
+        records = [item.record for item in stored]
+        job_record = next((record for record in records if isinstance(record, JobRecord)), None)
+        if job_record is None:
             match records:
                 case [EndedRecord() as ended]:
                     self._core.dropped[job_id] = ended.unix_ms
@@ -92,16 +98,18 @@ class Recovery:
                         self._core.tombstones[job_id] = ended.tombstone
                 case _:
                     self._core.persist(job_id, (), None)
-        elif not self._migration.is_of_this_mesh(job_id, own):
-            self._migration.resolve(job_id, own, stored)
+        elif not self._migration.is_of_this_mesh(job_id, job_record):
+            self._migration.resolve(job_id, job_record, stored)
         else:
             written = (record for record in records if isinstance(record, EditsRecord))
             edits = [edit for record in written for edit in (*record.replaced, *record.edits)]
-            job = self._recorder.open(own, job_id, edits)
+            job = self._recorder.open(job_record, job_id, edits)
             self._restore(job, records)
             self._imports.restore(job, records)
 
     def _restore(self, job: Job, records: list[object]) -> None:
+        """Restore a job's state from its records, in order: its end, its ledger, this node's copies, and its
+        unpublished units."""
         for record in records:
             if isinstance(record, EndedRecord):
                 job.end.restore(record.unix_ms, forgotten=record.forgotten)
@@ -120,9 +128,9 @@ class Recovery:
             self._copies.recall(job, job.facts.result(index))
         for record in records:
             if isinstance(record, StoredRecord):
-                self._take_up(job, record)
+                self._resume_unit(job, record)
 
-    def _take_up(self, job: Job, record: StoredRecord) -> None:
+    def _resume_unit(self, job: Job, record: StoredRecord) -> None:
         """Resumes publishing a unit that the last run had rendered."""
         job.work.restore(job.layout.span(record.unit))
         self._core.wake((Alarm.PUBLISH, job.id), self._core.now + self._core.config.settle_seconds)

@@ -1,11 +1,12 @@
-"""Beginning anew in the middle of a life, after a mistake of ours: what is certain, and what a scheduler cannot bear.
+"""Restarts the scheduler from its stored records after an internal error, without the records that crash it.
 
-Whatever raised may have left any part half changed. So nothing is mended: a new scheduler begins with what is on disk, as
-it would after a kill (Candea and Fox, "Crash-only software", HotOS 2003), and finds out the rest again.
+The exception may have left any state half changed, so nothing is repaired. A new scheduler starts from what
+is on disk, as it would after a kill (Candea and Fox, "Crash-only software", HotOS 2003), and learns the rest
+again.
 
-Where it fails at that as well, the cause is in what was written. A scheduler touches nothing but itself, so each job is
-tried on one that is then thrown away. Whose words make it fail is left out of the job; a job is set aside only where what
-its submitter wrote is enough to fail.
+If that fails too, a record is the cause. A scheduler has no side effects, so each job is replayed on a
+throwaway one. Another node's log that crashes it is excluded from the job. The whole job is set aside only if
+it crashes even without the other nodes' logs.
 """
 
 from __future__ import annotations
@@ -24,11 +25,12 @@ from mesh.wire.ledger import LogRun
 from mesh.wire.records import EditsRecord, EndedRecord
 
 Fails = Callable[[Sequence[RestoredRecord]], bool]
+"""Returns whether a scheduler crashes when it starts from these records."""
 
 
 def written(job: Job, copies: Copies) -> Iterator[RestoredRecord]:
-    """What is on disk of a job, or is on its way there."""
-    things: list[object] = [
+    """Rebuild from memory the job's records that are on disk or are being written."""
+    records: list[object] = [
         job.record(),
         EditsRecord(job.edits.all(), job.edits.replaced),
         *(copy.record(pixels) for pixels, copy in job.stored.copies.items()),
@@ -36,48 +38,54 @@ def written(job: Job, copies: Copies) -> Iterator[RestoredRecord]:
         *copies.unpublished(job),
     ]
     if job.end.unix_ms is not None:
-        things.append(EndedRecord(job.end.unix_ms, job.end.forgotten))
+        records.append(EndedRecord(job.end.unix_ms, job.end.forgotten))
     for height in job.logs.heights():
-        things += job.logs.run((height.author, height.boot), 1)
-    return (RestoredRecord(job.id, (), thing) for thing in things)
+        records += job.logs.run((height.author, height.boot), 1)
+    return (RestoredRecord(job.id, (), record) for record in records)
 
 
 @dataclass(slots=True)
 class Bearable:
-    """What a scheduler can begin with."""
+    """The records that a scheduler can start from without crashing, and what had to be excluded."""
 
     records: list[RestoredRecord] = field(default_factory=list)
     left_out: dict[tuple[JobId, LogName], None] = field(default_factory=dict)
-    """Logs of others that it fails at."""
+    """Other nodes' logs that crash the scheduler when they are replayed."""
     aside: list[JobId] = field(default_factory=list)
-    """Jobs that it fails at for what their submitters wrote."""
+    """Jobs that crash the scheduler even without other nodes' logs."""
 
 
 def bearable(me: NodeId, records: Iterable[RestoredRecord], fails: Fails) -> Bearable:
-    """What of `records` is left where nothing `fails`."""
+    """Replay the records job by job, and return those that do not crash the scheduler."""
     found = Bearable()
     by_job: dict[JobId, list[RestoredRecord]] = {}
     for record in records:
         by_job.setdefault(record.job, []).append(record)
-    for job, every in by_job.items():
-        if fails(every):
-            _sift(me, job, every, fails, found)
+    for job, job_records in by_job.items():
+        if fails(job_records):
+            _isolate_crash(me, job, job_records, fails, found)
         else:
-            found.records += every
+            found.records += job_records
     return found
 
 
-def _sift(me: NodeId, job: JobId, every: list[RestoredRecord], fails: Fails, found: Bearable) -> None:
-    """Finds out whose words of a job are too much."""
+def _isolate_crash(
+    me: NodeId, job: JobId, job_records: list[RestoredRecord], fails: Fails, found: Bearable
+) -> None:
+    """Find the records of a job that crash the scheduler, and add the outcome to `found`.
+
+    The job is first tried without other nodes' logs, and set aside if it still fails. Otherwise those logs
+    are added one at a time, and each that causes a crash is excluded.
+    """
     kept: list[RestoredRecord] = []
     by_log: dict[LogName, list[RestoredRecord]] = {}
-    for record in every:
-        thing = record.record
-        if isinstance(thing, LogRun) and thing.author != me:
-            by_log.setdefault((thing.author, thing.boot), []).append(record)
-        elif isinstance(thing, EditsRecord):
-            # Any member may name the keepers; they are appointed anew.
-            edits = tuple(edit for edit in thing.edits if edit.name is not EditName.KEEPERS)
+    for record in job_records:
+        content = record.record
+        if isinstance(content, LogRun) and content.author != me:
+            by_log.setdefault((content.author, content.boot), []).append(record)
+        elif isinstance(content, EditsRecord):
+            # Any member may have written the list of keepers, so it is dropped. They are appointed again.
+            edits = tuple(edit for edit in content.edits if edit.name is not EditName.KEEPERS)
             kept.append(replace(record, record=EditsRecord(edits)))
         else:
             kept.append(record)
