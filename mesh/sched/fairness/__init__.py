@@ -1,1 +1,1 @@
-"""Which job goes first on this node, so that all together get what they are due."""
+"""Decides which job this node works on first, so that every job gets its fair share of the farm."""

@@ -1,6 +1,6 @@
-"""Behind whom a job waits: what the nodes that may render it are at, where nobody is at work on it.
+"""Explains why no node is working on a job: which other jobs occupy the nodes that could render it.
 
-Only looks, for people; who goes first is decided in `ranking.py`.
+This only informs users. `ranking.py` decides which job goes first.
 """
 
 from __future__ import annotations
@@ -21,12 +21,13 @@ from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.view_types import Obstacle, QueueView
 
-_IDLE = 32
-"""Idle nodes that are looked at for each job: in a large mesh so many tell enough."""
-_BUSY = 3
-"""And busy ones that may render it: one more than are named."""
-_TURNS = 2.0
-"""A job under way that nobody was at for so many turns waits; before that, it is others' turn."""
+_MAX_IDLE = 32
+"""How many idle nodes are examined for each job. That is a sufficient sample of a large mesh."""
+_MAX_BUSY = 3
+"""How many busy nodes that could render the job are listed: one more than the status names."""
+_WAITING_TURNS = 2.0
+"""A started job counts as waiting after this many turns without work. Before that, it is just another
+job's turn."""
 
 
 class Blockers:
@@ -35,13 +36,15 @@ class Blockers:
         self._quotas = Quotas(core)
         self._idle: list[PeerInfo] = []
         self._busy: list[tuple[PeerInfo, JobId]] = []
-        """With the job that each is at, as far as is heard here."""
-        self._unheard: tuple[JobId, ...] = ()
-        """Jobs under way whose nodes are not heard of here."""
+        """The nodes that are known to be rendering, each with its job."""
+        self._unfollowed: tuple[JobId, ...] = ()
+        """The running jobs whose claims this node does not receive."""
         self._queues: dict[JobId, QueueStatus] = {}
-        self._looked_at = self._queued_at = -1
+        self._scanned_at = self._queued_at = -1
 
     def queue(self, job: Job) -> QueueStatus | None:
+        """Return the job's place and estimates in its queue, or None if it is in none. All queues are
+        computed once per event."""
         if job.id not in self._core.awake:
             return None
         if self._queued_at != self._core.events:
@@ -51,28 +54,34 @@ class Blockers:
         return self._queues.get(job.id)
 
     def before(self, job: Job) -> QueueView:
-        """Empty where somebody is at work on it or will be at once, and where that is not heard here."""
+        """Return what the job is waiting for: the jobs ahead of it, the nodes that they occupy, and why idle
+        nodes cannot take it.
+
+        The view is empty if a node is working on the job, did so recently or is about to, or if this node
+        does not follow its ledger.
+        """
         core = self._core
-        lately = (
-            bool(job.facts.results) and core.now - job.replica.worked_at < _TURNS * core.config.turn_seconds
+        ran_recently = (
+            bool(job.facts.results)
+            and core.now - job.replica.worked_at < _WAITING_TURNS * core.config.turn_seconds
         )
-        if lately or job.nodes_at_work() or not core.follows(job):
+        if ran_recently or job.nodes_at_work() or not core.follows(job):
             return QueueView()
-        self._look()
-        kept_out: Counter[Obstacle] = Counter()
+        self._scan_nodes()
+        obstacles: Counter[Obstacle] = Counter()
         over_quota = False
         for info in self._idle:
             found = obstacle(job, info)
             if found is not None:
-                kept_out[found] += 1
+                obstacles[found] += 1
             elif not self._quotas.allows(job, info.node):
                 over_quota = True
-            elif not self._unheard and core.has_seat(job, info.node):
+            elif not self._unfollowed and core.has_seat(job, info.node):
                 return QueueView()  # about to begin
-        ahead: Counter[JobId] = Counter(dict.fromkeys(self._unheard, 0))
+        ahead: Counter[JobId] = Counter(dict.fromkeys(self._unfollowed, 0))
         nodes: list[NodeId] = []
         for info, other in self._busy:
-            if len(nodes) == _BUSY:
+            if len(nodes) == _MAX_BUSY:
                 break
             if obstacle(job, info) is None and core.has_seat(job, info.node):
                 if self._quotas.allows(job, info.node):
@@ -83,15 +92,16 @@ class Blockers:
         if job.controls.max_nodes and not (ahead or over_quota):
             return QueueView()  # its seats are being assigned
         jobs = tuple(other for other, _ in ahead.most_common())
-        return QueueView(jobs, tuple(nodes), tuple(kept_out.items()), over_quota)
+        return QueueView(jobs, tuple(nodes), tuple(obstacles.items()), over_quota)
 
-    def _look(self) -> None:
-        """Once for all that is asked between two events."""
+    def _scan_nodes(self) -> None:
+        """Sort the nodes into idle and busy ones, and list the running jobs whose nodes are unknown here. The
+        result is cached until the next event."""
         core = self._core
-        if self._looked_at == core.events:
+        if self._scanned_at == core.events:
             return
-        self._looked_at = core.events
-        doing = {
+        self._scanned_at = core.events
+        job_of_node = {
             node: job.id
             for job in core.awake.values()
             for node in chain(
@@ -102,11 +112,11 @@ class Blockers:
         me = (core.myself(),) if core.capacity.slots else ()
         self._idle, self._busy = [], []
         for info in chain(me, core.peers.infos()):
-            if info.node in doing:
-                self._busy.append((info, doing[info.node]))
-            elif info.engines and len(self._idle) < _IDLE:
+            if info.node in job_of_node:
+                self._busy.append((info, job_of_node[info.node]))
+            elif info.engines and len(self._idle) < _MAX_IDLE:
                 self._idle.append(info)
-        self._unheard = tuple(
+        self._unfollowed = tuple(
             job.id
             for job in core.jobs.values()
             if not core.follows(job) and job.state(False) is JobState.RUNNING

@@ -20,7 +20,12 @@ SOON_SECONDS = 600.0
 
 
 def frame_seconds(queue: Sequence[Job], earlier: Sequence[Job] = ()) -> list[float]:
-    """One machine's time for a frame of each job, or the mean of the others if it has no result. Empty if none has."""
+    """Return one machine's time for a frame of each job in `queue`, or an empty list if no shot has been
+    measured.
+
+    A shot without a result gets the mean of the measured shots, including the `earlier` ones. An unmeasured
+    bake gets 0.
+    """
     shots = [seconds for job in (*earlier, *queue) if not _is_bake(job) and (seconds := _measured(job))]
     if not shots:
         return []
@@ -41,13 +46,15 @@ def frames_left(job: Job) -> float:
 
 
 def _request_of(job: Job) -> tuple[str, tuple[str, ...]] | None:
+    """Return the user and the request that queued the job, or None."""
     edit = job.edits.get(EditName.QUEUE)
     return (user_of(job.manifest), edit.words) if edit and edit.words else None
 
 
 def queue_statuses(queues: Queues, jobs: Collection[Job]) -> Iterator[tuple[JobId, QueueStatus]]:
-    """The estimates assume that the queue keeps the machines that it has now. A bake has the place of its shot.
+    """Yield each queued job's place, and the estimated seconds until it and its whole queue are finished.
 
+    The estimates assume that the queue keeps the machines that it has now. A bake has the place of its shot.
     Until one of its jobs has a result, a queue is judged by the ended `jobs` of its requests.
     """
     for queue in queues.queues:
@@ -80,7 +87,11 @@ def _lanes_at_work(job: Job) -> int:
 
 
 def worth_testing(queue: Sequence[Job], nodes: int) -> Iterator[Job]:
-    """The jobs that start late and have had no frame, as far as their test frames fit into what is left of the budget."""
+    """Yield the jobs of a queue that should render one test frame early, starting from the back.
+
+    Those are the untried jobs that will not start soon on this many `nodes`, as far as their test frames fit
+    into the remaining budget.
+    """
     timed = list(zip(queue, frame_seconds(queue), strict=False))
     start = sum(seconds * frames_left(job) for job, seconds in timed) / nodes
     loads = 2 * max(job.work.load_seconds for job in queue)  # the node may have to load the first job again

@@ -25,7 +25,8 @@ from mesh.sched.state.core import Core
 from mesh.sched.view_types import Obstacle
 
 _MAX_RIVALS = 32
-"""So many jobs and sessions are weighed, which bounds the time on a farm of any size."""
+"""At most this many jobs, and as many sessions, are considered. That bounds the time on a farm of any
+size."""
 _SESSION = JobId(b"session")
 
 
@@ -38,32 +39,36 @@ class LiveShare:
     due: int
     """At least 1, because taking turns at a single node would freeze the view."""
     spare: int
-    """How many nodes are left if everybody else has all that they can use."""
+    """How many nodes are left if all jobs and other sessions have as many as they can use."""
 
 
 def live_share(
     core: Core, manifest: Manifest, policy: JobPolicy, lent: Collection[NodeId], rivals: Sequence[LiveNotice]
 ) -> LiveShare:
-    """`lent` are the nodes that are on hold only because live sessions have them. `rivals` are the other sessions."""
-    everyone = (core.myself(), *(one for one in core.peers.infos() if core.here(one.node)))
-    nodes = [replace(one, held=False) if one.node in lent else one for one in everyone]
+    """Compute which nodes may render a live session, and how many of them it is due.
+
+    The session is treated as one more job. `lent` are the nodes that are on hold only because live sessions
+    have them. `rivals` are the other sessions.
+    """
+    everyone = (core.myself(), *(peer for peer in core.peers.infos() if core.here(peer.node)))
+    nodes = [replace(peer, held=False) if peer.node in lent else peer for peer in everyone]
     as_job = unsubmitted(manifest, policy, core.me, Feature.LIVE)
-    found = {one.node: obstacle(as_job, one) for one in nodes}
-    able = [node for node, why in found.items() if why is None]
+    found = {peer.node: obstacle(as_job, peer) for peer in nodes}
+    able = [node for node, reason in found.items() if reason is None]
     demands, wanted = _job_demands(core, nodes)
     demands += [
-        Demand(JobId(b"%d" % number), one.priority, str(one.category), one.wanted)
-        for number, one in enumerate(rivals[:_MAX_RIVALS])
-        if not one.at_rest
+        Demand(JobId(b"%d" % number), rival.priority, str(rival.category), rival.wanted)
+        for number, rival in enumerate(rivals[:_MAX_RIVALS])
+        if not rival.at_rest
     ]
     pool = len({*able, *wanted, *lent})
     limit = min(len(able), core.config.user_nodes or pool)
-    spare = min(limit, max(0, int(pool - sum(one.most for one in demands))))
-    most = min(limit, core.config.job_share * pool)
-    mine = Demand(_SESSION, policy.priority, str(category_checksum(policy.category)), most)
+    spare = min(limit, max(0, int(pool - sum(demand.most for demand in demands))))
+    max_nodes = min(limit, core.config.job_share * pool)
+    mine = Demand(_SESSION, policy.priority, str(category_checksum(policy.category)), max_nodes)
     return LiveShare(
         {node: wanted[node] for node in able},
-        Counter(why for why in found.values() if why is not None),
+        Counter(reason for reason in found.values() if reason is not None),
         max(1, spare, _rounded_due((*demands, mine), pool)),
         spare,
     )
@@ -71,7 +76,8 @@ def live_share(
 
 @lru_cache(maxsize=16)
 def _rounded_due(demands: tuple[Demand, ...], nodes: int) -> int:
-    """Solving takes tens of milliseconds, which the view would show as a stutter at every heartbeat."""
+    """Return the session's fair share in whole nodes. It is cached, because solving takes tens of
+    milliseconds, which the view would show as a stutter at every heartbeat."""
     return round(due(demands, nodes)[_SESSION])
 
 
@@ -80,8 +86,10 @@ def _job_demands(core: Core, nodes: Sequence[PeerInfo]) -> tuple[list[Demand], C
     demands, wanted = [], Counter[NodeId]()
     jobs = (job for job in core.jobs.values() if not (job.ended or job.paused or waits_for(core, job)))
     for job in islice(jobs, _MAX_RIVALS):
-        able = [one.node for one in nodes if obstacle(job, one) is None]
+        able = [peer.node for peer in nodes if obstacle(job, peer) is None]
         wanted.update(able)
-        most = min(len(able), job.open_work().size, job.controls.max_nodes or len(able))
-        demands.append(Demand(job.id, core.priority(job), str(category_checksum(core.category(job))), most))
+        max_nodes = min(len(able), job.open_work().size, job.controls.max_nodes or len(able))
+        demands.append(
+            Demand(job.id, core.priority(job), str(category_checksum(core.category(job))), max_nodes)
+        )
     return demands, wanted

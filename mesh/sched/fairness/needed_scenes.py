@@ -1,4 +1,4 @@
-"""Tells the scenes that this node needs now from those that it would only fetch ahead."""
+"""Distinguishes the scenes that this node needs now from those that it would only prefetch."""
 
 from __future__ import annotations
 
@@ -15,11 +15,16 @@ class Need(Enum):
     NOW = auto()
     """Its job has work here, or is the one that can start soonest."""
     INSTEAD = auto()
-    """That other job leaves this node idle, or should come after this one."""
+    """Another job can start sooner, but it leaves this node idle or should come after this one."""
     LATER = auto()
 
 
 def need_for(core: Core, scene: Digest) -> Need:
+    """Return how urgently this node needs a scene.
+
+    It is needed now if one of its jobs has work here, is a movie or a package, or is the shot that starts
+    first. Shots whose scenes are here count as starting before the others.
+    """
     jobs = [job for job in core.awake.values() if _can_run(core, job)]
     own = [job for job in jobs if job.scene_root == scene]
     if not own:
@@ -38,7 +43,8 @@ def need_for(core: Core, scene: Digest) -> Need:
 
 
 def _has_work_here(job: Job) -> bool:
-    """After a restart, a keeper owns frames of many waiting jobs. Other nodes can steal those."""
+    """Return whether this node is working on the job or could start to. Owned frames count only with the
+    scene: after a restart, a keeper owns frames of many waiting jobs, which other nodes can steal."""
     work = job.work
     return bool(work.runs or work.last_steps or (work.owned and job.stored.scene is SceneState.HERE))
 

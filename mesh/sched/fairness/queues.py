@@ -1,4 +1,5 @@
-"""Which jobs wait for which (docs/design/queues.md). A queue changes no share: a waiting job lends its nodes to those ahead."""
+"""Determines which jobs wait for which (docs/design/queues.md). A queue changes no share: a waiting job lends
+its nodes to the jobs ahead of it."""
 
 from __future__ import annotations
 
@@ -12,7 +13,8 @@ from mesh.wire.jobs import EditName
 
 
 class Queues:
-    """The order among some jobs that can run now."""
+    """The order of the runnable jobs. Only jobs with the same user, priority and category can share a
+    queue."""
 
     def __init__(self, core: Core, jobs: Iterable[Job]) -> None:
         self._before: dict[JobId, list[Job]] = {}
@@ -21,7 +23,8 @@ class Queues:
         self.queues: list[list[Job]] = []
         """Each has at least two jobs, in their order."""
         self._needed: dict[JobId, tuple[int, int]] = {}
-        """A bake goes before the first shot that reads it."""
+        """For each job that others read, the order of its first reader. A bake goes before the first shot
+        that reads it."""
         groups: dict[tuple[str, int, str], list[Job]] = {}
         for job in jobs:
             key = user_of(job.manifest), core.priority(job), core.category(job)
@@ -32,13 +35,19 @@ class Queues:
             if any(job.edits.get(EditName.QUEUE) for job in group):
                 group.sort(key=self._order)
                 self._link(group)
-                self._gather(group)
+                self._form_queues(group)
 
     def _order(self, job: Job) -> tuple[tuple[int, int], bool, JobId]:
         own = job.queue_order
         return min(own, self._needed.get(job.id, own)), job.layout.has_inputs, job.id
 
     def _link(self, jobs: list[Job]) -> None:
+        """Record the direct predecessors of each job in a sorted group.
+
+        A job that is queued in order (its edit has a number) waits for all earlier jobs. Any other job waits
+        for such a job only if that was moved in front of it. A job also waits for the previous job of the
+        same request.
+        """
         last_of_request: dict[tuple[str, ...], Job] = {}
         last_in_order: list[Job] = []
         since: list[Job] = []
@@ -47,7 +56,7 @@ class Queues:
             if edit and edit.number:
                 before, last_in_order, since = [*last_in_order, *since], [job], []
             else:
-                before = [one for one in last_in_order if _has_overtaken(one, job)]
+                before = [other for other in last_in_order if _has_overtaken(other, job)]
                 since.append(job)
             if edit and edit.words:
                 before += filter(None, [last_of_request.get(edit.words)])
@@ -55,8 +64,9 @@ class Queues:
             if before:
                 self._before[job.id] = before
 
-    def _gather(self, jobs: list[Job]) -> None:
-        """Split a group into its connected parts."""
+    def _form_queues(self, jobs: list[Job]) -> None:
+        """Divide a group into queues. A queue is a set of two or more jobs that are connected by waiting for
+        each other."""
         queue_of = self._queue_of
         for job in jobs:
             queue = queue_of[job.id] = [job]
@@ -64,15 +74,16 @@ class Queues:
                 if (other := queue_of[earlier.id]) is not queue:
                     small, queue = sorted((queue, other), key=len)
                     queue += small
-                    queue_of.update((one.id, queue) for one in small)
+                    queue_of.update((member.id, queue) for member in small)
         for queue in [queue_of[job.id] for job in jobs if queue_of[job.id][0] is job]:
             if len(queue) > 1:
                 queue.sort(key=self._order)
                 self.queues.append(queue)
-                self._number(queue)
+                self._assign_places(queue)
 
-    def _number(self, queue: list[Job]) -> None:
-        """A job that was moved to the front also goes before those that it took turns with."""
+    def _assign_places(self, queue: list[Job]) -> None:
+        """Give each job its place, which is one more than that of its last predecessor. A job that was moved
+        to the front also goes before those that it took turns with, except single frames."""
         is_moved = queue[0].edits.get(EditName.FIRST) is not None
         for job in queue:
             if is_moved and job is not queue[0] and len(job.manifest.frames) > 1:
@@ -92,17 +103,18 @@ class Queues:
         return self._before.get(job.id, [])
 
     def ahead(self, job: Job, seen: set[JobId] | None = None) -> Iterator[Job]:
-        """All jobs ahead of it, the nearest first. They are added to `seen`, and those in it are skipped."""
+        """Yield all jobs that this one waits for, the nearest first. They are added to `seen`, and those
+        already in it are skipped."""
         seen, found = set() if seen is None else seen, [job]
         for later in found:
-            for one in self.before(later):
-                if one.id not in seen:
-                    seen.add(one.id)
-                    found.append(one)
-                    yield one
+            for earlier in self.before(later):
+                if earlier.id not in seen:
+                    seen.add(earlier.id)
+                    found.append(earlier)
+                    yield earlier
 
     def in_order(self, ranked: list[Job]) -> list[Job]:
-        """Move the jobs that each one waits for in front of it."""
+        """Return `ranked` with the jobs that each one waits for moved in front of it."""
         if not self.queues:
             return ranked
         ranks = {job.id: rank for rank, job in enumerate(ranked)}
@@ -110,8 +122,8 @@ class Queues:
         for job in ranked:
             if job.id not in seen:
                 seen.add(job.id)
-                ahead = (one for one in self.ahead(job, seen) if one.id in ranks)
-                ordered += (*sorted(ahead, key=lambda one: (self.place(one), ranks[one.id])), job)
+                ahead = (earlier for earlier in self.ahead(job, seen) if earlier.id in ranks)
+                ordered += (*sorted(ahead, key=lambda earlier: (self.place(earlier), ranks[earlier.id])), job)
         return ordered
 
 

@@ -1,8 +1,8 @@
-"""User quotas: at most so many nodes work for one person's jobs at a time. Off where the number is 0.
+"""User quotas: at most `user_nodes` nodes work on one user's jobs at a time. 0 turns this off.
 
-Which nodes those are, all compute alike by rendezvous hashing of the user among the nodes that could render
-any of the user's jobs, one user after the other, those first that fewest others have; so no master counts, and
-a node that is not among them simply does not ask for work.
+Every node computes the same assignment, so no master has to count. For one user after the other, rendezvous
+hashing picks from the nodes that could render any of that user's jobs, and prefers those with the fewest
+other users. A node that is not picked does not ask for that user's work.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from mesh.sched.state.peers import rendezvous
 
 
 def user_of(manifest: Manifest) -> str:
-    """Whose job it is, whichever machine it was submitted from."""
+    """Return the user that owns the job, whichever machine it was submitted from."""
     return manifest.submitter.partition("@")[0]
 
 
@@ -36,6 +36,8 @@ class Quotas:
         return node in self._nodes.get(user_of(job.manifest), ())
 
     def _refresh(self) -> None:
+        """Recompute the nodes of each user, if the peers, this node's capacity or the open jobs have
+        changed."""
         core = self._core
         jobs = [job for job in core.jobs.values() if not job.ended and not job.paused]
         key = (
@@ -53,12 +55,12 @@ class Quotas:
             nodes.update(dict.fromkeys(core.other_able(job)))
             if core.i_can_render(job):
                 nodes[core.me] = None
-        taken: dict[NodeId, int] = {}
+        user_counts: dict[NodeId, int] = {}
         self._nodes = {}
         for user in sorted(able):
             name = hashlib.sha256(user.encode()).digest()
             ranked = rendezvous(name, able[user], len(able[user]))
-            chosen = sorted(ranked, key=lambda node: taken.get(node, 0))[: core.config.user_nodes]
+            chosen = sorted(ranked, key=lambda node: user_counts.get(node, 0))[: core.config.user_nodes]
             self._nodes[user] = frozenset(chosen)
             for node in chosen:
-                taken[node] = taken.get(node, 0) + 1
+                user_counts[node] = user_counts.get(node, 0) + 1

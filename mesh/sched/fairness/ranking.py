@@ -1,6 +1,8 @@
-"""Which job goes first on this node: urgent ones, then the one whose turn it is, each behind those that it is queued for.
+"""Ranks the jobs for this node: urgent ones first, then the one whose turn it is, each behind the jobs that
+it is queued for.
 
-A node whose job has no work to be had takes other jobs by Netrender's rating rather than wait.
+If its own job has no work available, a node takes other jobs in the order of Netrender's rating instead of
+waiting.
 """
 
 from __future__ import annotations
@@ -20,17 +22,20 @@ from mesh.sched.state.core import Core
 from mesh.sched.state.dependencies import dependencies
 from mesh.sched.state.job import Job
 
-_FEW = 32
-"""Jobs that are ranked anew whenever anybody asks."""
+_FEW_JOBS = 32
+"""With up to this many jobs, the ranking is recomputed after every change."""
 _REUSED_SECONDS = 0.002
-"""For each job beyond those, so long a ranking is used again: looking at hundreds after every event would leave a node no
-time for anything else."""
+"""For each further job, a ranking is reused this much longer. Ranking hundreds of jobs after every event
+would leave no time for anything else."""
 
 
 def waits_for(core: Core, job: Job) -> tuple[JobId, ...]:
-    """The jobs that `job` waits for, until every frame of theirs is rendered: whoever comes after a job needs all of
-    it, so one that is cancelled or has failed frames is waited for until people say what they want. One that was
-    forgotten here is waited for no more; one never heard of may come."""
+    """Return the dependencies of `job` that are not done yet.
+
+    A job needs every frame of its dependencies, so one that is cancelled or has failed frames blocks it until
+    a user intervenes. A dependency that this node has dropped no longer blocks. An unknown one does, because
+    it may still arrive.
+    """
     others = dependencies(core, job)
     return tuple(other for other in others if other not in core.dropped and not is_done(core, other))
 
@@ -48,7 +53,8 @@ def is_readable(core: Core, job_id: JobId) -> bool:
 
 
 def queueable(core: Core, jobs: Iterable[Job]) -> list[Job]:
-    """Those that can run now. A user waits for scout frames, and movies and packages follow their shots."""
+    """Return the jobs that can run now and take a place in a queue. Jobs at their scout frames take none,
+    because a user is waiting for those, and movies and packages follow their shots."""
     shots = (job for job in jobs if job.is_shot)
     return [
         job
@@ -73,7 +79,7 @@ class Ranking:
         self._served: dict[JobId, float] = {}
         """When a job's queue was last worked on."""
         self._ranking: list[Job] = []
-        self._mine_to_render: list[Job] = []
+        self._renderable: list[Job] = []
         self._with_inputs: list[Job] = []
         self._made_for: Hashable = None
         self._ranked_at = -1
@@ -87,19 +93,23 @@ class Ranking:
         self._is_outdated |= job.id in self._core.awake
 
     def ranked(self) -> list[Job]:
-        """Jobs that may have work, the most deserving first; where there are very many, as they were a moment ago."""
+        """Return the jobs without inputs that this node may start, best first.
+
+        The ranking is cached within an event. With very many jobs it is reused for a moment longer, and a
+        timer picks up the changes.
+        """
         core = self._core
         key = (core.peers.version, core.capacity)
         if key == self._made_for and self._ranked_at == core.events and not core.touched:
             return self._ranking
-        if key != self._made_for or core.now >= self._good_until or len(core.awake) <= _FEW:
+        if key != self._made_for or core.now >= self._good_until or len(core.awake) <= _FEW_JOBS:
             candidates = [job for job in core.awake.values() if not job.ended and not job.paused]
             self._queue_up(candidates)
             self._with_inputs = self.queues.in_order([job for job in candidates if job.layout.has_inputs])
             self._ranking = self._rank([job for job in candidates if not job.layout.has_inputs])
             self._made_for, self._is_outdated, self._ranked_at = key, False, core.events
-            self._good_until = core.now + max(0, len(candidates) - _FEW) * _REUSED_SECONDS
-            self._mine_to_render = [job for job in self._ranking if core.i_can_render(job)]
+            self._good_until = core.now + max(0, len(candidates) - _FEW_JOBS) * _REUSED_SECONDS
+            self._renderable = [job for job in self._ranking if core.i_can_render(job)]
         elif self._is_outdated:
             core.wake((Alarm.SEEK,), self._good_until)
         return self._ranking
@@ -107,7 +117,7 @@ class Ranking:
     def renderable(self) -> list[Job]:
         """Those of `ranked` that this node can render."""
         self.ranked()
-        return self._mine_to_render
+        return self._renderable
 
     def with_inputs(self) -> list[Job]:
         """Return the open jobs that have inputs. `ranked` leaves them out, because a keeper assigns their units."""
@@ -119,21 +129,35 @@ class Ranking:
         return self._core.has_seat(job, node) and self._quotas.allows(job, node)
 
     def _rank(self, jobs: list[Job]) -> list[Job]:
+        """Sort the jobs that this node may start, best first.
+
+        A chained job that this node has begun comes first, then jobs that are due a first frame or a test
+        frame. The rest follow in this order: starved jobs, the job whose turn it is here, the other jobs of
+        its queue, and then by rating and age. Among those, each job stays behind the jobs that it is queued
+        for.
+        """
         jobs = [job for job in jobs if self.may_start(job)]
-        mine = self._turns.mine(jobs, self.queues)
+        turn_job = self._turns.mine(jobs, self.queues)
         if len(jobs) < 2:
             return jobs
         starved, ratings = {job.id for job in self._starved(jobs)}, self._ratings(jobs)
         early = (
-            {mine.id} if mine and self.queues.place(mine) > 1 and self._turns.first_frames(mine) else set()
+            {turn_job.id}
+            if turn_job and self.queues.place(turn_job) > 1 and self._turns.first_frames(turn_job)
+            else set()
         )
-        if mine and (fronts := [job for job in self.queues.ahead(mine) if self.queues.place(job) == 1]):
-            mine = fronts[mixed(mine.id, self._core.me) % len(fronts)]  # the same one for the whole turn
-        own_queue = self.queues.of(mine) if mine else None
+        # A job that waits in a queue lends its turn to a job at the front.
+        if turn_job and (
+            fronts := [job for job in self.queues.ahead(turn_job) if self.queues.place(job) == 1]
+        ):
+            turn_job = fronts[
+                mixed(turn_job.id, self._core.me) % len(fronts)
+            ]  # the same one for the whole turn
+        own_queue = self.queues.of(turn_job) if turn_job else None
         jobs.sort(
             key=lambda job: (
                 job.id not in starved,
-                job is not mine,
+                job is not turn_job,
                 self.queues.of(job) is not own_queue,
                 ratings[job.id],
                 job.manifest.submitted_ms,
@@ -154,9 +178,11 @@ class Ranking:
         return self._turns.is_long or self.queues.place(job) > 1 or self.queues.place(better) > 1
 
     def _starved(self, jobs: list[Job]) -> Iterator[Job]:
-        """Those that nobody has worked on for so long that they go first: then one result is enough. A queue counts as one job.
+        """Yield the jobs that no node has worked on for `starved_seconds`. They go first until work on them
+        resumes. A queue counts as one job.
 
-        A node that does not follow a job's ledger hears nothing of the work on it, so it relies on the job's own nodes.
+        A node that does not follow a job's ledger learns nothing of the work on it. It therefore leaves the
+        job to its own nodes, unless the job is due less than one.
         """
         core, limit = self._core, self._core.config.starved_seconds
         queues = {
@@ -171,7 +197,11 @@ class Ranking:
         return max(max(job.replica.worked_at, self._served.get(job.id, 0.0)) for job in queue)
 
     def _queue_up(self, jobs: list[Job]) -> None:
-        """Work on any job of a queue counts for the others, also once that job has ended."""
+        """Rebuild the queues if the jobs or their edits have changed.
+
+        The time when each old queue was last served is carried over, so that work on a job still counts for
+        the others once that job has ended.
+        """
         jobs = queueable(self._core, jobs) if len(jobs) > 1 else jobs
         if (key := tuple((job.id, job.edits.brief()) for job in jobs)) == self._queued_for:
             return
@@ -188,17 +218,18 @@ class Ranking:
         return filter(self._turns.is_tester, worth_testing(queue, nodes))
 
     def _ratings(self, jobs: list[Job]) -> dict[JobId, float]:
-        """Netrender's ratings from what is known to be running now; the least goes first."""
+        """Return each job's rating by Netrender's formula (`shares.py`), from the nodes that are known to
+        work on it now. The lowest goes first."""
         core = self._core
         usage = {job.id: job.nodes_at_work() for job in jobs}
-        in_category: dict[str, int] = {}
-        greatest: dict[str, int] = {}
+        category_usage: dict[str, int] = {}
+        max_priority: dict[str, int] = {}
         for job in jobs:
             category = core.category(job)
-            in_category[category] = in_category.get(category, 0) + usage[job.id]
-            greatest[category] = max(greatest.get(category, 1), core.priority(job))
+            category_usage[category] = category_usage.get(category, 0) + usage[job.id]
+            max_priority[category] = max(max_priority.get(category, 1), core.priority(job))
         return {
             job.id: usage[job.id] / core.priority(job)
-            + in_category[core.category(job)] / greatest[core.category(job)]
+            + category_usage[core.category(job)] / max_priority[core.category(job)]
             for job in jobs
         }

@@ -1,13 +1,14 @@
-"""How many nodes each job is due: the balance that Netrender's rule settles at, computed outright.
+"""Computes each job's fair share of the nodes, as the equilibrium of Netrender's balancing rule.
 
-Netrender's master gives the next free node to the job with the least rating, which is
+Netrender's master gives the next free node to the job with the lowest rating, which is
 
     usage / priority  +  usage of its category / greatest priority in that category
 
-(usage in nodes, averaged over a while). In balance all jobs that could use more nodes have one rating. No
-master is needed to find that balance: every node solves for it from the jobs and nodes that it knows of,
-and since all know nearly the same, nobody has to watch what the others do, and stale views cannot make
-nodes swing from job to job. What averaging usage does for whole nodes, turns do here: see `whole`.
+Usage is measured in nodes, and averaged over time. At equilibrium, all jobs that could use more nodes have
+the same rating. Finding it needs no master: every node solves for it from the jobs and nodes that it knows.
+Those are nearly the same everywhere, so no node has to watch what the others do, and stale views cannot make
+nodes swing from job to job. Instead of averaging the usage, nodes take turns to realize fractional shares
+(see `whole`).
 """
 
 from __future__ import annotations
@@ -18,8 +19,8 @@ from collections.abc import Sequence
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId
 
-_ROUNDS = 60
-"""Of bisection: to about 1e-15 of the range."""
+_BISECTION_STEPS = 60
+"""The steps of a bisection, which narrow it to about 1e-15 of its range."""
 _ROUNDING = 1e-9
 _GOLDEN = 0.6180339887498949
 
@@ -33,11 +34,15 @@ class Demand:
     priority: int
     category: str
     most: float
-    """Nodes that it may have and could use."""
+    """The most nodes that the job may have and could use."""
 
 
 def due(demands: Sequence[Demand], nodes: float) -> dict[JobId, float]:
-    """Nodes due to each job; they add up to `nodes`, or to what all jobs together could use."""
+    """Return each job's fair share in nodes. The shares add up to `nodes`, or to what all jobs together could
+    use.
+
+    This bisects for the common rating at which the jobs use exactly that many nodes.
+    """
     if not demands:
         return {}
     if sum(demand.most for demand in demands) <= nodes:
@@ -46,51 +51,55 @@ def due(demands: Sequence[Demand], nodes: float) -> dict[JobId, float]:
     for demand in demands:
         categories.setdefault(demand.category, Counter())[demand.priority, demand.most] += 1
     low, high = 0.0, 2.0 * nodes + 1.0
-    for _ in range(_ROUNDS):
+    for _ in range(_BISECTION_STEPS):
         rating = (low + high) / 2
-        if sum(_total(kinds, _level(kinds, rating)) for kinds in categories.values()) < nodes:
+        if sum(_total_usage(kinds, _level(kinds, rating)) for kinds in categories.values()) < nodes:
             low = rating
         else:
             high = rating
     levels = {category: _level(kinds, high) for category, kinds in categories.items()}
-    return {one.job: _use(one.priority, one.most, levels[one.category]) for one in demands}
+    return {demand.job: _use(demand.priority, demand.most, levels[demand.category]) for demand in demands}
 
 
 def _level(kinds: Counter[Kind], rating: float) -> float:
-    """The nodes for each point of priority in one category, if all jobs that want more have this rating."""
-    greatest = max(priority for priority, _ in kinds)
-    low, high = 0.0, rating * greatest
-    for _ in range(_ROUNDS):
+    """Return the nodes per point of priority in one category, if all jobs that could use more have this
+    rating. It bisects for the category's total usage, on which the rating depends too."""
+    max_priority = max(priority for priority, _ in kinds)
+    low, high = 0.0, rating * max_priority
+    for _ in range(_BISECTION_STEPS):
         total = (low + high) / 2
-        if _total(kinds, rating - total / greatest) > total:
+        if _total_usage(kinds, rating - total / max_priority) > total:
             low = total
         else:
             high = total
-    return rating - high / greatest
+    return rating - high / max_priority
 
 
-def _total(kinds: Counter[Kind], level: float) -> float:
+def _total_usage(kinds: Counter[Kind], level: float) -> float:
     return sum(count * _use(*kind, level) for kind, count in kinds.items())
 
 
-def _use(priority: int, most: float, level: float) -> float:
-    return min(max(0.0, priority * level), most)
+def _use(priority: int, max_nodes: float, level: float) -> float:
+    return min(max(0.0, priority * level), max_nodes)
 
 
 def whole(dues: dict[JobId, float], turn: int) -> dict[JobId, int]:
-    """The same in whole nodes, for one turn. The nodes that are due to several jobs in part go round among them, so
-    that over the turns each job has what it is due: systematic sampling of the remainders, its phases spread by the
-    golden ratio. Two jobs alike on three nodes have two and one, and one and two."""
+    """Round the shares to whole nodes for one turn, so that each job gets its exact share on average over the
+    turns.
+
+    This is systematic sampling of the remainders, with the phases of the turns spread by the golden ratio.
+    Two equal jobs on three nodes get two and one in some turns, and one and two in the others.
+    """
     phase = ((turn + 0.5) * _GOLDEN) % 1.0
     counts: dict[JobId, int] = {}
-    given, reached = 0, 0.0
-    names = sorted(dues)
-    rest = {job: dues[job] - int(dues[job] + _ROUNDING) for job in names}
-    for job in names:
-        reached += rest[job]
-        if job == names[-1]:
-            reached = round(reached, 6)  # whole, where the dues add up to whole nodes
-        most = int(reached + phase)
-        counts[job] = int(dues[job] + _ROUNDING) + most - given
-        given = most
+    extra_given, cumulative = 0, 0.0
+    job_ids = sorted(dues)
+    remainders = {job: dues[job] - int(dues[job] + _ROUNDING) for job in job_ids}
+    for job in job_ids:
+        cumulative += remainders[job]
+        if job == job_ids[-1]:
+            cumulative = round(cumulative, 6)  # whole, where the dues add up to whole nodes
+        extra_so_far = int(cumulative + phase)
+        counts[job] = int(dues[job] + _ROUNDING) + extra_so_far - extra_given
+        extra_given = extra_so_far
     return counts

@@ -1,8 +1,9 @@
-"""The job that this node is due to: its part in an assignment that every node computes alike.
+"""Decides which job's turn it is on this node, from an assignment that every node computes in the same way.
 
-The nodes due to each job (`shares.py`) are chosen by rendezvous hashing, jobs with few possible nodes first. So nodes stay
-with their job, and its scene, for as long as the jobs stay the same. A node that is due to several jobs takes turns, by the
-clock if changing jobs is cheap, and otherwise at its own, slower pace.
+The nodes for each job's share (`shares.py`) are chosen by rendezvous hashing, starting with the jobs that
+have the fewest possible nodes. So a node stays with its job and its scene while the set of jobs stays the
+same. A node that is shared by several jobs takes turns: by the wall clock if changing jobs is cheap, and
+otherwise in longer turns of its own.
 """
 
 from __future__ import annotations
@@ -33,12 +34,12 @@ class Turns:
         self._first: dict[JobId, int] = {}
         """The nodes that new jobs get for their first frames, before everything else."""
         self._dues: dict[JobId, float] = {}
-        self._drawn: dict[int, Job | None] = {}
+        self._jobs_by_turn: dict[int, Job | None] = {}
         self._tests: dict[JobId, bool] = {}
         self._turn = 0
-        self._mine: Job | None = None
+        self._current: Job | None = None
         self._since = 0.0
-        """When the turn of `_mine` began."""
+        """When the turn of `_current` began."""
         self.is_long = False
         """Whether changing jobs costs too much to follow the clock."""
 
@@ -60,46 +61,61 @@ class Turns:
         return self._tests[job.id]
 
     def mine(self, jobs: list[Job], queues: Queues) -> Job | None:
+        """Return the job whose turn it is on this node, or None if the node is assigned to none.
+
+        Turns follow the wall clock while changing jobs is cheap. If scenes load slowly, this node counts its
+        own, longer turns, so that loading takes at most `LOAD_SHARE` of the time. A job that a user is
+        waiting for still gets its turns by the clock.
+        """
         core = self._core
         clock = int(core.unix_ms() / (1000 * core.config.turn_seconds))
         if len(jobs) < 2:
             self.is_long = False
-            return self._take(jobs[0] if jobs else None, clock)
-        self._solve(jobs, clock)
-        by_clock, seconds = self._draw(jobs, clock), _change_seconds(jobs, queues) / LOAD_SHARE
+            return self._switch_to(jobs[0] if jobs else None, clock)
+        self._compute_shares(jobs, clock)
+        by_clock, seconds = self._job_of_turn(jobs, clock), _change_seconds(jobs, queues) / LOAD_SHARE
         was_long, self.is_long = self.is_long, seconds > core.config.turn_seconds
         if not self.is_long:
-            return self._take(by_clock, clock)
+            return self._switch_to(by_clock, clock)
         if not was_long:  # the first long turn goes to the scene that is open
-            self._take(next((job for job in jobs if job.work.runs), by_clock), clock)
+            self._switch_to(next((job for job in jobs if job.work.runs), by_clock), clock)
         if by_clock and self._is_awaited(by_clock, queues):
             return by_clock
         if core.now >= self._since + seconds:
-            self._mine, self._since = None, core.now
+            self._current, self._since = None, core.now
             self._turn += 1  # steps of the clock could meet the same phase again and again
-        drawn = self._draw(jobs, self._turn)
-        return self._mine if self._stays(drawn, queues) else self._take(drawn, self._turn)
+        drawn = self._job_of_turn(jobs, self._turn)
+        return self._current if self._keeps_turn(drawn, queues) else self._switch_to(drawn, self._turn)
 
-    def _take(self, job: Job | None, turn: int) -> Job | None:
-        if job is not self._mine:
-            self._mine, self._since = job, self._core.now
+    def _switch_to(self, job: Job | None, turn: int) -> Job | None:
+        """Make `job` the current one, and return it."""
+        if job is not self._current:
+            self._current, self._since = job, self._core.now
         self._turn = turn
         return job
 
     def _is_awaited(self, job: Job, queues: Queues) -> bool:
+        """Return whether a user is waiting for the job: for a still, scout frames or the first frames."""
         is_still = len(job.manifest.frames) == 1 and queues.place(job) < 2
         return is_still or bool(job.gate.scouts) or self.first_frames(job) > 0
 
-    def _stays(self, drawn: Job | None, queues: Queues) -> bool:
-        """A turn ends early only for a higher priority, or for a job or queue that is due a whole node."""
-        core, mine = self._core, self._mine
+    def _keeps_turn(self, drawn: Job | None, queues: Queues) -> bool:
+        """Return whether the current job keeps its long turn although `drawn` is assigned now. A turn ends
+        early only for a higher priority, for a job or queue that is due a whole node, or if this node can no
+        longer render its job."""
+        core, mine = self._core, self._current
         if mine is None or core.me not in self.able(mine):
             return False
         if drawn is None or drawn is mine:
             return True
         return core.priority(drawn) <= core.priority(mine) and sum(map(self.due, queues.of(drawn))) < 0.999
 
-    def _solve(self, jobs: list[Job], clock: int) -> None:
+    def _compute_shares(self, jobs: list[Job], clock: int) -> None:
+        """Recompute each job's possible nodes and fair share, unless the inputs are unchanged.
+
+        The newest jobs first get nodes for their first frames, and the remaining nodes are shared by
+        priority.
+        """
         core = self._core
         key = (
             clock,
@@ -112,7 +128,7 @@ class Turns:
                     job.gate.seat,
                     job.barred.blocked,
                     job.barred.distrusted,
-                    _usable(job),
+                    _usable_nodes(job),
                     self.first_frames(job),
                 )
                 for job in jobs
@@ -120,7 +136,7 @@ class Turns:
         )
         if key == self._key:
             return
-        self._key, self._drawn, self._first, self._tests = key, {}, {}, {}
+        self._key, self._jobs_by_turn, self._first, self._tests = key, {}, {}, {}
         able = self._able = {job.id: self._find_able(job) for job in jobs}
         left = nodes = len({node for some in able.values() for node in some})
         for job in sorted(jobs, key=lambda job: (-job.manifest.submitted_ms, job.id)):
@@ -132,7 +148,7 @@ class Turns:
                 job.id,
                 core.priority(job),
                 core.category(job),
-                max(0.0, min(_usable(job), len(able[job.id]), cap) - self._first[job.id]),
+                max(0.0, min(_usable_nodes(job), len(able[job.id]), cap) - self._first[job.id]),
             )
             for job in jobs
         ]
@@ -143,12 +159,15 @@ class Turns:
         nodes = [*core.other_able(job), *([core.me] if core.i_can_render(job) else [])]
         return [node for node in nodes if self._quotas.allows(job, node)]
 
-    def _draw(self, jobs: list[Job], turn: int) -> Job | None:
-        if turn not in self._drawn:
-            self._drawn[turn] = self._assigned(jobs, whole(self._dues, turn))
-        return self._drawn[turn]
+    def _job_of_turn(self, jobs: list[Job], turn: int) -> Job | None:
+        """Return the job that this node is assigned to in a turn, from a cache."""
+        if turn not in self._jobs_by_turn:
+            self._jobs_by_turn[turn] = self._assigned(jobs, whole(self._dues, turn))
+        return self._jobs_by_turn[turn]
 
     def _assigned(self, jobs: list[Job], counts: dict[JobId, int]) -> Job | None:
+        """Assign `counts` nodes to each job by rendezvous hashing, and return the job that gets this node.
+        Jobs with a machine limit choose first, and then those with the fewest possible nodes."""
         me, able, taken = self._core.me, self._able, set[NodeId]()
         for job in sorted(jobs, key=lambda job: (not job.controls.max_nodes, len(able[job.id]), job.id)):
             count = self._first[job.id] + counts[job.id]
@@ -161,19 +180,20 @@ class Turns:
         return None
 
     def first_frames(self, job: Job) -> int:
-        """Of the frames that a new job gets before all others, how many are still to come."""
+        """Return how many of the job's first frames, which go before all other work, are still missing."""
         wanted = self._core.config.first_frames
         return max(0, wanted - job.facts.frames_done) if wanted else 0
 
 
 def _change_seconds(jobs: list[Job], queues: Queues) -> float:
-    """What a change of jobs costs here. It is free while all their scenes stay open."""
+    """Return the seconds that a change of jobs costs here. It is free while all their scenes stay open."""
     rivals = [job.work for job in jobs if queues.place(job) < 2]
     reloaded = rivals if len(rivals) > OPEN_JOBS else [work for work in rivals if work.loads > 1]
     return max((work.load_seconds for work in reloaded), default=0.0)
 
 
-def _usable(job: Job) -> int:
-    """Nodes that could find work in it: rounded, for all nodes are to find the same number."""
+def _usable_nodes(job: Job) -> int:
+    """Return how many nodes could find work in the job. It is rounded up to a power of two, so that nodes
+    with slightly different views agree."""
     usable = 1 << max(0, math.ceil(math.log2(max(1, job.open_work().size))))
     return min(usable, job.controls.max_nodes or usable)
