@@ -14,19 +14,23 @@ from mesh.sched.view_types import JobView, StillView
 
 
 def with_figures(view: JobView, job: Job, facts: SumFacts) -> JobView:
-    """The view counts buckets, as for any frame, in proportion to the progress towards the nearest limit."""
+    """Return the view with a progressive still's stage, samples, noise, progress and remaining time.
+
+    Progress is measured towards the nearest limit: samples, time or noise. The view counts buckets in
+    proportion to it, as for any frame, and stays below 100 % until the job is done.
+    """
     sums, shares = facts.shown()
-    samples, merged = sum(one.samples.size for one in sums), sums[0].fact.merged if sums else None
+    samples, merged = sum(shown.samples.size for shown in sums), sums[0].fact.merged if sums else None
     noise, seconds, limits = merged.noise if merged else None, job.sampling.seconds, facts.session.limits
     fraction, eta = facts.samples.size / job.manifest.traits.samples, view.eta
     if limits.time_limit:
         fraction = max(fraction, seconds / limits.time_limit)
         eta = eta and min(eta, max(0.0, limits.time_limit - seconds))
     if limits.noise_limit and noise and samples >= MIN_NOISE_SAMPLES:
-        clean = min(1.0, limits.noise_limit / noise) ** 2  # noise falls with the root of the samples
-        if eta and clean > fraction:
-            eta = min(eta, eta * samples * (1 / clean - 1) / max(1, facts.missing.size))
-        fraction = max(fraction, clean)
+        noise_fraction = min(1.0, limits.noise_limit / noise) ** 2  # noise falls with the root of the samples
+        if eta and noise_fraction > fraction:
+            eta = min(eta, eta * samples * (1 / noise_fraction - 1) / max(1, facts.missing.size))
+        fraction = max(fraction, noise_fraction)
     stage = StillStage.SAMPLING
     if view.state is JobState.DONE:
         stage, fraction = StillStage.FINISHED, 1.0

@@ -1,7 +1,8 @@
 """Stops a progressive still at its limits.
 
-Every node that follows the ledger measures the time on its own clock, so clocks need not agree and any keeper can take over.
-The first keeper writes the stop. Each node then ends its unit after the sample in hand, and hands in what it has.
+Every node that follows the ledger measures the time on its own clock, so clocks need not agree and any keeper
+can take over. The first keeper writes the stop. Each node then ends its unit after the current sample, and
+delivers what it has.
 """
 
 from __future__ import annotations
@@ -29,7 +30,8 @@ class StillLimits:
         self._write = dissemination.write
 
     def update(self, job: Job, facts: SumFacts) -> None:
-        """Handle any change of a still."""
+        """Update the still's render time and stop state. The first keeper writes the stop once a limit is
+        reached."""
         core, state = self._core, job.sampling
         self._count_time(job, facts)
         if not facts.is_stopped:
@@ -42,12 +44,16 @@ class StillLimits:
             self._write(job, EditName.LIMIT_REACHED, words=limit_words(reason, facts.session.epoch))
 
     def _count_time(self, job: Job, facts: SumFacts) -> None:
+        """Add the time since the last call to the still's render time, if any node was rendering samples.
+
+        A new epoch resets the time. It is never less than the time that a merged sum records.
+        """
         core, state, epoch = self._core, job.sampling, facts.session.epoch
         if state.epoch != epoch:
             state.epoch, state.seconds = epoch, 0.0
         elif state.counted_at is not None:  # after a longer silence, this node cannot know what happened
             state.seconds += min(core.now - state.counted_at, core.config.lease_seconds)
-        recent = [one.fact for one in facts.chosen if one.fact.epoch == epoch]
+        recent = [chosen.fact for chosen in facts.chosen if chosen.fact.epoch == epoch]
         state.seconds = max([state.seconds, *(fact.merged.seconds for fact in recent if fact.merged)])
         # Opening the scene does not count, so the clock starts with the first progress.
         is_running = any(fraction or recent for fraction in self._progress(job))
@@ -58,9 +64,11 @@ class StillLimits:
         layout = job.layout
         yield from (run.fraction for run in job.work.runs.values() if not layout.is_last_step(run.start))
         for claim in job.replica.claims.values():
-            yield from (one.fraction for one in claim.activities if layout.is_sum(one.unit))
+            yield from (activity.fraction for activity in claim.activities if layout.is_sum(activity.unit))
 
     def _limit_reached(self, job: Job, facts: SumFacts) -> StopReason:
+        """Return which limit the still has reached, if any. While a time limit is running, this sets a timer
+        for the next check."""
         core, state, limits = self._core, job.sampling, facts.session.limits
         for best in facts.chosen[:1]:
             noise = best.fact.merged.noise if best.fact.merged else None
@@ -75,7 +83,11 @@ class StillLimits:
         return StopReason.NONE
 
     def _is_drained(self, job: Job) -> bool:
-        """A node claims its samples until their sum is in the ledger, and after a stop it claims no others."""
+        """Return whether there are no last sums to wait for: the still has not stopped, no samples are
+        claimed, or the wait has timed out.
+
+        A node claims its samples until their sum is in the ledger, and after a stop it claims no others.
+        """
         core, stopped_at = self._core, job.sampling.stopped_at
         if stopped_at is None:
             return True

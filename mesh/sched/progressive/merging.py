@@ -25,6 +25,8 @@ from mesh.wire.records import StoredRecord
 
 @dataclass(slots=True)
 class _Merge:
+    """A merge in progress."""
+
     attempt: Attempt
     epoch: int
     inputs: list[LedgerSum]
@@ -40,27 +42,33 @@ class SumMerger:
         self._merges: dict[JobId, _Merge] = {}
 
     def update(self, job: Job, facts: SumFacts) -> None:
-        """Handle any change of a still."""
+        """Free the superseded sums, count this node's unmerged ones, and start a merge if this node is the
+        merger and has none in progress."""
         core = self._core
-        for pixels in [one for one in job.stored.copies if facts.is_superseded(one, core.here)]:
+        for pixels in [item for item in job.stored.copies if facts.is_superseded(item, core.here)]:
             self._copies.free(job, pixels)
         unpublished = self._copies.unpublished(job)
-        own = [one for one in facts.chosen if one.author == core.me and not one.is_merged]
+        own = [item for item in facts.chosen if item.author == core.me and not item.is_merged]
         job.sampling.backlog = len(own) + sum(record.merged is None for record in unpublished)
         is_busy = job.id in self._merges or any(record.merged for record in unpublished)
         if not (job.ended or is_busy) and self._is_merger(job):
             self._begin(job, facts)
 
     def on_blob(self, root: Digest, *, here: bool) -> None:
-        """An input that cannot be fetched is left for a later merge."""
+        """Handle the fetch of an input, and run the merge after the last one. An input that cannot be fetched
+        is left for a later merge."""
         for job_id, merge in list(self._merges.items()):
             if root in merge.awaited:
                 merge.awaited.remove(root)
-                merge.inputs = [one for one in merge.inputs if here or one.fact.pixels != root]
+                merge.inputs = [
+                    ledger_sum for ledger_sum in merge.inputs if here or ledger_sum.fact.pixels != root
+                ]
                 if not merge.awaited:
                     self._run(job_id, merge)
 
     def on_merged(self, event: SumsMerged | MergeFailed) -> None:
+        """Publish a finished merge. A failure with a reason fails the frame, and one without is retried
+        later. Merges of an earlier epoch or a cancelled job are ignored."""
         job, merge = self._core.jobs.get(event.job), self._merges.get(event.job)
         if merge is None or merge.attempt != event.attempt:
             return
@@ -82,6 +90,7 @@ class SumMerger:
         return next(able, None) == core.me
 
     def _begin(self, job: Job, facts: SumFacts) -> None:
+        """Fetch the inputs of the next merge, if there are any and the pause since the last merge is over."""
         core, state = self._core, job.sampling
         inputs = sums_to_merge(facts, core.here)
         if not inputs or not state.is_drained:
@@ -94,25 +103,29 @@ class SumMerger:
             core.wake((Alarm.SUMS, job.id), due)
             return
         state.merged_at = core.now
-        awaited = {one.fact.pixels for one in inputs}
+        awaited = {ledger_sum.fact.pixels for ledger_sum in inputs}
         self._merges[job.id] = _Merge(core.next_attempt(), facts.session.epoch, inputs, awaited)
-        for one in inputs:
-            holders = tuple(node for node in facts.result(one.index).holders if node != core.me)
-            core.out.append(Fetch(one.fact.pixels, holders))
+        for ledger_sum in inputs:
+            holders = tuple(node for node in facts.result(ledger_sum.index).holders if node != core.me)
+            core.out.append(Fetch(ledger_sum.fact.pixels, holders))
 
     def _run(self, job_id: JobId, merge: _Merge) -> None:
+        """Merge the fetched inputs. If none is left, or only a sum that is merged already, retry later."""
         job = self._core.jobs.get(job_id)
-        if job is None or len(merge.inputs) < 1 + any(one.is_merged for one in merge.inputs):
+        if job is None or len(merge.inputs) < 1 + any(ledger_sum.is_merged for ledger_sum in merge.inputs):
             self.on_merged(MergeFailed(job_id, merge.attempt))
             return
-        inputs = tuple(MergeInput(one.fact.pixels, tuple(one.samples)) for one in merge.inputs)
+        inputs = tuple(
+            MergeInput(ledger_sum.fact.pixels, tuple(ledger_sum.samples)) for ledger_sum in merge.inputs
+        )
         self._core.out.append(MergeSums(job_id, job.manifest, merge.attempt, inputs))
 
     def _postpone(self, job: Job) -> None:
         job.sampling.merged_at = self._core.now + self._core.config.settle_seconds
 
     def _publish(self, job: Job, merge: _Merge, event: SumsMerged) -> None:
-        samples = IntervalSet(span for one in merge.inputs for span in one.samples)
+        """Pin the merged sum, and have it copied and published like a rendered result."""
+        samples = IntervalSet(span for ledger_sum in merge.inputs for span in ledger_sum.samples)
         if len(samples) > MAX_SUM_RANGES:  # an input that joined two ranges could not be fetched
             self._postpone(job)
             return
@@ -125,7 +138,11 @@ class SumMerger:
 
     def _fail(self, job: Job, merge: _Merge, event: MergeFailed) -> None:
         """Fail the frame, because every other keeper would fail in the same way."""
-        names = (self._core.names.get(one.author) for one in merge.inputs if one.fact.pixels == event.culprit)
+        names = (
+            self._core.names.get(ledger_sum.author)
+            for ledger_sum in merge.inputs
+            if ledger_sum.fact.pixels == event.culprit
+        )
         author = next(filter(None, names), "")
         reason = f"the samples{author and f' of {author}'} cannot be merged: {event.reason}"
         unit = job.layout.unit(job.layout.total - 1, job.layout.total)
