@@ -158,27 +158,14 @@ class InputDispatch:
     # --- which units are being worked on ------------------------------------------------------------
 
     def _covered_units(self, state: _Round) -> IntervalSet:
-        """Return the units that nodes already hold and that must not be assigned now, and fill in
-        `state.held`.
+        """Return the units that nodes already hold and that must not be assigned now, and fill in `state.held`.
 
-        This also drops the assignments that are finished, or whose node has died or has not claimed them. A
-        unit that is stuck, or that an idle node would finish much sooner, is left out so that it is assigned
-        again.
+        A unit that is stuck, or that an idle node would finish much sooner, is left out so that it is
+        assigned again.
         """
         core, job = self._core, state.job
-        assigned, claims = job.trade.assigned, job.replica.claims
-        state.held = {
-            node: job.facts.missing.common(claims[node].spans) for node in claims if core.here(node)
-        }
-        state.held[core.me] = job.facts.missing.common(job.work.claimed())
-        for position, assignment in list(assigned.items()):
-            if position not in job.facts.missing or not core.here(assignment.node):
-                del assigned[position]
-            elif core.now < assignment.at + core.config.settle_seconds:  # its claim may still be on its way
-                state.held.setdefault(assignment.node, IntervalSet()).add(position, position + 1)
-            elif position not in state.held.get(assignment.node, ()):
-                del assigned[position]
-                job.trade.resting[assignment.node] = core.now + _REST_SECONDS
+        assigned = job.trade.assigned
+        self._reconcile_assignments(state)
         covered = IntervalSet()
         for node, held in state.held.items():
             covered.add_all(held)
@@ -196,6 +183,26 @@ class InputDispatch:
             if idle is not None and self._speculation.is_overtaken(job, assignment.node, position, idle):
                 covered.remove(position, position + 1)
         return covered
+
+    def _reconcile_assignments(self, state: _Round) -> None:
+        """Fill in `state.held` from the claims and the recent assignments, and drop obsolete assignments.
+
+        An assignment is obsolete if its unit is done, or its node has died or has not claimed it in time.
+        """
+        core, job = self._core, state.job
+        assigned, claims = job.trade.assigned, job.replica.claims
+        state.held = {
+            node: job.facts.missing.common(claims[node].spans) for node in claims if core.here(node)
+        }
+        state.held[core.me] = job.facts.missing.common(job.work.claimed())
+        for position, assignment in list(assigned.items()):
+            if position not in job.facts.missing or not core.here(assignment.node):
+                del assigned[position]
+            elif core.now < assignment.at + core.config.settle_seconds:  # its claim may still be on its way
+                state.held.setdefault(assignment.node, IntervalSet()).add(position, position + 1)
+            elif position not in state.held.get(assignment.node, ()):
+                del assigned[position]
+                job.trade.resting[assignment.node] = core.now + _REST_SECONDS
 
     def _fastest_idle(self, state: _Round) -> NodeId | None:
         """Return the idle node with the best measured pace."""

@@ -295,10 +295,9 @@ class Speculation:
     def _should_start(self, job: Job, unit: Undelivered, thief: NodeId, pace: Pace) -> bool:
         """Return whether the thief, which works at `pace`, should execute the unit speculatively.
 
-        The thief's link must be free, and it must not have failed at the unit. It then starts a unit that is
-        overdue, a unit that a processor renders if it has a graphics card and a pace is still unknown, or a
-        unit that it would deliver much sooner. A unit normally gets one helper, and the job's budget applies
-        unless the straggler is known to be slow.
+        The thief's link must be free, and it must not have failed at the unit. The paces then decide, with two
+        exceptions. An overdue unit gets one helper in any case. And while a pace is unknown, a graphics card
+        starts a unit that a processor is rendering.
         """
         core = self._core
         if pace.backlog >= SLOW_SECONDS or not _is_repeatable(job, unit.span):
@@ -311,6 +310,14 @@ class Speculation:
         if (pace.is_guess or unit.silent_for) and has_better_device(core, job, thief, unit.node):
             # A card that waited for both paces would idle for longer than it needs for the unit.
             return unit.node not in self._helped_nodes(job, unit.span, trials=_is_trial(pace, unit))
+        return self._pays_by_pace(job, unit, thief, pace)
+
+    def _pays_by_pace(self, job: Job, unit: Undelivered, thief: NodeId, pace: Pace) -> bool:
+        """Return whether the thief would deliver the unit so much sooner that it should start it too.
+
+        A unit normally gets one helper. The job's budget applies unless the straggler is known to be slow.
+        """
+        core = self._core
         if not pace.rendering:
             return False
         if pace.is_guess and any(

@@ -105,12 +105,7 @@ class Thief:
         self._refused_by.clear()
 
     def seek(self) -> None:
-        """Send a steal request if this node is idle or about to be, or if it only has work of a lower-ranked
-        job.
-
-        If there is no victim to ask, it moves on to the next jobs in the ranking. An idle node that has tried
-        them all parks a request and backs off.
-        """
+        """Look for work to steal if this node is idle, is about to be, or has only lower-ranked work."""
         core = self._core
         if self._open_request is not None or core.leaving or self._ask_tree_parent():
             return
@@ -127,8 +122,15 @@ class Thief:
             if jobs:
                 core.wake((Alarm.SEEK,), self._backoff_until)
             return
-        if not jobs:
-            return
+        if jobs:
+            self._ask_or_move_on(jobs, is_idle=is_idle, has_other_work=has_other_work)
+
+    def _ask_or_move_on(self, jobs: list[Job], *, is_idle: bool, has_other_work: bool) -> None:
+        """Ask a victim for work of the best of these jobs, or move on to later jobs if there is none.
+
+        An idle node that has tried all of them parks a request and backs off.
+        """
+        core = self._core
         self._skipped = 0 if has_other_work or self._skipped >= len(jobs) else self._skipped
         rest = jobs[self._skipped :]
         victim = choose_victim(self._candidates(rest), core.rng) if self._refusals < _MAX_REFUSALS else None

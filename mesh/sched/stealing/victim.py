@@ -128,8 +128,8 @@ class Victim:
     def _split_off(self, job: Job, thief: NodeId, want: Want, idle: bool) -> list[Interval]:
         """Choose the positions to grant to the thief, and return them in the state OWNED.
 
-        They come from the end of the unstarted work. If there is none, the largest running unit is shortened.
-        A job whose frames must be rendered in order is granted whole or not at all.
+        A job whose frames must be rendered in order is granted whole or not at all. Of any other job the
+        thief gets a share. Units that it has failed at are left out.
         """
         core = self._core
         info = core.peers.get(thief)
@@ -143,6 +143,16 @@ class Victim:
         if job.manifest.traits.in_order:
             kept = job.work.runs or self._would_render_next(job)
             return [] if kept else owned.back(owned.size)[-MAX_SPAN_NUMBERS // 2 :]
+        return self._split_off_share(job, thief, want, owned, idle)
+
+    def _split_off_share(
+        self, job: Job, thief: NodeId, want: Want, owned: IntervalSet, idle: bool
+    ) -> list[Interval]:
+        """Return the thief's share by the two nodes' speeds (`rules.portion`), from the end of `owned`.
+
+        If nothing is owned, the share is cut from the end of the largest running unit, which is shortened.
+        """
+        core = self._core
         run = max(job.to_cut(), key=lambda run: run.stop - run.start, default=None)
         mine, theirs = own_pace(core, job), thief_pace(want)
         tail = in_progress = end = 0
