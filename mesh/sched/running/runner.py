@@ -218,15 +218,18 @@ class Runner:
             core.wake((Alarm.SEEK,), reserved_until)
             if not self._slots.idle():
                 return None
+        return self._start_owned(ranked)
+
+    def _start_owned(self, ranked: list[Job]) -> Run | None:
+        """Start an owned unit of the first job that has one with its files here, unless the slot should wait
+        for work of a better job."""
         for rank, job in enumerate(ranked):
             if job.work.owned and self.ready(job):
                 span = self.first_to_try(job)
                 if span is not None and self._parts.prepare(job, span[0]):
-                    return (
-                        None
-                        if self._awaits_better(job, ranked[:rank])
-                        else self._start_if_compatible(job, span)
-                    )
+                    if self._awaits_better(job, ranked[:rank]):
+                        return None
+                    return self._start_if_compatible(job, span)
         return None
 
     def _awaits_better(self, job: Job, better: list[Job]) -> bool:
