@@ -466,12 +466,7 @@ class Copies:
                 self._core.send(asker, CopyProgress(job_id, root, min(seconds, MAX_SECONDS)))
 
     def on_blob(self, root: Digest, here: bool) -> None:
-        """Finish the copy requests for a result that has arrived or could not be fetched, and answer their
-        senders.
-
-        A result that has arrived is pinned and recorded. This node adds itself to the ledger as a holder if
-        the sender will not do so.
-        """
+        """Finish and answer the copy requests for a result that has arrived or could not be fetched."""
         core = self._core
         requests = self._incoming.pop(root, None)
         for (job_id, asker), request in (requests or {}).items():
@@ -481,17 +476,7 @@ class Copies:
             has_other_source = root in job.stored.copies or len(requests or ()) > 1
             is_duplicate = has_other_source and request.size >= LARGE_BYTES
             if here:
-                copy = replace(job.stored.copies.get(root) or Copy(request.size), is_evictable=False)
-                copy.held_by(self._other_holders(job, request))
-                core.out.extend(() if request.block else (Pin(job.id, root),))
-                self._save(job, root, copy)
-                self._mark_shared(job, root)
-                if request.entry or job.ended:  # the frame may have been delivered long ago
-                    job.stored.eviction.mark = None
-                    core.touch(job)
-                self._room.review()
-                if request.entry or job.facts.holders.has_lost(core.me, root):
-                    self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, root)))
+                self._accept_copy(job, root, request)
             core.send(asker, PixelsCopied(job.id, root, copied=here, is_duplicate=is_duplicate))
             # A pool's worker does not count as a holder, so the result needs another copy.
             if here and core.peers.is_pooled(asker):
@@ -499,6 +484,25 @@ class Copies:
                 self.pump()
         if requests is not None and not (requests and all(request.block for request in requests.values())):
             core.out.append(Unpin(COPYING, root, expires=not here))
+
+    def _accept_copy(self, job: Job, root: Digest, request: CopyPixels) -> None:
+        """Pin and record a copy that has arrived.
+
+        This node adds itself to the ledger as a holder if the result is published already, or if the ledger
+        says that this node has lost it. Otherwise the sender names this node when it publishes.
+        """
+        core = self._core
+        copy = replace(job.stored.copies.get(root) or Copy(request.size), is_evictable=False)
+        copy.held_by(self._other_holders(job, request))
+        core.out.extend(() if request.block else (Pin(job.id, root),))
+        self._save(job, root, copy)
+        self._mark_shared(job, root)
+        if request.entry or job.ended:  # the frame may have been delivered long ago
+            job.stored.eviction.mark = None
+            core.touch(job)
+        self._room.review()
+        if request.entry or job.facts.holders.has_lost(core.me, root):
+            self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, root)))
 
     def _mark_shared(self, job: Job, pixels: Digest) -> None:
         """Other nodes now rely on this copy, so `drop_unsent` must not discard it with an identical result of this node."""

@@ -60,19 +60,11 @@ class Scenes:
     def want(self, job: Job) -> None:
         """Start to fetch the scene if this node can render the job or has to keep a copy.
 
-        If an ended job has reopened, its scene is fetched again, because files may have been evicted. The
-        fetch is put off while the job may be over, or would be over before the scene arrives.
+        The fetch is put off while the job may be over, or would be over before the scene arrives.
         """
         core = self._core
         self._follow_edit(job)
-        if job.stored.is_scene_evictable and not job.ended:  # only a fetch shows what is left of it
-            job.stored.is_scene_evictable = False
-            self.gone(job)
-        if job.stored.is_scene_unchecked and not job.ended:
-            job.stored.is_scene_unchecked = False
-            job.stored.scene_asked |= core.me in job.facts.scene_holders
-            if job.stored.scene is SceneState.HERE:
-                job.stored.scene, job.stored.scene_asked = SceneState.ABSENT, True  # as after a restart
+        self._recheck_if_reopened(job)
         job.stored.scene_asked |= self._is_needed_by_workers(job)
         if job.stored.scene is not SceneState.ABSENT or job.ended or core.waiting_for((Alarm.SCENE, job.id)):
             return
@@ -88,6 +80,18 @@ class Scenes:
             core.out.append(Pin(job.id, root))
             common, fellows = FileSelection(root, job.submitter), tuple(core.other_able(job))
             core.out.append(Fetch(root, self._holders(job), fellows, tentative=True, selection=common))
+
+    def _recheck_if_reopened(self, job: Job) -> None:
+        """If an ended job has reopened, mark its scene as absent, because files may have been evicted."""
+        core = self._core
+        if job.stored.is_scene_evictable and not job.ended:  # only a fetch shows what is left of it
+            job.stored.is_scene_evictable = False
+            self.gone(job)
+        if job.stored.is_scene_unchecked and not job.ended:
+            job.stored.is_scene_unchecked = False
+            job.stored.scene_asked |= core.me in job.facts.scene_holders
+            if job.stored.scene is SceneState.HERE:
+                job.stored.scene, job.stored.scene_asked = SceneState.ABSENT, True  # as after a restart
 
     def _is_needed_by_workers(self, job: Job) -> bool:
         """Return whether this node must fetch the scene for a pool's workers. They cannot fetch from a
