@@ -78,6 +78,14 @@ class Blockers:
                 over_quota = True
             elif not self._unfollowed and core.has_seat(job, info.node):
                 return QueueView()  # about to begin
+        return self._behind_busy_nodes(job, obstacles, over_quota=over_quota)
+
+    def _behind_busy_nodes(self, job: Job, obstacles: Counter[Obstacle], *, over_quota: bool) -> QueueView:
+        """Complete the view with a few busy nodes that could render the job, and the jobs that occupy them.
+
+        `obstacles` and `over_quota` say why the idle nodes do not take it.
+        """
+        core = self._core
         ahead: Counter[JobId] = Counter(dict.fromkeys(self._unfollowed, 0))
         nodes: list[NodeId] = []
         for info, other in self._busy:
