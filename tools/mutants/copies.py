@@ -83,7 +83,11 @@ MUTANTS = (
         _COPIES,
     ),
     Mutant(
-        "unpublished-lost-at-restart", "sched/recovery/restore", "self._take_up(job, record)", "pass", _LIFE
+        "unpublished-lost-at-restart",
+        "sched/recovery/restore",
+        "self._resume_unit(job, record)",
+        "pass",
+        _LIFE,
     ),
     Mutant(
         "results-lost-at-restart", "sched/recovery/restore", "self._recorder.restore(job, run)", "pass", _LIFE
@@ -137,15 +141,15 @@ MUTANTS = (
     Mutant(
         "dead-holders-awaited-for-ever",
         "sched/storage/availability",
-        "if ripe and not cut_off and",
+        "if expired and not cut_off and",
         "if False and",
         _REACH,
     ),
     Mutant(
         "reboot-is-paid-for-twice",
         "sched/storage/availability",
-        "if self._due(job, holders) <= core.now}",
-        "if True}",
+        "if self._deadline(job, holders) <= core.now",
+        "if True",
         _REACH,
     ),
     Mutant(
@@ -189,7 +193,7 @@ MUTANTS = (
     Mutant(
         "cut-off-half-renders-all",
         "sched/storage/availability",
-        "len(missed) > max(_SURVIVED, 1 + len(core.peers))",
+        "len(missed) > max(_TOLERATED_LOSSES, 1 + len(core.peers))",
         "False",
         _REACH,
     ),

@@ -46,7 +46,7 @@ MUTANTS = (
         "grain_seconds(core.config.steal_cost_seconds)",
         _COSTS,
     ),
-    Mutant("crumbs-lie-about", "sched/stealing/work_hints", " or self._lies_about(hint)", "", _COSTS),
+    Mutant("crumbs-lie-about", "sched/stealing/work_hints", " or self._is_neglected(hint)", "", _COSTS),
     Mutant(
         "relays-that-nobody-can-dial",
         "sites/reachability",

@@ -43,13 +43,13 @@ MUTANTS = (
     Mutant(
         "changes-its-mind-without-end", "sched/ledger/holders", ".number > MOST_WORDS", ".number < 0", _WORDS
     ),
-    Mutant("conviction-without-votes", "sched/trust/convictions", "if one.findings and (", "if (", _WORDS),
-    Mutant("units-of-no-job", "sched/sync/claims", "if job.layout.has(one.unit)", "", _WORDS),
+    Mutant("conviction-without-votes", "sched/trust/convictions", "if ban.findings and (", "if (", _WORDS),
+    Mutant("units-of-no-job", "sched/sync/claims", "if job.layout.has(activity.unit)", "", _WORDS),
     Mutant(
         "claim-from-before-time",
         "sched/sync/claims",
-        "min(said.age, 2 * core.config.lease_seconds)",
-        "said.age",
+        "min(claim.age, 2 * core.config.lease_seconds)",
+        "claim.age",
         _WORDS,
     ),
     Mutant("next-to-no-time", "sched/ledger/effort", "if usual > 0:", "if share.buckets:", _WORDS),
@@ -68,7 +68,11 @@ MUTANTS = (
         _WORDS,
     ),
     Mutant(
-        "long-entries-in-one-message", "sched/sync/replication", "length + more > _MAX_BYTES", "False", _WORDS
+        "long-entries-in-one-message",
+        "sched/sync/replication",
+        "length + run_length > _MAX_BYTES",
+        "False",
+        _WORDS,
     ),
     Mutant(
         "picture-of-nothing",

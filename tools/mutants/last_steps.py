@@ -29,15 +29,15 @@ MUTANTS = (
     Mutant(
         "last-step-done-twice",
         "sched/stealing/last_steps",
-        " and not self._in_hand(job, position):",
+        " and not self._is_assigned(job, position):",
         ":",
         _TOLD,
     ),
     Mutant(
         "dead-finisher-waited-for",
         "sched/stealing/last_steps",
-        "if told is not None and self._core.here(told.node):",
-        "if told is not None:",
+        "if assignment is not None and self._core.here(assignment.node):",
+        "if assignment is not None:",
         _TOLD,
     ),
     Mutant(
@@ -53,7 +53,7 @@ MUTANTS = (
     Mutant(
         "piece-of-nobody-here",
         "sched/stealing/last_steps",
-        "if any(map(self._core.here, one.holders))]",
+        "if any(map(self._core.here, piece.holders))]",
         "]",
         _TOLD,
     ),

@@ -17,7 +17,7 @@ MUTANTS = (
     Mutant(
         "rerender-lost-at-restart",
         "sched/sync/recorder",
-        "        job.facts.rerender(_requests(job))\n        _read_session(job)",
+        "        job.facts.rerender(_rerender_requests(job))\n        _read_session(job)",
         "        _read_session(job)",
         f"{_STORY}[farm-rerender]",
     ),

@@ -47,7 +47,7 @@ MUTANTS = (
     Mutant(
         "site-out-of-reach-waited-for",
         "sched/stealing/rescue",
-        "and not self._enough_to_do():",
+        "and not self._has_work_for_all():",
         "and False:",
         _AWAY,
     ),
@@ -68,7 +68,7 @@ MUTANTS = (
     Mutant(
         "old-words-bring-the-vanished-back",
         "sched/sync/claims",
-        "at < core.vanished[said.node] + core.config.settle_seconds",
+        "stated_at < core.vanished[claim.node] + core.config.settle_seconds",
         "False",
         _VANISHED,
     ),
@@ -82,14 +82,14 @@ MUTANTS = (
     Mutant(
         "processor-shared-with-cards",
         "sched/running/slots",
-        "return not self._engine or self._core.at_once(job) == self._count",
+        "return not self._engine or self._core.at_once(job) == self._slot_count",
         "return True",
         _AHEAD,
     ),
     Mutant(
         "engine-waits-for-its-node",
         "sched/running/runner",
-        "while left < ahead + _SLACK",
+        "while left < ahead + _SLACK_SECONDS",
         "while False",
         _AHEAD,
     ),
@@ -120,8 +120,8 @@ MUTANTS = (
     Mutant(
         "done-by-hearsay",
         "sched/sync/replication",
-        "        if core.follows(job):\n            # The",
-        "        if False:\n            # The",
+        "        if core.follows(job):\n            # This",
+        "        if False:\n            # This",
         _DONE,
     ),
     Mutant(
@@ -366,11 +366,11 @@ MUTANTS = (
     ),
     Mutant("grain-ignored", "sched/stealing/rules", "count >= max(1, stock.grain)", "count >= 1", _PARTS),
     Mutant("remainder-stays", "sched/fairness/shares", "(turn + 0.5)", "0.5", _FAIRNESS),
-    Mutant("category-ignored", "sched/fairness/shares", "rating - total / greatest", "rating", _FAIRNESS),
+    Mutant("category-ignored", "sched/fairness/shares", "rating - total / max_priority", "rating", _FAIRNESS),
     Mutant(
         "orphans-not-adopted",
         "sched/stealing/rescue",
-        "self._adoption.adopt_from(job, None, ripe)",
+        "self._adoption.adopt_from(job, None, orphaned)",
         "pass",
         _story("blackout"),
     ),
@@ -434,7 +434,7 @@ MUTANTS = (
     Mutant(
         "torn-log-not-given-back",
         "sched/sync/replication",
-        "(run.author, run.boot) == life",
+        "(run.author, run.boot) == receiver_log",
         "run.author == to",
         _LOGS,
     ),

@@ -13,11 +13,11 @@ _STEALING = "tests/sched/test_stealing.py"
 
 MUTANTS = (
     # Dask's two classics: a steal answered after its time, and a worker that comes back under its name.
-    Mutant("stale-steal-reply", "sched/stealing/thief", "not (expected or waited) or ", "", _STEALING),
+    Mutant("stale-steal-reply", "sched/stealing/thief", "or not (expected or was_parked)", "", _STEALING),
     Mutant(
         "reborn-worker-unnoticed", "sched/presence", "elif peer.boot > known.boot:", "elif False:", _GRANTING
     ),
-    Mutant("grant-of-another-life", "sched/stealing/thief", "grant.boot != core.boot or ", "", _STEALING),
+    Mutant("grant-of-another-life", "sched/stealing/thief", "grant.boot != core.boot", "False", _STEALING),
     Mutant(
         "idle-victim-keeps-what-is-too-small",
         "sched/stealing/rules",
@@ -106,7 +106,7 @@ MUTANTS = (
     Mutant(
         "children-wait-for-ever",
         "sched/stealing/requests",
-        "(late or not self._awaits",
+        "(is_expired or not self._awaits",
         "(not self._awaits",
         _BROADCAST,
     ),
@@ -148,14 +148,14 @@ MUTANTS = (
     Mutant(
         "idle-unsaid",
         "sched/stealing/thief",
-        "self._leave_request(node, number, wanted)",
+        "self._park_request(node, number, wanted)",
         "pass",
         _REQUESTS,
     ),
     Mutant(
         "all-sent-to-one",
         "sched/stealing/work_hints",
-        "                self._named[hint.node] = core.now\n",
+        "                self._named_at[hint.node] = core.now\n",
         "",
         _REQUESTS,
     ),
@@ -190,7 +190,7 @@ MUTANTS = (
     Mutant(
         "idle-for-ever",
         "sched/stealing/requests",
-        "self._is_at_work(thief, waiting) or ",
+        "self._has_found_work(thief, waiting) or ",
         "",
         _REQUESTS,
     ),

@@ -36,8 +36,8 @@ MUTANTS = (
     Mutant(
         "last-word-on-a-frame-unchecked",
         "sched/trust/rivals",
-        "one.start < other.stop <= one.stop",
-        "one.start < other.stop < one.stop",
+        "unit.start < other.stop <= unit.stop",
+        "unit.start < other.stop < unit.stop",
         _VERDICTS,
     ),
     Mutant(
@@ -50,8 +50,8 @@ MUTANTS = (
     Mutant(
         "inexact-engines-compared-to-the-bit",
         "sched/trust/audits",
-        "most, tolerance)",
-        "most)",
+        "max_bytes, tolerance)",
+        "max_bytes)",
         "tests/sched/test_audits.py -k inexact-honest",
     ),
     Mutant(
@@ -71,21 +71,21 @@ MUTANTS = (
     Mutant(
         "conviction-unchecked",
         "sched/trust/convictions",
-        "or self._check(sender, one)",
+        "or self._verify(sender, ban)",
         "or True",
         _CONVICTIONS,
     ),
     Mutant(
         "slander-by-one",
         "sched/trust/convictions",
-        "len(_against(one)) >= QUORUM",
-        "len(_against(one)) >= 1",
+        "len(_against(ban)) >= QUORUM",
+        "len(_against(ban)) >= 1",
         _CONVICTIONS,
     ),
     Mutant(
         "conviction-not-passed-on",
         "sched/trust/convictions",
-        "core.send(to, Convictions(tuple(news)))",
+        "core.send(to, Convictions(tuple(changed)))",
         "pass",
         _CONVICTIONS,
     ),
@@ -99,7 +99,7 @@ MUTANTS = (
     Mutant(
         "liar-gets-new-jobs",
         "sched/trust/audits",
-        "            self._recorder.pardon(job, included)\n        self._distrust(job)\n",
+        "            self._recorder.pardon(job, included)\n        self._apply_bans(job)\n",
         "            self._recorder.pardon(job, included)\n",
         _CONVICTIONS,
     ),
@@ -113,7 +113,7 @@ MUTANTS = (
     Mutant(
         "old-pardon-covers-new-lies",
         "sched/trust/convictions",
-        "one.pardon.counter > _after(one)",
+        "ban.pardon.counter > _pardon_threshold(ban)",
         "True",
         _CONVICTIONS,
     ),
