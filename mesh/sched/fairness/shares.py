@@ -38,8 +38,8 @@ class Demand:
 
 
 def due(demands: Sequence[Demand], nodes: float) -> dict[JobId, float]:
-    """Return each job's fair share in nodes. The shares add up to `nodes`, or to what all jobs together could
-    use.
+    """Return each job's fair share in nodes.
+    The shares add up to `nodes`, or to what all jobs together could use.
 
     This bisects for the common rating at which the jobs use exactly that many nodes.
     """
@@ -84,8 +84,8 @@ def _use(priority: int, max_nodes: float, level: float) -> float:
 
 
 def whole(dues: dict[JobId, float], turn: int) -> dict[JobId, int]:
-    """Round the shares to whole nodes for one turn, so that each job gets its exact share on average over the
-    turns.
+    """Round the shares to whole nodes for one turn,
+    so that each job gets its exact share on average over the turns.
 
     This is systematic sampling of the remainders, with the phases of the turns spread by the golden ratio.
     Two equal jobs on three nodes get two and one in some turns, and one and two in the others.

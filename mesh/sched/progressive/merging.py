@@ -45,10 +45,10 @@ class SumMerger:
         """Free the superseded sums, count this node's unmerged ones, and start a merge if this node is the
         merger and has none in progress."""
         core = self._core
-        for pixels in [item for item in job.stored.copies if facts.is_superseded(item, core.here)]:
+        for pixels in [root for root in job.stored.copies if facts.is_superseded(root, core.here)]:
             self._copies.free(job, pixels)
         unpublished = self._copies.unpublished(job)
-        own = [item for item in facts.chosen if item.author == core.me and not item.is_merged]
+        own = [chosen for chosen in facts.chosen if chosen.author == core.me and not chosen.is_merged]
         job.sampling.backlog = len(own) + sum(record.merged is None for record in unpublished)
         is_busy = job.id in self._merges or any(record.merged for record in unpublished)
         if not (job.ended or is_busy) and self._is_merger(job):

@@ -85,8 +85,8 @@ class Migration:
     def _move(
         self, job_id: JobId, record: JobRecord, records: Sequence[object], ended: EndedRecord | None
     ) -> None:
-        """Sign the job and its edits for this mesh, and start its ledger with the results that this node
-        rendered."""
+        """Sign the job and its edits for this mesh,
+        and start its ledger with the results that this node rendered."""
         core = self._core
         signature = self._rights.sign_job(job_id, record.policy)
         edits = (replace(edit, author=core.me) for edit in _user_edits(records))

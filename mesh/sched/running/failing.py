@@ -1,5 +1,5 @@
-"""Handles a unit that fails on this node: records the failure, and passes the unit to a node that has not
-tried it.
+"""Handles a unit that fails on this node: records the failure,
+and passes the unit to a node that has not tried it.
 
 Running out of memory is different, because it would happen again here, and on every node that has no more
 memory.
@@ -91,8 +91,8 @@ class Failing:
         self._record_failure(job, event.unit, event, retryable=True)
 
     def _record_failure(self, job: Job, unit: Unit, event: RenderFailed, *, retryable: bool) -> None:
-        """Append the failure to the ledger and pin its log, unless it repeats that this node is too small for
-        the job."""
+        """Append the failure to the ledger and pin its log,
+        unless it repeats that this node is too small for the job."""
         core, failures = self._core, job.facts.failures
         # The recorded requirement must exclude this node, or it would retry for ever.
         needs = event.scene_needs if event.scene_needs > core.capacity.memory_bytes else 0

@@ -94,8 +94,8 @@ class Runner:
         )
 
     def wanted(self) -> tuple[list[Job], bool]:
-        """Return the jobs to steal work of, best first, and whether this node already owns a unit that it can
-        start.
+        """Return the jobs to steal work of, best first,
+        and whether this node already owns a unit that it can start.
 
         If it does, the list has only the jobs that rank above that unit's job.
         """
@@ -275,8 +275,8 @@ class Runner:
         return self._start(job, span) if self._slots.takes(job) else None
 
     def _plan_ahead(self, left: float) -> None:
-        """Set a timer for shortly before the engine runs out of work in `left` seconds, even if it reports no
-        progress.
+        """Set a timer for shortly before the engine runs out of work in `left` seconds,
+        even if it reports no progress.
 
         The timer queues the next unit. It fires earlier if that unit has to be stolen first.
         """
@@ -347,8 +347,8 @@ class Runner:
         return any(node not in tried for node in self._core.other_able(job))
 
     def _start(self, job: Job, span: Interval) -> Run:
-        """Give a unit to the engine: mark it as running, emit the `Render` effect, and set the stall
-        timer."""
+        """Give a unit to the engine: mark it as running, emit the `Render` effect,
+        and set the stall timer."""
         core = self._core
         run = Run(job.id, core.next_attempt(), span[0], span[1], span[1], core.now, core.now)
         self._awaited = None
@@ -583,8 +583,8 @@ class Runner:
                 self._stop(job, run, keep=False)
 
     def _prune_samples(self, job: Job, facts: SumFacts) -> None:
-        """Stop the units of a progressive still that overlap finished samples, because their sums would be
-        useless.
+        """Stop the units of a progressive still that overlap finished samples,
+        because their sums would be useless.
 
         Once the still has stopped, units that have begun are shortened so that they deliver what they have,
         and the others are stopped.

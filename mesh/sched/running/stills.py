@@ -18,8 +18,8 @@ _MIN_PIECES_PER_STILL, _FEW_BUCKETS = 24, 8
 
 
 def next_piece(mine: Sequence[Interval], grid: Grid, speed: float) -> Interval:
-    """Return the next piece to render of the spans in `mine`. `speed` is in buckets per second, or 0 if
-    unknown.
+    """Return the next piece to render of the spans in `mine`.
+    `speed` is in buckets per second, or 0 if unknown.
 
     - Pieces go from the middle row outwards. Users look there first, and it usually costs most, so no node
       should be left alone with it at the end.

@@ -309,8 +309,8 @@ class InputDispatch:
     def _assign_unit(
         self, state: _Round, position: int, results: list[JobResult], free: list[NodeId]
     ) -> None:
-        """Assign the unit at `position`, with its input `results`, to the free node that would finish it
-        first.
+        """Assign the unit at `position`, with its input `results`,
+        to the free node that would finish it first.
 
         Nodes that have failed at the unit are skipped while another node has not tried it. A unit with too
         many inputs fails.

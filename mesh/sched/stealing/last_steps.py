@@ -52,8 +52,8 @@ class LastSteps:
         """The assignments, by job and position."""
 
     def see_to(self, job: Job) -> None:
-        """Assign every post-processing step that is ready and has no node, if this node is the first
-        keeper."""
+        """Assign every post-processing step that is ready and has no node,
+        if this node is the first keeper."""
         core = self._core
         before = self._assignments.pop(job.id, {})
         if not job.facts.awaiting_last_step or job.ended or job.paused or not core.leads(job):
@@ -83,8 +83,8 @@ class LastSteps:
             self._core.send(assigner, WorkReturned(job.id, span))
 
     def on_returned(self, job: Job, node: NodeId, spans: tuple[int, ...]) -> None:
-        """Handle steps that `node` has returned. They are assigned again, and that node is skipped for a
-        while."""
+        """Handle steps that `node` has returned.
+        They are assigned again, and that node is skipped for a while."""
         returned = from_numbers(spans, job.layout.total)
         for position, assignment in self._assignments.get(job.id, {}).items():
             if assignment.node == node and position in returned:
@@ -95,8 +95,8 @@ class LastSteps:
     # --- choosing a node ----------------------------------------------------------------------------
 
     def _is_assigned(self, job: Job, position: int) -> bool:
-        """Return whether a node claims the step, or was assigned it so recently that its claim may be in
-        transit.
+        """Return whether a node claims the step,
+        or was assigned it so recently that its claim may be in transit.
 
         A claim by another node than the assigned one is recorded as the new assignment.
         """
@@ -120,8 +120,8 @@ class LastSteps:
         return claim is not None and position in claim.spans
 
     def _assign_step(self, job: Job, place: int, position: int) -> None:
-        """Assign the step of the frame at index `place` to the best node, if there is one and all pieces are
-        available."""
+        """Assign the step of the frame at index `place` to the best node,
+        if there is one and all pieces are available."""
         core = self._core
         before = self._assignments[job.id].get(position)
         unable = {} if before is None else before.unable

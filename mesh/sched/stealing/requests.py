@@ -136,8 +136,8 @@ class Requests:
     # --- answers ------------------------------------------------------------------------------------
 
     def _answer(self, thief: NodeId, request: StealRequest) -> bool:
-        """Grant work, or refer a waiting thief to a node with spare work. Returns whether the request is
-        answered."""
+        """Grant work, or refer a waiting thief to a node with spare work.
+        Returns whether the request is answered."""
         if self._victim.give(thief, request):
             return True
         return request.wait and self._send_hint(thief, request)

@@ -116,8 +116,8 @@ class Rescue:
         return not core.keeps(source) and (job.submitter == core.me or core.leads(job))
 
     def patrol(self, job: Job) -> None:
-        """Expire old claims, adopt work that has stayed unclaimed, and release work that another node claims
-        too.
+        """Expire old claims, adopt work that has stayed unclaimed,
+        and release work that another node claims too.
 
         If the reachable nodes are running out of work, the claims of unreachable nodes are expired as well.
         """

@@ -43,8 +43,8 @@ class Stock:
 
 @dataclass(frozen=True, slots=True)
 class Portion:
-    """The buckets that a thief gets: from the end of the owned work, or else from the end of the running
-    unit."""
+    """The buckets that a thief gets: from the end of the owned work,
+    or else from the end of the running unit."""
 
     owned: int = 0
     tail: int = 0
@@ -53,8 +53,8 @@ class Portion:
 def portion(
     stock: Stock, mine: float, thief: float, *, i_render: bool, idle: bool, nodes: int = 1
 ) -> Portion:
-    """Return how much a thief gets. `thief` and `mine` are the two speeds in buckets per second, or 0 if
-    unknown.
+    """Return how much a thief gets.
+    `thief` and `mine` are the two speeds in buckets per second, or 0 if unknown.
 
     The thief gets half or, if both speeds are known, so much that both nodes finish together. During the
     first distribution of a job, each side may stand for several nodes (`nodes` and `stock.nodes`), and they
@@ -170,8 +170,8 @@ def _spare_per_cost(victim: Candidate) -> float:
 
 
 def grain_of(pace: float, seconds: float) -> int:
-    """Return how many buckets take `seconds` at `pace` seconds each: at least one, or 0 if the pace is
-    unknown."""
+    """Return how many buckets take `seconds` at `pace` seconds each: at least one,
+    or 0 if the pace is unknown."""
     if pace <= 0:
         return 0
     return max(1, round(seconds * inverse(pace)))

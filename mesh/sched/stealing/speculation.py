@@ -462,8 +462,8 @@ class Speculation:
         self._unconfirmed.pop((job.id, helper, request), None)
 
     def on_returned(self, job: Job, helper: NodeId, spans: IntervalSet, *, has_failed: bool) -> None:
-        """Note that a helper has declined, stopped or failed these positions, so that another helper may be
-        asked."""
+        """Note that a helper has declined, stopped or failed these positions,
+        so that another helper may be asked."""
         if returned := {
             fact: has_failed
             for start, stop, _, fact in job.facts.speculations

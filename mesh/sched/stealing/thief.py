@@ -161,8 +161,8 @@ class Thief:
             self._core.wake((Alarm.SEEK,), self._core.now)
 
     def _peek(self, jobs: list[Job]) -> None:
-        """During a back-off, ask a victim anyway if the claims of a job that this node follows show spare
-        work."""
+        """During a back-off, ask a victim anyway if the claims of a job
+        that this node follows show spare work."""
         core = self._core
         known = [job for job in jobs if core.follows(job)]
         if known and core.now >= self._peek_at and self._refusals < _MAX_REFUSALS:
@@ -318,8 +318,8 @@ class Thief:
         return [Candidate(node, spare.get(node, 0), core.cost(node)) for node in known]
 
     def _slow_senders(self, job: Job) -> list[NodeId]:
-        """On the submitter, return the nodes that are still uploading units that this node could render
-        again.
+        """On the submitter, return the nodes that are still uploading units
+        that this node could render again.
 
         The submitter asks for those units ahead of time, because a round trip on a full link is long.
         """
@@ -351,8 +351,8 @@ class Thief:
         core.wake((Alarm.STEAL, request), core.now + patience)
 
     def _park_and_back_off(self, wants: tuple[Want, ...]) -> None:
-        """Park a request for these jobs, and back off. The request is repeated after the pause, in case it
-        was lost.
+        """Park a request for these jobs, and back off.
+        The request is repeated after the pause, in case it was lost.
 
         Each job's request goes to this node's home for that job. Jobs without a home go to the lifelines,
         unless they are about to finish.
@@ -390,8 +390,8 @@ class Thief:
         self._core.send(node, StealRequest(number, self._core.boot, wants, wait=True, idle=True))
 
     def _home(self, job: Job) -> NodeId | None:
-        """Return the live keeper that this node reports to, or None if this node follows the ledger
-        itself."""
+        """Return the live keeper that this node reports to,
+        or None if this node follows the ledger itself."""
         core, home = self._core, job.replica.home
         return home if not core.follows(job) and home in core.live_keepers(job) else None
 

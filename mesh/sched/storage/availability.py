@@ -84,8 +84,8 @@ class Availability:
             self._give_up_on(job, nodes, [pixels])
 
     def insist(self, job: Job) -> None:
-        """Handle a user's retry: stop waiting, and record as lost every result that no online node holds or
-        sends.
+        """Handle a user's retry: stop waiting,
+        and record as lost every result that no online node holds or sends.
 
         Those are rendered again at once. If a node has one after all, it reports that, and the result counts
         again.
@@ -103,8 +103,8 @@ class Availability:
         self._core.wake((Alarm.AWAY, job.id), self._core.now + self._core.config.settle_seconds)
 
     def want(self, job: Job, frame: int | None) -> bool:
-        """Handle a client's need for a frame (`WantFrames`), and return whether anything has to be rendered
-        again.
+        """Handle a client's need for a frame (`WantFrames`),
+        and return whether anything has to be rendered again.
 
         The results of a delivered frame are recorded as lost if their holders lack them or have been offline
         for a while. If `frame` is None, the client wants the whole job, and the answer is whether the ledger
@@ -174,8 +174,8 @@ class Availability:
         return absent
 
     def _absence(self, job: Job, absent: Absent, cut_off: bool) -> Absence:
-        """Summarize the unavailable results for the job's status. There is no deadline while this node may be
-        cut off."""
+        """Summarize the unavailable results for the job's status.
+        There is no deadline while this node may be cut off."""
         results = [job.facts.results[index][1] for found in absent.values() for index in found]
         nodes = tuple(
             dict.fromkeys(node for holders in absent for node in self._returning_holders(job, holders))

@@ -90,8 +90,8 @@ class Copies:
         return bool(self._pending or self._incoming)
 
     def unpublished(self, job: Job) -> list[StoredRecord]:
-        """Return the job's units that are on this disk and wait for their second copy before they are
-        published."""
+        """Return the job's units that are on this disk
+        and wait for their second copy before they are published."""
         return [unit for key, pending in self._pending.items() if key[0] == job.id for unit in pending.units]
 
     def waiting_for(self, key: CopyKey) -> list[StoredRecord]:
@@ -162,8 +162,8 @@ class Copies:
             self._core.wake((Alarm.SCRUB,), self._core.now + self._core.config.settle_seconds)
 
     def on_copied(self, job: Job, sender: NodeId, answer: PixelsCopied) -> None:
-        """Handle the answer to a copy request: publish the waiting units if it succeeded, or else try another
-        node.
+        """Handle the answer to a copy request: publish the waiting units if it succeeded,
+        or else try another node.
 
         A known holder also sends a negative answer unasked when it has lost its copy, which is then replaced.
         """
@@ -203,8 +203,8 @@ class Copies:
         return node in self._avoided_until and self._core.now < self._avoided_until[node]
 
     def on_progress(self, job: Job, sender: NodeId, progress: CopyProgress) -> None:
-        """Extend the deadline of a transfer that is making progress, and of the other active transfers to
-        that node."""
+        """Extend the deadline of a transfer that is making progress,
+        and of the other active transfers to that node."""
         key = (job.id, progress.pixels)
         pending = self._pending.get(key)
         if pending is None or pending.asked != sender or pending.link is None:
@@ -274,8 +274,8 @@ class Copies:
                 self.on_late(job, pixels, node)
 
     def _publish(self, job: Job, record: StoredRecord, holders: tuple[NodeId, ...]) -> None:
-        """Append the result to the ledger with its other `holders`, and remove the unit from this node's
-        claim."""
+        """Append the result to the ledger with its other `holders`,
+        and remove the unit from this node's claim."""
         core = self._core
         # The ledger says that this node has lost identical data before, so correct that first.
         if job.facts.holders.has_lost(core.me, record.pixels):
@@ -510,8 +510,8 @@ class Copies:
             pending.is_new = False
 
     def _other_holders(self, job: Job, request: CopyPixels) -> tuple[NodeId, ...]:
-        """Return the other holders that the request names, without those that the ledger knows to have lost
-        the result."""
+        """Return the other holders that the request names,
+        without those that the ledger knows to have lost the result."""
         known = job.facts.holders.believed(request.pixels, request.holders)
         return tuple(node for node in known if node != self._core.me)
 
@@ -549,8 +549,8 @@ class Copies:
                 self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, pixels)))
 
     def make_evictable(self, job: Job, pixels: Digest) -> None:
-        """Unpin a result so that the cache may evict it, unless an unpublished unit still waits for its
-        copy."""
+        """Unpin a result so that the cache may evict it,
+        unless an unpublished unit still waits for its copy."""
         if self._stop_copying(job, pixels):
             self._save(job, pixels, replace(job.stored.copies[pixels], is_evictable=True))
             # An audit may still want to compare it.
@@ -585,8 +585,8 @@ class Copies:
         self.pump()
 
     def _queue_if_needed(self, job: Job, pixels: Digest) -> None:
-        """Queue a copy of a result that needs a backup and has no other live holder, unless one is in
-        progress."""
+        """Queue a copy of a result that needs a backup and has no other live holder,
+        unless one is in progress."""
         key = (job.id, pixels)
         if (
             key not in self._pending
@@ -605,8 +605,8 @@ class Copies:
             self.make_again(job)
 
     def confirm(self, job: Job, pixels: Digest) -> None:
-        """Ask one other holder to confirm or restore its copy of a result that a scrub has found on this
-        disk.
+        """Ask one other holder to confirm or restore its copy of a result
+        that a scrub has found on this disk.
 
         After a restart or a disk fault, neither node may know what has happened to the other's copy.
         """
@@ -644,8 +644,8 @@ class Copies:
             self._recorder.append(job, Entry(holder=HolderFact(pixels, held=False)))
 
     def drop_job(self, job: Job) -> None:
-        """Cancel all of a job's pending and incoming copies. Its unpublished units are discarded on
-        purpose."""
+        """Cancel all of a job's pending and incoming copies.
+        Its unpublished units are discarded on purpose."""
         self._discard(job, job.stored.unpublished)
         job.stored.unpublished = []
         for key in [key for key in self._pending if key[0] == job.id]:

@@ -63,8 +63,8 @@ class Eviction:
             self._plan_request(source)
 
     def _plan_request(self, job: Job) -> None:
-        """Set the timer for the next eviction request, if this node pins something that the submitter could
-        release.
+        """Set the timer for the next eviction request,
+        if this node pins something that the submitter could release.
 
         Any relevant change resets the back-off. Requests stop once the job has ended and the pause is at its
         maximum, unless disk space is short.

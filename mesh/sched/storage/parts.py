@@ -86,8 +86,8 @@ class PartFetcher:
             self.keep(job)
 
     def on_blob(self, root: Digest, *, here: bool, is_postponed: bool) -> list[Job]:
-        """Handle the end of a fetch, if it was for a part of a scene. Returns the jobs that have gained the
-        part.
+        """Handle the end of a fetch, if it was for a part of a scene.
+        Returns the jobs that have gained the part.
 
         A new part is announced in the ledger. A failed one is retried after a pause, which depends on the
         job's rank if the disk was full.

@@ -42,8 +42,8 @@ class ResultRoom:
         self.review()
 
     def review(self) -> None:
-        """Recompute the shortage, and touch the jobs that it affects. Call this after results were pinned or
-        unpinned."""
+        """Recompute the shortage, and touch the jobs that it affects.
+        Call this after results were pinned or unpinned."""
         if self._space is None:
             return
         jobs, was_short = self._core.jobs.values(), self.shortage > 0
@@ -56,8 +56,8 @@ class ResultRoom:
                 self._core.touch(job)
 
     def update(self, job: Job) -> None:
-        """Record in the ledger whether this node has free space for the job, and refresh the job's list of
-        full nodes."""
+        """Record in the ledger whether this node has free space for the job,
+        and refresh the job's list of full nodes."""
         core, stored, is_full, full = self._core, job.stored, self._is_full(job), job.facts.without_room
         # An entry may have no effect, if an earlier run of this node had a later boot number.
         if is_full != (core.me in full) and stored.reported_room != (is_full, core.me in full):

@@ -46,8 +46,8 @@ class Scrub:
         return not job.stored.copies[pixels].is_evictable or job.facts.holders.has_lost(self._core.me, pixels)
 
     def on_blob(self, root: Digest, *, here: bool) -> None:
-        """Handle the end of a check: record a lost copy, or correct the ledger if it lists an intact one as
-        lost."""
+        """Handle the end of a check: record a lost copy,
+        or correct the ledger if it lists an intact one as lost."""
         job_id = self._running.pop(root, None)
         if job_id is None:
             return
@@ -70,8 +70,8 @@ class Scrub:
             self._recorder.append(job, Entry(holder=HolderFact(pixels, held=False)))
 
     def _start_checks(self) -> None:
-        """Start queued checks, a few at a time. When all have ended, report how many results each job has
-        lost."""
+        """Start queued checks, a few at a time.
+        When all have ended, report how many results each job has lost."""
         core = self._core
         while self._waiting and len(self._running) < _MAX_RUNNING:
             job_id, pixels = self._waiting.popleft()

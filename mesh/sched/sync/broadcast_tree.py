@@ -59,8 +59,8 @@ def _subtree(keys: Sequence[bytes]) -> Subtree:
 
 
 def _site_groups(keys: Sequence[bytes]) -> list[list[bytes]]:
-    """Group the keys by site. If there are many sites, neighbouring ones are merged into groups of about
-    equal size."""
+    """Group the keys by site. If there are many sites,
+    neighbouring ones are merged into groups of about equal size."""
     groups: list[list[bytes]] = []
     first = 0
     while first < len(keys):

@@ -64,8 +64,8 @@ class Dissemination:
         )
 
     def pass_on(self, job: Job, low: bytes, high: bytes) -> None:
-        """Forward the job to the nodes with keys from `low` to `high`. They will ask this node for their
-        shares."""
+        """Forward the job to the nodes with keys from `low` to `high`.
+        They will ask this node for their shares."""
         self._offer_to_subtrees(job, self._subtrees(job, self._core.peers.row(low, high)))
 
     def _subtrees(self, job: Job, row: list[bytes]) -> list[Subtree]:
@@ -92,8 +92,8 @@ class Dissemination:
         job.tree.children.clear()
 
     def rumour(self, job: Job) -> None:
-        """Send the job's edits to a few random peers of a large mesh, to find nodes that the broadcast has
-        missed."""
+        """Send the job's edits to a few random peers of a large mesh,
+        to find nodes that the broadcast has missed."""
         core = self._core
         if len(core.peers) > core.config.small_mesh:
             for node in core.peers.sample(core.rng, core.config.fanout):
@@ -156,8 +156,8 @@ class Dissemination:
         return False
 
     def _forward_offer(self, job: Job, sender: NodeId, offer: JobOffer) -> None:
-        """Forward the job to the subtree that the offer names, if any, with the sender as this node's
-        parent."""
+        """Forward the job to the subtree that the offer names, if any,
+        with the sender as this node's parent."""
         if offer.low < offer.high and not job.ended and job.tree.subtrees < _MAX_SUBTREES:
             job.tree.subtrees += 1
             job.tree.parent = sender if self._core.i_can_render(job) else None
@@ -239,8 +239,8 @@ class Dissemination:
         )
 
     def _accepts_edit(self, job: JobId, submitter: NodeId, sender: NodeId, edit: Edit) -> bool:
-        """Return whether a received edit is acceptable. A forged one is reported once, with the node that
-        sent it."""
+        """Return whether a received edit is acceptable.
+        A forged one is reported once, with the node that sent it."""
         # Counters are timestamps. One from the far future would win against all later edits.
         if edit.counter > self._core.latest():
             return False
@@ -255,8 +255,8 @@ class Dissemination:
         return False
 
     def _spread_edits(self, job: Job, sender: NodeId | None, new_edits: list[Edit]) -> None:
-        """Report newly applied edits to this node's clients, and send all of the job's edits to other
-        nodes."""
+        """Report newly applied edits to this node's clients,
+        and send all of the job's edits to other nodes."""
         if not new_edits:
             return
         core = self._core

@@ -1,5 +1,5 @@
-"""Writes this node's replica of a job's ledger. Every new entry and edit, local or received, goes through
-here.
+"""Writes this node's replica of a job's ledger.
+Every new entry and edit, local or received, goes through here.
 
 It is persisted, applied to the job's facts, and marked to be sent to the nodes that follow the ledger.
 `consequences.py` decides how this node reacts.
@@ -215,8 +215,8 @@ class Recorder:
         self._core.persist(job.id, log_key(run), run)
 
     def sign_logs(self, job: Job) -> None:
-        """Sign this node's new entries. Call this before sending them, because other nodes refuse unsigned
-        entries."""
+        """Sign this node's new entries.
+        Call this before sending them, because other nodes refuse unsigned entries."""
         job.logs.sign(lambda name, height, digest: self._rights.sign_log(_head(job, name[1], height, digest)))
 
     def join(self, job: Job, run: LogRun, sender: NodeId) -> Intake:

@@ -157,8 +157,8 @@ class Audits:
         return not finished and job.facts.verdicts.counts(author, fact.pixels)
 
     def _random_check(self, job: Job, author: NodeId, fact: ResultFact) -> Check:
-        """Return an audit of a random bucket of the result, so that its author cannot predict which one is
-        checked."""
+        """Return an audit of a random bucket of the result,
+        so that its author cannot predict which one is checked."""
         unit = fact.unit
         bucket = self._core.rng.randrange(unit.start, unit.stop)
         return Check(job.id, author, fact.pixels, unit, Unit(unit.frame, bucket, bucket + 1))
@@ -188,8 +188,8 @@ class Audits:
             self._enqueue(self._random_check(job, author, fact), urgent=False)
 
     def _passed_audits(self, node: NodeId) -> int:
-        """Return how many audits of all known jobs have confirmed the node's results, or 0 if it was ever
-        outvoted."""
+        """Return how many audits of all known jobs have confirmed the node's results,
+        or 0 if it was ever outvoted."""
         verdicts = [job.facts.verdicts for job in self._core.jobs.values()]
         if any(of_job.outvoted(node) for of_job in verdicts):
             return 0
@@ -218,8 +218,8 @@ class Audits:
     # --- rendering again ----------------------------------------------------------------------------
 
     def start(self, has_free_slot: Callable[[], bool], fetch_frame: Callable[[Job, int], bool]) -> None:
-        """Start the next queued audit if `has_free_slot()`, and drop those that are impossible or pointless
-        by now.
+        """Start the next queued audit if `has_free_slot()`,
+        and drop those that are impossible or pointless by now.
 
         Audits go before other work, because they are few. They also run while a job is paused, or whatever a
         cheating node publishes meanwhile would count unchecked.
@@ -366,8 +366,8 @@ class Audits:
             self._apply_bans(job)
 
     def _apply_bans(self, job: Job) -> None:
-        """Update the set of banned and removed nodes that get no work of this job, and expire their
-        claims."""
+        """Update the set of banned and removed nodes that get no work of this job,
+        and expire their claims."""
         distrusted = (self._convictions.distrusted - self._included_nodes(job)) | self._core.removed
         if self._core.removed:
             distrusted |= {node for node in job.logs.workers if self._core.is_removed(job, node)}
@@ -401,8 +401,8 @@ class Audits:
 
 
 def _unit_of(job: Job, key: ResultKey, frame: int) -> Unit | None:
-    """Return the unit of `frame` that was published with this author and digest, or None if it is unknown
-    here."""
+    """Return the unit of `frame` that was published with this author and digest,
+    or None if it is unknown here."""
     try:
         indices = job.facts.results_of(job.layout.place(frame))
     except KeyError:

@@ -1,5 +1,5 @@
-"""The mesh-wide list of bans. A node that has published an incorrect result gets no work until a user pardons
-it.
+"""The mesh-wide list of bans. A node
+that has published an incorrect result gets no work until a user pardons it.
 
 When audits find a result incorrect, each node that follows the job's ledger collects the signed findings into
 a ban and gossips it. Every receiver verifies the findings itself, persists the ban, and forwards what is new
@@ -89,8 +89,8 @@ class ConvictionBook:
             self._merge([ban], None)
 
     def pardon(self, job: Job, node: NodeId, edit: Edit) -> None:
-        """Attach an edit to the node's ban for this job, if it is a valid pardon and newer than the
-        findings."""
+        """Attach an edit to the node's ban for this job,
+        if it is a valid pardon and newer than the findings."""
         known = self._known.get((job.id, node))
         new = known is not None and edit.counter > _pardon_threshold(known) and edit != known.pardon
         if known is not None and new and self._is_pardon(known, node, edit):
@@ -113,8 +113,8 @@ class ConvictionBook:
         return tuple(self._known.values())
 
     def restore(self, record: ConvictionsRecord) -> None:
-        """Load the persisted bans. They are verified again, because this node may have joined another mesh
-        since."""
+        """Load the persisted bans.
+        They are verified again, because this node may have joined another mesh since."""
         self._known = {_key(ban): ban for ban in record.convictions if self._is_signed(ban)}
         self._refresh()
 
@@ -145,8 +145,8 @@ class ConvictionBook:
         self._refresh()
 
     def _make_space(self) -> bool:
-        """Return whether one more ban fits into the list. If it is full, a ban that is no longer in force is
-        dropped."""
+        """Return whether one more ban fits into the list.
+        If it is full, a ban that is no longer in force is dropped."""
         if len(self._known) < MAX_CONVICTIONS:
             return True
         pardoned = next((key for key, known in self._known.items() if not is_standing(known)), None)
@@ -176,8 +176,8 @@ class ConvictionBook:
     # --- verification -------------------------------------------------------------------------------
 
     def _verify(self, sender: NodeId, ban: Conviction) -> bool:
-        """Return whether a received ban is valid. An invalid one is reported once, with the node that sent
-        it.
+        """Return whether a received ban is valid.
+        An invalid one is reported once, with the node that sent it.
 
         It needs signed findings about one result from a quorum of distinct other nodes. A ban that is dated
         so far ahead that no pardon could follow it yet is ignored for now, as such edits are.

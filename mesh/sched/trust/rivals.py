@@ -1,5 +1,5 @@
-"""Rivals are results that may be used in place of others. They are audited even when the audit budget is
-spent.
+"""Rivals are results that may be used in place of others.
+They are audited even when the audit budget is spent.
 
 Otherwise a node could wait until a frame is finished and its job's budget is spent, and then publish an
 incorrect result for it.
