@@ -1,1 +1,1 @@
-"""What this node knows: its jobs, the other nodes, and what can be worked out from both."""
+"""The scheduler's state on this node: its jobs, its peers, and the estimates that are derived from both."""

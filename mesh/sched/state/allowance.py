@@ -1,5 +1,6 @@
-"""How much of every node's memory the jobs of one submitter may take: all nodes remember all jobs, so somebody who submitted
-without end would fill them all.
+"""Limits the memory that the jobs of one submitter may take.
+
+Every node holds every job in memory, so without a limit one submitter could exhaust the memory of the whole farm.
 """
 
 from __future__ import annotations
@@ -11,35 +12,39 @@ from mesh.model.ids import JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.sched.state.job import Job
 
-_JOB, _RANGE, _EDIT = 32 << 10, 12, 1 << 10
-"""Bytes that each takes, rather more than less."""
+_JOB_BYTES, _RANGE_BYTES, _EDIT_BYTES = 32 << 10, 12, 1 << 10
+"""Generous estimates of the memory for a job, for a range of its frames, and for an edit."""
 _SLACK = 5 / 4
-"""Others may remember jobs that their submitter has forgotten, and are not to refuse what its own node has taken."""
+"""Other submitters may exceed the quota by this factor. This node may still hold jobs that their submitter has
+forgotten, and must not refuse a job that the submitter's own node has accepted."""
 
 
 class Allowance:
-    def __init__(self, me: NodeId, most: int) -> None:
-        """`most` bytes for each submitter."""
+    """Tracks the estimated memory of each submitter's jobs against a quota."""
+
+    def __init__(self, me: NodeId, max_bytes: int) -> None:
+        """`max_bytes` is the quota of each submitter."""
         self._me = me
-        self._most = most
-        self._jobs: dict[JobId, int] = {}
-        self._taken: Counter[NodeId] = Counter()
+        self._max_bytes = max_bytes
+        self._bytes_by_job: dict[JobId, int] = {}
+        self._bytes_by_submitter: Counter[NodeId] = Counter()
 
     def weigh(self, job: Job) -> None:
-        """Whenever more or less is known of it."""
-        size = _size(job.manifest) + _EDIT * len(job.edits)
-        self._taken[job.submitter] += size - self._jobs.get(job.id, 0)
-        self._jobs[job.id] = size
+        """Update the estimate for a job. Call this whenever the job is new or its edits have changed."""
+        size = _estimated_bytes(job.manifest) + _EDIT_BYTES * len(job.edits)
+        self._bytes_by_submitter[job.submitter] += size - self._bytes_by_job.get(job.id, 0)
+        self._bytes_by_job[job.id] = size
 
     def free(self, job: Job) -> None:
-        """It is forgotten."""
-        self._taken[job.submitter] -= self._jobs.pop(job.id)
+        """Stop counting a job that has been forgotten."""
+        self._bytes_by_submitter[job.submitter] -= self._bytes_by_job.pop(job.id)
 
     def has_room(self, submitter: NodeId, new: Manifest | None = None) -> bool:
-        """Whether this node takes one more job of a submitter, or one more word on those that there are."""
-        taken = self._taken[submitter] + (0 if new is None else _size(new))
-        return taken <= self._most * (1 if submitter == self._me else _SLACK)
+        """Return whether the submitter is within its quota, counting the job `new` if it is given. Without `new`,
+        this decides whether its existing jobs may grow by another edit."""
+        used = self._bytes_by_submitter[submitter] + (0 if new is None else _estimated_bytes(new))
+        return used <= self._max_bytes * (1 if submitter == self._me else _SLACK)
 
 
-def _size(manifest: Manifest) -> int:
-    return _JOB + len(manifest.options) + _RANGE * FrameSet.of(manifest.frames).apart
+def _estimated_bytes(manifest: Manifest) -> int:
+    return _JOB_BYTES + len(manifest.options) + _RANGE_BYTES * FrameSet.of(manifest.frames).apart

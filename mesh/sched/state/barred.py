@@ -1,4 +1,4 @@
-"""Which nodes take no part in a job, for what they have done."""
+"""The nodes that are barred from a job because of failed units or incorrect results."""
 
 from __future__ import annotations
 
@@ -13,4 +13,4 @@ class Barred:
     blocked: frozenset[NodeId] = frozenset()
     """Too many of the job's units failed on them."""
     distrusted: frozenset[NodeId] = frozenset()
-    """They published false pixels, of this job or another."""
+    """They published incorrect results, of this job or another."""

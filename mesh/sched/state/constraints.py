@@ -1,4 +1,5 @@
-"""Which nodes may take part in a job, which reason keeps one out, and what it comes after. Pure; asks nobody."""
+"""Pure functions that decide which nodes may take part in a job, what keeps a node out, and which jobs must finish
+first."""
 
 from __future__ import annotations
 
@@ -24,7 +25,7 @@ _HEX = re.compile("([0-9a-f]{2}){1,32}")
 
 
 def unsubmitted(manifest: Manifest, policy: JobPolicy, submitter: NodeId, features: int = 0) -> Job:
-    """Return a stand-in, with which to ask who could render work that is not a job, or not yet."""
+    """Return a placeholder job, so that the constraints can be checked for work that is not a job, or not yet."""
     layout = Layout(manifest, policy.order)
     return Job(
         JobId(b""), manifest, policy, submitter, b"", layout, Facts(layout, 1), manifest.features | features
@@ -32,13 +33,13 @@ def unsubmitted(manifest: Manifest, policy: JobPolicy, submitter: NodeId, featur
 
 
 def nodes_of(job: Job) -> tuple[NodeId, ...]:
-    """The nodes that the job is bound to; none for any."""
+    """Return the only nodes that may render the job. An empty tuple allows every node."""
     edit = job.edits.get(EditName.ON)
     return job.policy.on if edit is None else edit.nodes
 
 
 def tags_of(job: Job) -> tuple[str, ...]:
-    """What a node must carry, all of it."""
+    """Return the tags that a node must all have to render the job."""
     edit = job.edits.get(EditName.TAGS)
     return job.policy.tags if edit is None else edit.words
 
@@ -57,15 +58,15 @@ def jobs_in(edit: Edit) -> tuple[JobId, ...]:
 
 
 def memory_of(job: Job) -> int:
-    """Bytes of memory that a node must have: what people asked for, or what the scene takes where nodes found that to be
-    more."""
+    """Return the bytes of memory that the job needs: what the user asked for, or more if nodes have reported that the
+    scene takes more."""
     return max(job.policy.memory_bytes, *job.facts.failures.too_small.values(), 0)
 
 
 def participation(job: Job, node: NodeId) -> Participation:
-    """What people have said of the node's part in the job."""
+    """Return whether a user has excluded the node from the job, has included it, or has left that to the scheduler."""
     number = job.edits.number(EditName.EXCLUDED, subject=node)
-    return next((one for one in Participation if one.value == number), Participation.JUDGED)
+    return next((option for option in Participation if option.value == number), Participation.JUDGED)
 
 
 def excluded_nodes(job: Job) -> tuple[NodeId, ...]:
@@ -93,7 +94,7 @@ def is_current(job: Job, peer: PeerInfo) -> bool:
 
 
 def may_have(job: Job, peer: PeerInfo) -> bool:
-    """Whether the node may have anything of the job's scene and pixels."""
+    """Return whether the node may receive any data of the job's scene and results."""
     return understands(job, peer) and _is_at_site(job, peer)
 
 
@@ -102,6 +103,8 @@ def _is_at_site(job: Job, peer: PeerInfo) -> bool:
 
 
 def _lacks_memory(job: Job, peer: PeerInfo) -> bool:
+    """Return whether the node has too little memory for the job. If its memory size is unknown, it is too small only
+    if it has already run out of memory."""
     failures = job.facts.failures
     if peer.memory_bytes:
         needs = max(job.policy.memory_bytes, failures.memory, failures.too_small.get(peer.node, 0))
@@ -109,21 +112,21 @@ def _lacks_memory(job: Job, peer: PeerInfo) -> bool:
     return peer.node in failures.too_small
 
 
-def _renderer(manifest: Manifest, engines: Sequence[EngineBuild]) -> Obstacle | None:
-    """What a node with these engines lacks to render the job."""
+def _renderer_obstacle(manifest: Manifest, engines: Sequence[EngineBuild]) -> Obstacle | None:
+    """Return why a node with these engines cannot render the job, or None if one of them is suitable."""
     if build_for(manifest, engines) is not None:
         return None
-    builds = [one.build for one in engines if one.name == manifest.engine]
+    builds = [engine.build for engine in engines if engine.name == manifest.engine]
     if any(accepts(manifest, build) for build in builds):
         return Obstacle.NEEDS
     return Obstacle.BUILD if builds else Obstacle.ENGINE
 
 
 def obstacle(job: Job, peer: PeerInfo) -> Obstacle | None:
-    """What keeps `peer` from taking part; None where nothing does."""
+    """Return the first reason why `peer` cannot render the job, or None if it can."""
     if not understands(job, peer) or not is_current(job, peer):
         return Obstacle.FEATURES
-    return _renderer(job.manifest, peer.engines) or restriction(job, peer)
+    return _renderer_obstacle(job.manifest, peer.engines) or restriction(job, peer)
 
 
 def named_nodes(job: Job) -> set[NodeId]:
@@ -142,7 +145,8 @@ def named_nodes(job: Job) -> set[NodeId]:
 
 
 def restriction(job: Job, peer: PeerInfo) -> Obstacle | None:
-    """What would keep `peer` out even if it had the right release and renderer."""
+    """Return the first reason why `peer` could not render the job even with the right release and renderer, or None
+    if there is none. `Obstacle` explains each reason."""
     if peer.quarantined:
         return Obstacle.QUARANTINED
     if peer.full or peer.node in job.stored.without_room:

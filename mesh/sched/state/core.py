@@ -1,4 +1,5 @@
-"""What all components of a scheduler share: who and when this is, the jobs, the peers, and the way out."""
+"""The state that all components of a scheduler share: this node's identity, the clock, jobs, peers, timers and
+effects."""
 
 from __future__ import annotations
 
@@ -29,6 +30,8 @@ from mesh.wire.records import Tombstone
 
 
 class Core:
+    """Components read and change this state, and append to `out` the effects that `Scheduler.handle` returns."""
+
     def __init__(
         self, me: NodeId, boot: Boot, config: SchedConfig, rng: random.Random, peers: Peers | None
     ) -> None:
@@ -39,30 +42,34 @@ class Core:
         self.rng = rng
         self.now = 0.0
         self.events = 0
-        """So many were handled. As long as the number is the same, so is everything here."""
+        """Counts the calls of `Scheduler.handle`. The state changes only with it, so it can serve as a cache key."""
         self.unix_offset_ms = 0
-        """What to add to `now`, in milliseconds, for the time of day."""
+        """The milliseconds to add to `now` to get the Unix time."""
         self.clock_step_ms = 0
-        """How far the machine's clock has been set since. Only start times follow that."""
+        """How far the machine's clock has been adjusted since the start. Only start times follow that adjustment."""
         self.peers = Peers() if peers is None else peers
         self.names: dict[NodeId, str] = {}
-        """Of every node ever seen in this life."""
+        """The name of each permanent node that was seen in this process run."""
         self.vanished: dict[NodeId, float] = {}
-        """Peers whose process seems to have ended, and since when; until they are heard of, or down."""
+        """Peers whose process seems to have ended, and since when. An entry lasts until the peer sends a message or
+        gossip removes it."""
         self.gone: dict[NodeId, float] = {}
-        """Nodes that were peers in this life and are none now, and since when they are away."""
+        """Nodes that were peers earlier in this process run, and the time when each went offline."""
         self.out_of_reach: dict[NodeId, Boot] = {}
-        """Those of them whose sites are out of reach, and the life that each was in: they go on with what they have."""
+        """Former peers whose site is unreachable, each with its boot at that time. They are probably still rendering
+        their work."""
         self.removed: frozenset[NodeId] = frozenset()
-        """Nodes that were put out of the mesh."""
+        """Nodes that were removed from the mesh."""
         self.heard = False
-        """Whether another node was heard since this one started or slept. If none was, this one is probably cut off."""
+        """Whether a message has arrived since this node started or woke from sleep. If none has, this node is
+        probably cut off."""
         self.unread_until = 0.0
-        """What is heard until then may have been sent before this machine slept, and have lain unread."""
+        """Messages that arrive before this time do not set `heard`, because they may have been buffered since before
+        the sleep."""
         self.woke_at = 0.0
-        """When this life began, or the machine last woke from sleep."""
+        """When this process run began, or the machine last woke from sleep."""
         self.knows_others = False
-        """Some are here, or were in earlier lives."""
+        """Whether this node knows of other permanent members, from this process run or an earlier one."""
         self.jobs: dict[JobId, Job] = {}
         self.awake: dict[JobId, Job] = {}
         """The jobs that may have work or workers. Loop over these in anything that runs often."""
@@ -74,16 +81,16 @@ class Core:
         """Counts the reports that another machine has begun, finished or given up writing a job's frames."""
         self.allowance = Allowance(me, config.submitter_bytes)
         self.dropped: dict[JobId, int | None] = {}
-        """Jobs that are not to be taken up again: since when each was over, by the time of day in milliseconds, before it was
-        forgotten; None where it was set aside."""
+        """Jobs that this node must not accept again. The value is the Unix time in milliseconds at which a forgotten
+        job ended, or None for a job that was set aside because its records crash the scheduler."""
         self.tombstones: dict[JobId, Tombstone] = {}
-        """For those of the dropped jobs that were deleted."""
+        """The tombstones of the `dropped` jobs that were deleted."""
         self.left_out: dict[tuple[JobId, LogName], None] = {}
-        """Logs that nothing more is taken from: this scheduler fails at them (`recovery/sifting.py`), or their author has
-        told others something else (`sync/recorder.py`)."""
+        """Logs from which no more entries are accepted. Either they crash this scheduler (`recovery/sifting.py`), or
+        their author has signed conflicting versions (`sync/recorder.py`)."""
         self.capacity = SetCapacity(slots=0, engines=())
         self.renderers: dict[JobId, int] = {}
-        """The jobs that have several: see `SetRenderers`."""
+        """The number of renderers of each job that has more than one. See `SetRenderers`."""
         self.leaving = False
         self.audits_running = 0
         """Slots taken by audits."""
@@ -92,13 +99,17 @@ class Core:
         self._uplink = Link(is_uplink=True)
         self._local_links: dict[NodeId, Link] = {}
         self.touched: dict[JobId, None] = {}
-        """Jobs that something happened to in the event at hand."""
+        """The jobs that the current event has affected, and that `Settling` has yet to update."""
         self.numbers = count(1)
-        """For attempts, requests and statements: none twice in a life."""
+        """Numbers attempts, steal requests and claims. No number is used twice in a process run."""
         self._alarms: dict[AlarmKey, float] = {}
 
     def successor(self) -> Core:
-        """What is certain of this life, for a scheduler that begins anew in the middle of it: no jobs, and no alarms."""
+        """Return a new core for a restart after an internal error.
+
+        It keeps the state that can still be trusted, such as the clock, the peers and the dropped jobs. It has no
+        jobs and no timers.
+        """
         core = Core(self.me, self.boot, self.config, self.rng, Peers(self.peers.infos()))
         core.now, core.unix_offset_ms, core.numbers = self.now, self.unix_offset_ms, self.numbers
         core.clock_step_ms = self.clock_step_ms
@@ -113,29 +124,31 @@ class Core:
         return Attempt(next(self.numbers))
 
     def unix_ms(self) -> int:
-        """The time of day, for records that are read in later lives."""
+        """Return the Unix time in milliseconds. Records that outlive this process use it instead of `now`."""
         return self.unix_offset_ms + round(self.now * 1000)
 
     def since(self, unix_ms: int) -> float:
-        """Seconds that have gone since then."""
+        """Return the seconds since a Unix time, or 0 if that time is in the future."""
         return max(0, self.unix_ms() - unix_ms) / 1000
 
     def latest(self) -> int:
-        """The largest counter of an edit that is believed by now."""
+        """Return the highest edit counter that is accepted now. A higher one is too far in the future."""
         return self.unix_ms() + AHEAD_MS
 
     def touch(self, job: Job) -> None:
-        """Something happened to the job: it takes part in what is still to be settled of this event."""
+        """Mark the job as affected by the current event, so that `Settling` updates it."""
         self.touched[job.id] = None
 
     def claims_changed(self, job: Job) -> None:
-        """What this node has in hand of the job is different now, and others are to be told."""
+        """Note that this node's work on the job has changed, so that its claim is sent again."""
         job.replica.say()
         self.touch(job)
 
-    # --- the way out --------------------------------------------------------------------------------
+    # --- effects, timers and links -------------------------------------------------------------------
 
     def send(self, to: NodeId, message: Message) -> None:
+        """Emit a `Send` effect, without the parts of the message that the receiver would refuse or could not read.
+        Nothing is sent if the whole message is of that kind."""
         readable = without_unsigned(message)
         if readable is not None and not self.reads_extensions(to):
             readable = without_extensions(readable, self.jobs)
@@ -149,14 +162,18 @@ class Core:
         self.out.append(Persist(job, key, record))
 
     def wake(self, alarm: AlarmKey, at: float) -> None:
-        """Asks for `alarm` at time `at`, or earlier where it is set already."""
+        """Set the timer `alarm` to fire at time `at`, unless it is already set to fire no later."""
         due = self._alarms.get(alarm)
         if due is None or at < due:
             self._alarms[alarm] = at
             self.out.append(SetTimer((*alarm, at), at))
 
     def due(self, token: object) -> AlarmKey | None:
-        """The alarm that a timer stands for; None where it is stale."""
+        """Clear the timer that has fired and return its key. Return None if the token is stale.
+
+        Timers cannot be cancelled, so a token ends with its due time. If `wake` has moved the timer since, that
+        time no longer matches.
+        """
         if not isinstance(token, tuple) or len(token) < 2:
             return None
         alarm: AlarmKey = token[:-1]
@@ -172,11 +189,11 @@ class Core:
         return len(self._alarms)
 
     def ahead(self) -> float:
-        """So many seconds before the end of a unit the next work is asked for."""
+        """Return how many seconds before the end of a unit this node asks for more work."""
         return max(self.config.prefetch_seconds, 3 * self.costs.latest)
 
     def cost(self, node: NodeId) -> float:
-        """Seconds that a steal between `node` and this one takes."""
+        """Estimate the seconds that a steal between `node` and this node takes."""
         return self.costs.of(self.peers.get(node), self.capacity.site)
 
     def link_to(self, node: NodeId) -> Link:
@@ -187,13 +204,14 @@ class Core:
             self._local_links[node] = Link(is_uplink=False)
         return self._local_links[node]
 
-    # --- questions ----------------------------------------------------------------------------------
+    # --- queries ------------------------------------------------------------------------------------
 
     def alive(self, node: NodeId) -> bool:
+        """Return whether the node is this one or is online according to gossip."""
         return node == self.me or node in self.peers
 
     def here(self, node: NodeId) -> bool:
-        """Whether it is alive, and its process has not ended as far as anybody can tell."""
+        """Return whether the node is `alive`, and there is also no sign that its process has ended."""
         return node == self.me or (node in self.peers and node not in self.vanished)
 
     def is_removed(self, job: Job, node: NodeId) -> bool:
@@ -214,36 +232,40 @@ class Core:
         return node == job.submitter or not ignores_controls(job, info)  # a submitter would put itself back
 
     def site_of(self, node: NodeId) -> str | None:
-        """None for a node that is not here."""
+        """Return the node's site, or None if the node is offline."""
         info = self.capacity if node == self.me else self.peers.get(node)
         return None if info is None else info.site
 
     def seconds_left(self, job: Job) -> float | None:
-        """Until the job is done, by the ledger or by a keeper's word. None before its first result, and while nobody is at it."""
+        """Estimate the seconds until the job is done, from the ledger or from a keeper's summary. Return None before
+        the first result, and while no node is working on the job."""
         if not self.follows(job):
             return job.replica.summary_seconds_left
         return seconds_to_end(job, job.facts.missing.size, self.me, self.now) if job.facts.results else None
 
     def away_since(self, node: NodeId) -> float:
-        """Of a node that is not here; for one not seen in this life, since that began."""
+        """Return when an offline node went offline, but no earlier than this node's own start or last wake-up."""
         return max(self.vanished.get(node, self.gone.get(node, 0.0)), self.woke_at)
 
     def leaves_to_others(self, job: Job) -> bool:
-        """Whether this node had better do nothing for a job of another: it has heard from nobody since it started or slept,
-        so the others are probably at work on it, out of reach."""
+        """Return whether this node should leave another submitter's job alone for now.
+
+        That is the case if it has heard from no other node since it started or woke, because the others are
+        probably rendering the job out of its reach. A user can override this.
+        """
         return job.submitter != self.me and self.knows_others and not self.heard and not job.stored.insisted
 
     def keeps(self, job: Job) -> bool:
-        """Whether this node is one of those that keep the job's whole ledger."""
+        """Return whether this node is one of the job's keepers."""
         return self.me in job.keepers
 
     def follows(self, job: Job) -> bool:
-        """Whether the whole ledger comes to this node, for now at least."""
+        """Return whether this node currently receives the job's whole ledger, as a keeper or as a watcher."""
         return self.keeps(job) or job.replica.watching_until > self.now
 
     def leads(self, job: Job) -> bool:
-        """Whether this node is the first of those that keep the job's ledger and are here: what one of them is to do for
-        all, it does."""
+        """Return whether this node is the job's first keeper, which does the tasks that only one node should do.
+        Keepers before it in the list are skipped if they are offline or too old for the job."""
         before = job.keepers[: job.keepers.index(self.me)] if self.keeps(job) else ()
         return self.keeps(job) and not any(self.here(node) and self.is_current(job, node) for node in before)
 
@@ -262,7 +284,7 @@ class Core:
         return [info.node for info in infos if info and info.features & Feature.WORKER_POOLS]
 
     def live_keepers(self, job: Job) -> list[NodeId]:
-        """The other keepers that are there."""
+        """Return the other keepers that are online and have not vanished."""
         return [
             node
             for node in job.keepers
@@ -270,7 +292,7 @@ class Core:
         ]
 
     def myself(self) -> PeerInfo:
-        """This node, as the others know it."""
+        """Return a `PeerInfo` for this node, so that constraints apply to it as to any peer."""
         mine = self.capacity
         return PeerInfo(
             self.me,
@@ -286,16 +308,17 @@ class Core:
         )
 
     def at_once(self, job: Job) -> int:
-        """So many units of the job are rendered here at the same time."""
-        manifest, each = job.manifest, self.renderers.get(job.id, 1)
+        """Return how many units of the job this node renders at the same time."""
+        manifest, renderers_per_lane = job.manifest, self.renderers.get(job.id, 1)
         for build, lanes in self.capacity.lanes:
             if build == build_for(manifest, self.capacity.engines):
-                return each * max(self.capacity.slots, len(places_for(manifest, lanes)))
-        return each * self.capacity.slots
+                return renderers_per_lane * max(self.capacity.slots, len(places_for(manifest, lanes)))
+        return renderers_per_lane * self.capacity.slots
 
     def i_can_render(self, job: Job) -> bool:
+        """Return whether this node currently takes work, and the job's constraints allow it to take part."""
         if self.pooled and not self.live_keepers(job):
-            return False  # its results would leave with it
+            return False  # its results would be lost when this temporary worker exits
         return self.capacity.slots > 0 and not self.leaving and self.can_render(job, self.myself())
 
     def can_render(self, job: Job, peer: PeerInfo) -> bool:
@@ -321,10 +344,11 @@ class Core:
         return job.policy.category if edit is None or not edit.words else edit.words[0]
 
     def possible_holders(self, job: Job) -> list[NodeId]:
-        """The other nodes that may keep safety copies of its scene and pixels."""
+        """Return the peers that may store safety copies of the job's scene and results."""
         if not job.policy.site and not job.features:
             return [node for node in self.peers.nodes() if not self.peers.is_pooled(node)]
         return [info.node for info in self.peers.infos() if may_have(job, info) and not info.pooled]
 
     def other_able(self, job: Job) -> list[NodeId]:
+        """Return the peers that the job's constraints allow to render it."""
         return [info.node for info in self.peers.infos() if self.can_render(job, info)]

@@ -1,4 +1,5 @@
-"""What a steal costs between this node and another: measured, told by gossip, or supposed by site."""
+"""Estimates how long a steal takes: from measurements, from gossip's round-trip times, or from the sites of the
+nodes."""
 
 from __future__ import annotations
 
@@ -6,7 +7,7 @@ from mesh.sched.config import SchedConfig
 from mesh.sched.events import PeerInfo
 
 _WEIGHT = 0.2
-"""Of the newest measurement in the running mean."""
+"""The weight of the newest measurement in the moving average."""
 
 
 class Costs:
@@ -14,10 +15,10 @@ class Costs:
         self._config = config
         self._by_site: dict[str, float] = {}
         self.latest = config.steal_cost_seconds
-        """Running mean over all steals, in seconds."""
+        """The moving average of all steals, in seconds."""
 
     def measured(self, victim: PeerInfo | None, seconds: float) -> None:
-        """A steal took so long, from asking to being granted."""
+        """Record that a steal took `seconds`, from the request to the grant."""
         base = self._config.steal_cost_seconds
         self.latest = max(base, (1 - _WEIGHT) * self.latest + _WEIGHT * seconds)
         if victim is not None:
@@ -25,15 +26,19 @@ class Costs:
             self._by_site[victim.site] = max(base, (1 - _WEIGHT) * before + _WEIGHT * seconds)
 
     def between(self, site: str, other: str) -> float:
-        """Seconds that a steal takes between two sites of which nothing is known but their names."""
+        """Return the default seconds for a steal between two sites, for use if nothing was measured."""
         return self._config.steal_cost_seconds if site == other else self._config.far_steal_seconds
 
     def of(self, node: PeerInfo | None, site: str) -> float:
-        """Seconds that a steal between `node` and this one, at `site`, takes."""
+        """Estimate the seconds for a steal between `node` and this node, which is at `site`.
+
+        The estimate is the measured average for the node's site, or else a default, and never less than the
+        round-trip time.
+        """
         config = self._config
         if node is None:
             return config.far_steal_seconds
-        known = self._by_site.get(node.site)
-        if known is None:
-            known = self.between(site, node.site) if node.rtt is None else config.steal_cost_seconds
-        return max(known, node.rtt or 0.0)
+        seconds = self._by_site.get(node.site)
+        if seconds is None:
+            seconds = self.between(site, node.site) if node.rtt is None else config.steal_cost_seconds
+        return max(seconds, node.rtt or 0.0)

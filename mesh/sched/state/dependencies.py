@@ -27,7 +27,7 @@ def lineage_of(core: Core, job_id: JobId) -> list[JobId]:
     """A job, followed by each job that replaced the one before it. A cycle ends the list."""
     lineage = [job_id]
     while (job := core.jobs.get(lineage[-1])) and (edit := job.edits.get(EditName.SUCCESSOR)):
-        successors = [one for one in jobs_in(edit) if one not in lineage]
+        successors = [successor for successor in jobs_in(edit) if successor not in lineage]
         if not successors:
             break
         lineage += successors

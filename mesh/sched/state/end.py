@@ -1,4 +1,5 @@
-"""Whether a job is over, as this node sees it: a state machine, moved whenever something happened to the job."""
+"""The state machine that tracks whether a job is over on this node. `lifecycle.py` advances it after each change to
+the job."""
 
 from __future__ import annotations
 
@@ -12,13 +13,14 @@ from mesh.model.ids import NodeId
 class EndState(Enum):
     OPEN = "open"
     AWAY = "away"
-    """All is rendered, and a part of it only on nodes that are not here: it may have to be rendered again."""
+    """Everything is rendered, but some results are only on offline nodes and may have to be rendered again."""
     COMPLETE = "complete"
     CANCELLED = "cancelled"
 
 
 class JobCondition(Enum):
-    """How the job stands now: by the ledger and edits here, or as a keeper says."""
+    """The input of the state machine: the job's current condition, according to the ledger and edits or to a keeper's
+    summary."""
 
     MISSING = "something is missing"
     OUT_OF_REACH = "a part is out of reach"
@@ -36,8 +38,8 @@ TRANSITIONS: dict[tuple[EndState, JobCondition], EndState] = {
     (_S.AWAY, _F.OUT_OF_REACH): _S.AWAY,
     (_S.AWAY, _F.COMPLETE): _S.COMPLETE,
     (_S.AWAY, _F.CANCELLED): _S.CANCELLED,
-    (_S.COMPLETE, _F.MISSING): _S.OPEN,  # people said retry, or results were found false or given up
-    (_S.COMPLETE, _F.OUT_OF_REACH): _S.COMPLETE,  # nodes may well be off by now
+    (_S.COMPLETE, _F.MISSING): _S.OPEN,  # after a retry, or if results were rejected or lost
+    (_S.COMPLETE, _F.OUT_OF_REACH): _S.COMPLETE,  # the holders may have been switched off
     (_S.COMPLETE, _F.COMPLETE): _S.COMPLETE,
     (_S.COMPLETE, _F.CANCELLED): _S.CANCELLED,
     (_S.CANCELLED, _F.MISSING): _S.OPEN,
@@ -49,16 +51,17 @@ TRANSITIONS: dict[tuple[EndState, JobCondition], EndState] = {
 
 @dataclass(slots=True)
 class End:
-    """Written by `lifecycle`."""
+    """Whether and when the job ended. Written by `lifecycle`."""
 
     state: EndState = EndState.OPEN
     unix_ms: int | None = None
-    """Since when it is over, as it is on disk; while OPEN, what an earlier life wrote and nobody has denied yet."""
+    """When the job ended, as stored on disk. While the state is OPEN, it is a time that an earlier process run stored
+    and that nothing has contradicted yet."""
     forgotten: bool = False
-    """It was over while this node was away: others said so, who have forgotten it. What is missing here is not to be rendered,
-    unless people say retry."""
+    """Other nodes report that the job ended while this node was offline, and that they have forgotten it. The work
+    that seems missing here is not rendered unless a user retries the job."""
     forgotten_by: dict[NodeId, None] = field(default_factory=dict)
-    """Who said that."""
+    """The nodes that have reported that."""
 
     def restore(self, unix_ms: int, *, forgotten: bool = False) -> None:
         self.unix_ms, self.forgotten = unix_ms, forgotten

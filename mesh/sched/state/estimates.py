@@ -1,4 +1,7 @@
-"""How fast work goes and what is still untouched: estimates from what was measured so far."""
+"""Estimates of render speed, remaining time and stealable work, from what has been measured so far.
+
+A pace is in seconds per bucket, and a speed is in buckets per second. For both, 0 means unknown.
+"""
 
 from __future__ import annotations
 
@@ -13,25 +16,27 @@ from mesh.sched.state.replica import WorkClaim
 from mesh.sched.state.work import Run
 from mesh.wire.ledger import Upload
 
-_FASTEST = 1e9
+_MAX_INVERSE = 1e9
 
 
 def inverse(rate: float) -> float:
-    """Seconds a bucket of buckets a second, and the reverse; 0, which is unknown, of 0. Others may say that a node does next
-    to nothing, or takes next to no time."""
-    return min(1.0 / rate, _FASTEST) if rate > 0 else 0.0
+    """Convert a speed to a pace, or a pace to a speed. 0, which means unknown, stays 0.
+
+    The result is capped, because another node may report a value that is arbitrarily close to 0.
+    """
+    return min(1.0 / rate, _MAX_INVERSE) if rate > 0 else 0.0
 
 
 def pace_of(job: Job, node: NodeId, now: float) -> float:
-    """Seconds a bucket takes on `node`, which is this node where runs matter; 0 while nobody knows.
+    """Estimate the seconds per bucket of this node, whose ID is `node`. Return 0 if nothing is known.
 
-    Measured results of the node come first, then its running units, then what others need. A unit that shows
-    no progress still says that it takes at least the time that it has taken.
+    The node's results in the ledger are preferred, then its running units, and then `_unpublished_pace`. A running
+    unit that has reported no progress still gives a lower bound, because it takes at least as long as it has run.
     """
     share = job.facts.effort.shares.get(node)
     if share is not None and share.buckets:
         return share.seconds / share.buckets
-    others = _unpublished_pace(job)
+    fallback = _unpublished_pace(job)
     for run in job.work.runs.values():
         if job.layout.is_last_step(run.start):
             continue
@@ -40,8 +45,8 @@ def pace_of(job: Job, node: NodeId, now: float) -> float:
         if run.fraction > 0:
             return elapsed / (run.fraction * size)
         if elapsed > 0:
-            return max(others, elapsed / size)
-    return others
+            return max(fallback, elapsed / size)
+    return fallback
 
 
 def _unpublished_pace(job: Job) -> float:
@@ -54,7 +59,7 @@ def _pace_of_others(job: Job) -> float:
 
 
 def speed_of(job: Job, node: NodeId, now: float) -> float:
-    """Buckets a second; 0 while unknown."""
+    """Return `pace_of` as buckets per second, or 0 if it is unknown."""
     return inverse(pace_of(job, node, now))
 
 
@@ -64,7 +69,10 @@ def delivery_speed(claim: WorkClaim, lanes: int = 1) -> float:
 
 
 def seconds_to_end(job: Job, missing: int, node: NodeId, now: float) -> float | None:
-    """What so many buckets take the nodes that are at work on the job now, `node` being this one; None where none is."""
+    """Estimate the seconds that the nodes now working on the job need for `missing` buckets. `node` is this node.
+
+    Return None if the job has ended or no working node has a known speed.
+    """
     working = [claim for claim in job.replica.claims.values() if claim.activities or claim.uploads]
     speed = sum(delivery_speed(claim, claim.lanes) for claim in working)
     if job.work.runs:
@@ -77,30 +85,36 @@ def seconds_to_end(job: Job, missing: int, node: NodeId, now: float) -> float | 
         for upload, left in sending_of(claim, now)
         if job.facts.missing.meets(*job.layout.span(upload.unit))
     }
+    # If all that is missing is already being uploaded, the job ends no later than the last upload.
     is_rendered = 0 < missing <= sum(unit.size for unit in arrivals)
     return min(missing * inverse(speed), max(arrivals.values()) if is_rendered else math.inf)
 
 
 def rendered_of(job: Job, run: Run, node: NodeId, now: float) -> float:
-    """Buckets of a unit that its engine has probably rendered: those that it reported, and as many more as fit into the
-    time since then, up to twice what it reported if it reports at all. 0 while nobody knows how long a bucket takes."""
+    """Estimate how many buckets of a running unit the engine has rendered.
+
+    The estimate is the reported progress, plus the buckets that fit into the time since that report. If the engine
+    has reported progress, the estimate is at most twice that. Nothing is added while the pace is unknown.
+    """
     size = run.begun_stop - run.start
-    told = run.fraction * size
+    reported = run.fraction * size
     share = job.facts.effort.shares.get(node)
     if share is not None and share.buckets:
         pace = share.seconds / share.buckets
     else:
-        pace = (run.moved - run.began) / told if told else _unpublished_pace(job)
+        pace = (run.moved - run.began) / reported if reported else _unpublished_pace(job)
     if run.queued or pace <= 0:
-        return told
-    since = (now - run.moved) / pace
-    return min(size, told + (min(since, told) if told else since))
+        return reported
+    extrapolated = (now - run.moved) / pace
+    return min(size, reported + (min(extrapolated, reported) if reported else extrapolated))
 
 
 def untouched(job: Job, run: Run, node: NodeId, threads: int, now: float) -> Interval:
-    """The back of a running unit that its engine has surely not begun, without the frame's last step: buckets are rendered
-    in ascending order, `threads` of them at once. Running samples are never taken, because a sum that overlapped
-    the thief's would be wasted as a whole."""
+    """Return the tail of a running unit that the engine has not started, without the frame's post-processing.
+
+    The engine renders buckets in ascending order, `threads` at a time. The tail of a progressive still's unit is
+    always empty, because a sum that overlapped the thief's would be wasted as a whole.
+    """
     if job.layout.is_progressive:
         return run.stop, run.stop
     begun = math.ceil(rendered_of(job, run, node, now)) + threads
@@ -109,41 +123,49 @@ def untouched(job: Job, run: Run, node: NodeId, threads: int, now: float) -> Int
 
 
 def seconds_for(job: Job, buckets: int, node: NodeId) -> float:
-    """What `node`, which is this one, needs for so many by what it has rendered; infinite while that is nothing."""
+    """Estimate the seconds that this node (`node`) needs for `buckets`, from what it has rendered of the job. The
+    estimate is infinite if it has rendered nothing."""
     share = job.facts.effort.shares.get(node, job.work.rendered)
     return share.seconds / share.buckets * buckets if share.buckets else math.inf
 
 
 def seconds_left(job: Job, run: Run, node: NodeId, now: float) -> float:
-    """Until a unit of `node`, which is this one, is rendered, once it is begun; infinite while nobody knows."""
+    """Estimate the render time that a unit on this node (`node`) still needs, which is all of it for a queued unit.
+
+    The estimate is infinite if the unit is overdue or nothing has been measured.
+    """
     if run.is_overdue:
         return math.inf
     size = run.stop - run.start
     if job.layout.is_last_step(run.start):
-        whole = job.facts.effort.last_step or math.inf
+        total_seconds = job.facts.effort.last_step or math.inf
     elif run.fraction > 0:
-        whole = (run.moved - run.began) / (run.fraction * (run.begun_stop - run.start)) * size
+        total_seconds = (run.moved - run.began) / (run.fraction * (run.begun_stop - run.start)) * size
     else:
-        whole = seconds_for(job, size, node)
-    return whole if run.queued else max(0.0, run.began + whole - now)
+        total_seconds = seconds_for(job, size, node)
+    return total_seconds if run.queued else max(0.0, run.began + total_seconds - now)
 
 
 def usual_pace(job: Job, node: NodeId) -> float:
-    """Seconds a bucket by results alone: the node's own, else those of others; 0 while there are none."""
+    """Return the seconds per bucket from finished units only: the node's own if it has any, or else those of other
+    nodes. Return 0 if there are none."""
     share = job.facts.effort.shares.get(node)
     return share.seconds / share.buckets if share is not None and share.buckets else _unpublished_pace(job)
 
 
 def time_left(size: int, done: float, moved: float, age: float, pace: float) -> float:
-    """Seconds that a unit of `size` buckets, begun `age` seconds ago, will take at least. It had `done` of them
-    after `moved` seconds; buckets usually take `pace` seconds: by its own progress or by what is usual,
-    whichever is longer. What is overdue is believed to stay so for as long again."""
+    """Estimate the remaining seconds of a unit of `size` buckets that started `age` seconds ago.
+
+    One estimate comes from the usual `pace`, and one from the unit's own progress: it had finished `done` buckets
+    `moved` seconds after its start. The longer one is returned. A late unit is assumed to need as long again as it
+    is late, which is why both take the absolute value.
+    """
     by_usual = abs(pace * size - age)
     return max(by_usual, abs(moved / done * size - age)) if done > 0 else by_usual
 
 
 def under_way(job: Job, claim: WorkClaim, now: float) -> Iterator[tuple[Unit, float]]:
-    """Units that a node is at, and the seconds until each is rendered: by what it said in its claim."""
+    """Yield each unit that a claim reports as running, with the estimated seconds until it is rendered."""
     pace = inverse(claim.speed) or job.facts.effort.pace
     for activity in claim.activities:
         size, age = activity.unit.size, activity.age + now - claim.at
@@ -157,6 +179,6 @@ def sending_of(claim: WorkClaim, now: float) -> Iterator[tuple[Upload, float]]:
 
 
 def spare_of(job: Job, node: NodeId, threads: int, now: float) -> int:
-    """Positions that this node has not begun and might give away."""
+    """Count the positions that this node could give to a thief: unstarted work, and the tails of running units."""
     tails = (untouched(job, run, node, threads, now) for run in job.to_cut())
     return job.lendable().size + sum(stop - start for start, stop in tails)

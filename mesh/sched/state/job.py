@@ -1,4 +1,4 @@
-"""All that one node knows of one job. Data with small questions; the scheduler's components work on it."""
+"""Everything that one node knows about one job. `Job` holds data and answers queries; the components change it."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ from mesh.wire.records import JobRecord
 
 @dataclass(slots=True)
 class Job:
-    """What it is, its ledger, and a record for each part of what this node has to do with it. Written by `sync`."""
+    """A job's definition, its ledger, and one record for each aspect of this node's work on it. Written by `sync`."""
 
     id: JobId
     manifest: Manifest
@@ -48,11 +48,11 @@ class Job:
     edits: Edits = field(default_factory=Edits)
     logs: Logs = field(default_factory=Logs)
     limit: tuple[str, IntervalSet] | None = None
-    """What LIMIT says, and the positions it means."""
+    """A cache of the text of the LIMIT edit and the positions that it selects."""
     inherited: tuple[Rerender, ...] = ()
     """For a job with inputs: the rerender requests of its source, translated to its own frames."""
     controls: JobControls = NO_CONTROLS
-    """Those of the policy, with the edits applied."""
+    """The controls of the policy, with the edits applied."""
     gate: Gate = field(default_factory=Gate)
     work: Work = field(default_factory=Work)
     barred: Barred = field(default_factory=Barred)
@@ -64,12 +64,12 @@ class Job:
     end: End = field(default_factory=End)
 
     def succeed(self, before: Job) -> None:
-        """What `before`, the same job, knew beside its ledger and its work."""
+        """After a restart on an internal error, copy from the old object for this job what its stored records lack."""
         self.stored.succeed(before.stored)
         self.replica.succeed(before.replica)
 
     def record(self) -> JobRecord:
-        """As its submitter signed it."""
+        """Return the job as its submitter signed it."""
         return JobRecord(self.manifest, self.policy, self.submitter, self.signature)
 
     @property
@@ -106,7 +106,7 @@ class Job:
 
     @property
     def cancelled(self) -> bool:
-        """Nobody wants anything of it any more."""
+        """Whether the job was cancelled or deleted, or other nodes report that it has ended and is forgotten."""
         return self.end.forgotten or self.deleted or self.edits.number(EditName.CANCELLED) == 1
 
     @property
@@ -119,7 +119,8 @@ class Job:
         return self.gate.is_scouted or self.edits.number(EditName.PAUSED, int(self.policy.paused)) == 1
 
     def allowed(self) -> IntervalSet | None:
-        """The positions that may be begun for now; None for all."""
+        """Return the positions that the start time, scout frames and frame limit allow to start, or None if all may
+        start."""
         if self.gate.is_early:
             return IntervalSet()
         scouts, limit = self.gate.scouts, self._within_limit()
@@ -128,23 +129,24 @@ class Job:
         return scouts if limit is None else scouts.common(limit)
 
     def _within_limit(self) -> IntervalSet | None:
+        """Return the positions of the frames that the LIMIT edit allows, or None if there is no limit."""
         text = self.limit_text()
         if not text:
             return None
         if self.limit is None or self.limit[0] != text:
             ranges = few_ranges(text)
-            if self.manifest.frames[0] >= 0 and any(one.start < 0 for one in ranges):
-                ranges = []  # as release 0.1.0 reads it, which may take part in this job
+            if self.manifest.frames[0] >= 0 and any(frames.start < 0 for frames in ranges):
+                ranges = []  # this is how release 0.1.0 reads it, and its nodes may take part in this job
             self.limit = (text, self.layout.positions(ranges))
         return self.limit[1]
 
     def nodes_at_work(self) -> int:
-        """As far as known."""
+        """Count the nodes that are known to be rendering the job, including this one."""
         return bool(self.work.runs) + sum(bool(claim.activities) for claim in self.replica.claims.values())
 
     @property
     def is_in_progress(self) -> bool:
-        """Whether any of it is being rendered, stored or handed over, as far as known."""
+        """Whether any node is known to be rendering, storing or handing over a part of the job."""
         work = self.work
         claims = self.replica.claims.values()
         return bool(work.runs or work.grants or work.stored or work.last_steps) or any(
@@ -152,27 +154,28 @@ class Job:
         )
 
     def limit_text(self) -> str:
-        """The frames that may be begun for now, as somebody wrote them; empty for all."""
+        """Return the frame set that may be started for now, as the user wrote it. It is empty if there is no limit."""
         edit = self.edits.get(EditName.LIMIT)
         return edit.words[0] if edit is not None and edit.words else ""
 
     def startable(self) -> IntervalSet:
-        """What this node owns and may begin."""
+        """Return the positions that this node owns and may start. There are none while its uploads are backlogged."""
         return IntervalSet() if self.stored.is_backlogged else self._owned_and_allowed()
 
     def lendable(self) -> IntervalSet:
-        """What this node owns and may grant."""
-        twice = self.trade.begun_twice()
-        return self._owned_and_allowed().without(twice) if twice else self._owned_and_allowed()
+        """Return the positions that this node owns and may grant to a thief. Speculative work is left out."""
+        speculative = self.trade.begun_twice()
+        return self._owned_and_allowed().without(speculative) if speculative else self._owned_and_allowed()
 
     def _owned_and_allowed(self) -> IntervalSet:
         allowed = self.allowed()
         return self.work.owned if allowed is None else self.work.owned.common(allowed)
 
     def to_cut(self) -> list[Run]:
-        """Units under way here whose backs may be granted."""
-        twice = self.trade.begun_twice()
-        return [run for run in self.work.runs.values() if not run.rendered and run.start not in twice]
+        """Return the units on this node whose tails may be granted to a thief: those that are neither rendered nor
+        speculative."""
+        speculative = self.trade.begun_twice()
+        return [run for run in self.work.runs.values() if not run.rendered and run.start not in speculative]
 
     def original_renderer(self, run: Run) -> NodeId | None:
         """Return the node that renders the unit too, if this node's run is only a second try that may never finish."""
@@ -187,7 +190,7 @@ class Job:
         return next((node for node in others if node not in failed), None)
 
     def open_work(self) -> IntervalSet:
-        """What is missing and may be begun by whoever owns it."""
+        """Return the missing positions that their owner, whichever node that is, may start now."""
         allowed = self.allowed()
         return self.facts.missing if allowed is None else self.facts.missing.common(allowed)
 
@@ -209,12 +212,13 @@ class Job:
 
     @property
     def ended(self) -> bool:
-        """Nothing is left to do unless somebody says retry."""
+        """Whether the job is cancelled or complete, so that there is nothing to do unless a user reopens it."""
         return self.cancelled or self.complete
 
     @property
     def frames_failed(self) -> int:
-        """Of a job that is complete: by the ledger where all of it is here, else at least so many by the word of a keeper."""
+        """The number of failed frames of a complete job. It is exact if the whole ledger is here, and otherwise a
+        lower bound from a keeper's summary."""
         if self.facts.complete:
             return self.facts.frames_failed
         return max(self.facts.frames_failed, -(-self.replica.summary_failed // self.layout.buckets))
@@ -225,14 +229,19 @@ class Job:
         return () if edit is None else edit.nodes
 
     def frames_in(self, spans: IntervalSet) -> int:
+        """Count the frames that have at least one position in `spans`."""
         size = self.layout.buckets
-        return len({place for a, b in spans for place in range(a // size, (b - 1) // size + 1)})
+        return len({place for start, stop in spans for place in range(start // size, (stop - 1) // size + 1)})
 
     def state(self, follows: bool) -> JobState:
-        """How it stands. To a node that `follows` the ledger it is done once all results are known here, so that
-        they can be had; others take a keeper's word."""
+        """Return the state that users see.
+
+        A node that `follows` the ledger reports the job as done only when it knows all results, so that they can be
+        collected from it. Other nodes rely on a keeper's summary.
+        """
         if self.settled:
             return JobState.DONE
+        # Everything is rendered, but some results are only on offline nodes.
         if self.facts.complete and self.stored.absence is not None:
             return JobState.RUNNING
         if self.facts.complete or (self.replica.summary_complete and not follows):

@@ -24,7 +24,7 @@ _MIN_UPLINK_RATE = 8e3
 
 @dataclass(slots=True, eq=False)
 class Link:
-    """Written by `storage`."""
+    """The transfers on one link, and its measured rate. Written by `storage`."""
 
     is_uplink: bool
     active: dict[CopyKey, int] = field(default_factory=dict)
@@ -73,6 +73,7 @@ class Link:
         self._measure(self.active[key], now - self._since + seconds_left, now)
 
     def _measure(self, size: int, seconds: float, now: float) -> None:
+        """Add a transfer to the rate, in which older transfers have exponentially less weight."""
         weight = 0.5 ** ((now - self._measured_at) / _HALF_LIFE_SECONDS)
         self._recent_bytes = weight * self._recent_bytes + size
         self._recent_seconds = weight * self._recent_seconds + seconds

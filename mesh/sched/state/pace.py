@@ -58,6 +58,7 @@ class Pace:
 
 
 def own_pace(core: Core, job: Job) -> Pace:
+    """Return this node's pace for a job, including the time to send results if the submitter is another online node."""
     sending = backlog = 0.0
     is_guess = not (job.stored.bucket_bytes or job.work.rendered.buckets or job.trade.overtaken_pace)
     if job.submitter != core.me and job.submitter in core.peers:
@@ -76,6 +77,8 @@ def own_pace(core: Core, job: Job) -> Pace:
 
 
 def _bucket_bytes(job: Job) -> float:
+    """Estimate the size of one bucket's result from this node's last result, or else from the latest one in the
+    ledger."""
     if job.stored.bucket_bytes or not job.facts.results:
         return job.stored.bucket_bytes
     _, latest = job.facts.results[-1]
@@ -126,6 +129,7 @@ def _has_card(core: Core, job: Job, node: NodeId) -> bool:
 
 
 def as_want(job: Job, pace: Pace) -> Want:
+    """Describe a job and this node's pace for a steal request. `thief_pace` is the inverse."""
     return Want(
         job.id,
         inverse(pace.rendering / pace.lanes),
@@ -137,7 +141,8 @@ def as_want(job: Job, pace: Pace) -> Want:
 
 
 def thief_pace(want: Want, usual: float = 0.0) -> Pace:
-    """A thief that does not know its speed is assumed to take `usual` seconds for a bucket."""
+    """Return the pace that a thief states in its steal request. A thief that does not know its speed is assumed to
+    take `usual` seconds for a bucket."""
     return Pace(
         rendering=inverse(want.speed) * want.lanes or usual,
         lanes=want.lanes,

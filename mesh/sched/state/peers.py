@@ -1,4 +1,4 @@
-"""The other nodes as gossip tells of them, and fair ways to choose among them."""
+"""The table of online peers, as gossip reports them, and unbiased ways to choose among them."""
 
 from __future__ import annotations
 
@@ -13,7 +13,8 @@ from mesh.sched.events import PeerInfo
 
 
 def rendezvous(key: bytes, nodes: Iterable[NodeId], count: int) -> list[NodeId]:
-    """The `count` nodes that all agree on for `key`."""
+    """Choose `count` nodes for `key` by rendezvous hashing. Every node with the same candidates makes the same
+    choice."""
     nodes = list(nodes)
     if len(nodes) > 1:
         nodes.sort(key=lambda node: (mixed(key, node), node), reverse=True)
@@ -21,7 +22,8 @@ def rendezvous(key: bytes, nodes: Iterable[NodeId], count: int) -> list[NodeId]:
 
 
 def key_of(site: str, node: NodeId) -> bytes:
-    """A node's place in the row: all nodes in the order of (site, NodeId), along which a new job is told."""
+    """Return a node's sort key in the broadcast order. A new job is announced along all nodes, sorted by site and
+    then by ID."""
     return site.encode() + b"\0" + node
 
 
@@ -30,16 +32,16 @@ def node_of(key: bytes) -> NodeId:
 
 
 class Peers:
-    """Live peers, in a fixed order of arrival."""
+    """The online peers. Their order depends only on the sequence of calls, which keeps simulations deterministic."""
 
     def __init__(self, infos: Iterable[PeerInfo] = ()) -> None:
         self._infos: dict[NodeId, PeerInfo] = {}
         self._order: list[NodeId] = []
-        self._places: dict[NodeId, int] = {}
-        self._row: list[bytes] = []
+        self._index_in_order: dict[NodeId, int] = {}
+        self._broadcast_order: list[bytes] = []
         self._groups: dict[bool, list[list[NodeId]]] = {}
         self.version = 0
-        """Grows when somebody comes, goes or changes what it can do."""
+        """Increases when a peer is added or removed, or its `abilities` change."""
         for info in infos:
             self.put(info)
 
@@ -53,30 +55,33 @@ class Peers:
         return self._infos.get(node)
 
     def put(self, peer: PeerInfo) -> None:
+        """Add or update a peer, and keep the version, the cached groups and the broadcast order consistent with it."""
         known = self._infos.get(peer.node)
         if known is None or abilities(known) != abilities(peer):
             self.version += 1
-        if self._groups and (known is None or _kind(known) != _kind(peer)):
+        if self._groups and (known is None or _group_key(known) != _group_key(peer)):
             self._groups.clear()
         if known is None:
-            self._places[peer.node] = len(self._order)
+            self._index_in_order[peer.node] = len(self._order)
             self._order.append(peer.node)
         if known is None or known.site != peer.site:
             if known is not None:
-                self._leave_row(known)
-            insort(self._row, key_of(peer.site, peer.node))
+                self._remove_from_broadcast_order(known)
+            insort(self._broadcast_order, key_of(peer.site, peer.node))
         self._infos[peer.node] = peer
 
     def drop(self, node: NodeId) -> None:
+        """Remove a peer, if it is known."""
         known = self._infos.pop(node, None)
         if known is not None:
             self.version += 1
             self._groups.clear()
-            self._leave_row(known)
-            place, last = self._places.pop(node), self._order.pop()
+            self._remove_from_broadcast_order(known)
+            # Fill the gap with the last node, so that no other node has to move.
+            place, last = self._index_in_order.pop(node), self._order.pop()
             if last != node:
                 self._order[place] = last
-                self._places[last] = place
+                self._index_in_order[last] = place
 
     def nodes(self) -> list[NodeId]:
         return list(self._order)
@@ -104,29 +109,32 @@ class Peers:
         if by_memory not in self._groups:
             kinds: dict[object, list[NodeId]] = {}
             for peer in self._infos.values():
-                kinds.setdefault(_kind(peer if by_memory else replace(peer, memory_bytes=0)), []).append(
+                kinds.setdefault(_group_key(peer if by_memory else replace(peer, memory_bytes=0)), []).append(
                     peer.node
                 )
             self._groups[by_memory] = list(kinds.values())
         return self._groups[by_memory]
 
     def row(self, low: bytes, high: bytes) -> list[bytes]:
-        """The keys of peers in a stretch of the row of all nodes."""
-        return self._row[bisect_left(self._row, low) : bisect_left(self._row, high)]
+        """Return the sorted `key_of` keys of the peers from `low` up to, but not including, `high`."""
+        return self._broadcast_order[
+            bisect_left(self._broadcast_order, low) : bisect_left(self._broadcast_order, high)
+        ]
 
-    def _leave_row(self, peer: PeerInfo) -> None:
-        del self._row[bisect_left(self._row, key_of(peer.site, peer.node))]
+    def _remove_from_broadcast_order(self, peer: PeerInfo) -> None:
+        del self._broadcast_order[bisect_left(self._broadcast_order, key_of(peer.site, peer.node))]
 
     def sample(self, rng: random.Random, count: int) -> list[NodeId]:
-        """Some distinct peers, all with equal chances."""
+        """Return up to `count` distinct peers, chosen uniformly at random."""
         if count >= len(self._order):
             return list(self._order)
         return rng.sample(self._order, count)
 
 
-def _kind(peer: PeerInfo) -> object:
+def _group_key(peer: PeerInfo) -> object:
     return abilities(peer), peer.site, peer.features
 
 
 def abilities(peer: PeerInfo) -> tuple[object, ...]:
+    """Return the properties of a peer that can change which jobs it may render."""
     return peer.engines, peer.tags, peer.memory_bytes, peer.exclusive, peer.quarantined, peer.full, peer.held

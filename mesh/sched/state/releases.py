@@ -1,7 +1,8 @@
-"""What may be sent to other nodes, given the releases involved.
+"""Filters outgoing messages, so that they contain only what the receiver's release accepts.
 
-Release 0.1.0 drops unknown fields, which breaks signatures, and closes the connection at an unknown enum value. So it is
-told nothing about jobs that need a feature, and only the edits and convictions that it could have written itself.
+Release 0.1.0 drops unknown fields, which breaks signatures, and closes the connection at an unknown enum value. It
+is therefore sent nothing about jobs that need a feature, and only the edits and bans that it could have written
+itself.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ def without_extensions(message: Message, jobs: Mapping[JobId, Job]) -> Message |
                 return None
             return replace(message, edits=tuple(edit for edit in message.edits if not features_of(edit)))
         case Convictions():
-            readable = tuple(one for one in message.convictions if not features_of(one))
+            readable = tuple(ban for ban in message.convictions if not features_of(ban))
             return Convictions(readable)
         case _:
             return message

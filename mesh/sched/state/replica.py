@@ -1,4 +1,4 @@
-"""What of a job's ledger and claims has yet to be said or heard: to keepers, watchers and those who work on it."""
+"""The replication state of one job: other nodes' claims, what has yet to be sent, and the last summary from a keeper."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from mesh.wire.ledger import Activity, Upload
 
 @dataclass(slots=True)
 class WorkClaim:
-    """What another node means to finish, by its newest statement."""
+    """Another node's latest statement of the positions that it intends to finish."""
 
     boot: Boot
     stamp: int
@@ -23,7 +23,7 @@ class WorkClaim:
     speed: float
     activities: tuple[Activity, ...]
     at: float
-    """When it was said, on this node's clock."""
+    """When the claim was made, on this node's clock."""
     seat: int = 0
     lanes: int = 1
     sending_pace: float = 0.0
@@ -32,13 +32,13 @@ class WorkClaim:
 
 @dataclass(slots=True)
 class Replica:
-    """Written by `sync`."""
+    """What this node has received about a job, and has yet to send. Written by `sync`."""
 
     claims: dict[NodeId, WorkClaim] = field(default_factory=dict)
     fresh_logs: dict[LogName, int] = field(default_factory=dict)
-    """Logs with news for the other keepers: first new entry."""
+    """The logs that have entries to send to the keepers, each with the number of the first such entry."""
     fresh_for_watchers: dict[LogName, int] = field(default_factory=dict)
-    """The same for those who watch."""
+    """The same for the watchers."""
     fresh_claims: dict[NodeId, None] = field(default_factory=dict)
     own_claim_fresh: bool = False
     own_claim_at: float = -1e9
@@ -46,32 +46,32 @@ class Replica:
     is_dormant: bool = False
     """See `dormancy.py`."""
     awake_since: float = -1e9
-    """When it last ceased to be dormant."""
+    """When the job last stopped being dormant."""
     flushed_at: float = -1e9
     watchers: dict[NodeId, float] = field(default_factory=dict)
-    """Until when each wants news."""
+    """The nodes that subscribe to the ledger here, and when each subscription expires."""
     watching_until: float = 0.0
     kept_before: bool = False
-    """Whether this node kept the ledger when it last looked."""
+    """Whether this node was a keeper at the last check."""
     pulse_pause: float = 0.0
-    """Seconds between comparisons of a ledger: grows while nobody works on its job."""
+    """The seconds between ledger comparisons. The interval grows while no node works on the job."""
     home: NodeId | None = None
-    """The keeper that this node reports to where it keeps no ledger itself."""
+    """The keeper that this node reports to, if it is not a keeper itself."""
     summary_done: int = 0
-    """What a keeper last said, where this node does not keep the ledger itself."""
+    """This and the next four fields come from a keeper's last summary, if this node is not a keeper itself."""
     summary_failed: int = 0
     summary_complete: bool = False
     summary_longest_frame: float = 0.0
     summary_seconds_left: float | None = None
     hinted_at: float = -1e9
-    """When a keeper last told this node whom it might ask for work."""
+    """When a keeper last sent this node hints about which nodes have spare work."""
     worked_at: float = 0.0
-    """When somebody was last known to work on it."""
+    """When any node was last known to work on the job."""
     usage: Usage = field(default_factory=Usage)
-    """Nodes at work on it of late, where this node follows the ledger."""
+    """How many nodes have worked on the job recently. It is counted only while this node follows the ledger."""
 
     def succeed(self, before: Replica) -> None:
-        """Who is to be told, after a life that a mistake of ours ended."""
+        """After a restart on an internal error, take over the subscriptions and `worked_at` from the old record."""
         self.worked_at = before.worked_at
         self.watchers, self.watching_until = before.watchers, before.watching_until
 
@@ -83,24 +83,24 @@ class Replica:
             self.renew_all(now)
 
     def doubt(self) -> None:
-        """More may be missing than when a keeper last said that it is over."""
+        """Stop relying on a keeper's report that the job is complete, because work may be missing again."""
         self.summary_complete = False
 
     def say(self) -> None:
-        """What this node claims has changed, and is to be told."""
+        """Mark this node's claim as changed, so that the next flush sends it."""
         self.own_claim_fresh = True
 
     def worked(self, now: float) -> None:
         self.worked_at = now
 
     def disclaim(self, node: NodeId, spans: IntervalSet) -> None:
-        """Others have these of it now."""
+        """Remove from a node's claim the positions that other nodes have taken over."""
         claim = self.claims.get(node)
         if claim is not None:
             claim.spans.remove_all(spans)
 
     def lapse(self, node: NodeId) -> WorkClaim | None:
-        """The node claims nothing any more, until it says something newer. Returns what it claimed last."""
+        """Empty a node's claim until the node sends a newer one. Return the previous claim, if there was one."""
         claim = self.claims.get(node)
         if claim is not None:
             self.claims[node] = replace(
@@ -112,6 +112,6 @@ class Replica:
         self.claims.pop(node, None)
 
     def renew_all(self, now: float) -> None:
-        """As if all others had just said what they claim."""
+        """Restart the lease of every other node's claim, as if it had just been received."""
         for claim in self.claims.values():
             claim.at = now

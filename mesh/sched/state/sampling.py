@@ -42,12 +42,13 @@ def sums_to_merge(facts: SumFacts, here: Callable[[NodeId], bool]) -> list[Ledge
     """Return the inputs of the next merge, or none if it would gain nothing. A single sum is merged to estimate its noise."""
     sums: list[LedgerSum] = []
     samples = IntervalSet()
-    for one in facts.reachable(here):
-        samples.add_all(one.samples)
+    for candidate in facts.reachable(here):
+        samples.add_all(candidate.samples)
+        # The ledger entry of a merged sum can list only a limited number of sample ranges.
         if len(samples) > MAX_SUM_RANGES:
-            samples.remove_all(one.samples)
+            samples.remove_all(candidate.samples)
         elif len(sums) < _MAX_MERGED:
-            sums.append(one)
+            sums.append(candidate)
         else:
             break
     return [] if len(sums) == 1 and sums[0].is_merged else sums

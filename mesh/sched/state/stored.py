@@ -1,4 +1,4 @@
-"""What of a job is on disks: its scene and its pixels, here and with others."""
+"""Where a job's scene and results are stored, on this node's disk and on other nodes."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from mesh.wire.ledger import Upload
 from mesh.wire.records import CopyRecord, EndedRecord, StoredRecord
 
 READING, COPYING = JobId(b"reading"), JobId(b"copying")
-"""They stand for the job in the pins of a unit's inputs, and of copies that are being fetched. Those end with the process."""
+"""Placeholder job IDs that pin the inputs of a unit, and copies that are being fetched. Those pins end with the process."""
 
 
 class SceneState(Enum):
@@ -25,8 +25,11 @@ class SceneState(Enum):
 
 @dataclass(slots=True)
 class Copy:
-    """Pixels on this node's disk: their bytes, and who else is believed to have them, each once. One or two
-    nodes, for each of very many results: a set would be the largest thing remembered of it."""
+    """A result on this node's disk: its size in bytes, and the other nodes that are believed to hold it.
+
+    `others` has no duplicates, but is a tuple. It has only one or two nodes for each of very many results, and a
+    set would take more memory than the rest of the record.
+    """
 
     size: int
     others: tuple[NodeId, ...] = ()
@@ -52,16 +55,16 @@ class Copy:
 
 @dataclass(frozen=True, slots=True)
 class Absence:
-    """Results that count, and that only nodes hold which are away (`availability.py`)."""
+    """The valid results of a job whose holders are all offline (`availability.py`)."""
 
     frames: int
-    """How many have a part in such results."""
+    """The number of frames that need such a result."""
     nodes: tuple[NodeId, ...]
     pixels: tuple[Digest, ...]
     since: float
-    """When the first of the nodes went."""
+    """When the first of the holders went offline."""
     due: float | None
-    """When they will be rendered again unless a holder comes back; None for not before people say retry."""
+    """When the results will be rendered again unless a holder returns, or None if that waits for a user's retry."""
 
 
 @dataclass(slots=True)
@@ -78,7 +81,7 @@ class EvictionState:
 
 @dataclass(slots=True)
 class Stored:
-    """Written by `storage`."""
+    """The state of a job's scene and results on disk. Written by `storage`."""
 
     scene: SceneState = SceneState.ABSENT
     """If the scene is split, this is the state of its common files."""
@@ -86,7 +89,7 @@ class Stored:
     replaced_root: Digest | None = None
     """The tree that `scene` is about, once an edit has replaced the manifest's."""
     scene_seconds: float = 0.0
-    """What the rest of it would take to come, as measured at `scene_measured`."""
+    """The estimated seconds until the rest of the scene has arrived, as of `scene_measured`."""
     scene_measured: float = 0.0
     fetch_began: float = 0.0
     scene_asked: bool = False
@@ -94,14 +97,14 @@ class Stored:
     scene_askers: dict[NodeId, None] = field(default_factory=dict)
     durable: bool = False
     durable_on: dict[NodeId, None] = field(default_factory=dict)
-    """Other nodes that said they keep manifest and scene; known to the submitter."""
+    """On the submitter, the other nodes that have confirmed that they store the manifest and the scene."""
     asked_to_copy: dict[NodeId, None] = field(default_factory=dict)
     postponed: Alarm | None = None
-    """The alarm of the last fetch for which this node's disk had no room."""
+    """The timer of the last fetch for which this node's disk had no free space."""
     crowded: set[NodeId] = field(default_factory=set)
     """The nodes that have postponed a copy of the scene, or of a part of it."""
     copies: dict[Digest, Copy] = field(default_factory=dict)
-    """Pixels on this node's disk."""
+    """The results on this node's disk."""
     pinned_bytes: int = 0
     """The size of the `copies` that are not evictable."""
     largest: int = 0
@@ -119,24 +122,25 @@ class Stored:
     """The job has been over, so a full disk may have taken files of its scene."""
     eviction: EvictionState = field(default_factory=EvictionState)
     without_room: Collection[NodeId] = ()
-    """Those of `Facts.without_room` that are current. A node that no longer follows the ledger knows only about itself."""
+    """The entries of `Facts.without_room` that are current. A node that no longer follows the ledger knows only about
+    itself."""
     reported_room: tuple[bool, bool] | None = None
-    """Whether this node was without room at the last check, and whether the ledger said so afterwards."""
+    """Whether this node lacked free space at the last check, and whether the ledger recorded that afterwards."""
     unpublished: list[StoredRecord] = field(default_factory=list)
-    """Rendered in an earlier life; to be copied and published soon after the start."""
+    """Results of an earlier process run, which are copied and published soon after the start."""
     absence: Absence | None = None
-    """What cannot be had for now, as far as known: while there is any, the job is not done."""
+    """The results that are known to be unavailable for now. While there are any, the job is not done."""
     unobtainable: dict[Digest, tuple[NodeId, ...]] = field(default_factory=dict)
-    """Results that nobody sent when they were last asked for here, each with the nodes that are known to lack it.
-    Those are cleared once a client has wanted it."""
+    """Results that no node sent when this node last fetched them, each with the nodes that are known to lack it.
+    Those nodes are cleared once a client has requested the result."""
     insisted: bool = False
-    """People here said to go on without those who are away."""
+    """A user on this node has asked to continue without the nodes that are offline."""
     asked_at: float | None = None
     """When a client first asked for the results of a delivered job whose ledger lacks some."""
 
     def succeed(self, before: Stored) -> None:
-        """What cannot be found out again after a life that a mistake of ours ended."""
-        if before.scene is SceneState.HERE:  # one that was to be fetched may never have been asked for
+        """After a restart on an internal error, take over the state that cannot be rebuilt from the stored records."""
+        if before.scene is SceneState.HERE:  # FETCHING is not kept: the fetch may never have been emitted
             self.scene = before.scene
         self.parts = PartState(before.parts.scene, asked=before.parts.asked, needs_all=before.parts.needs_all)
         self.scene_asked, self.replaced_root = before.scene_asked, before.replaced_root
@@ -157,12 +161,12 @@ class Stored:
         return copy
 
     def restore(self, record: CopyRecord, others: tuple[NodeId, ...]) -> None:
-        """Pixels that the disk has had since an earlier life."""
+        """Register a result that an earlier process run stored on this disk."""
         self.put(record.pixels, Copy(record.size, others, record.is_evictable, record.is_delivered))
 
     def restore_ended(self, record: EndedRecord) -> None:
         self.is_scene_evictable = record.is_scene_evictable
 
     def take_up(self, record: StoredRecord) -> None:
-        """A unit that an earlier life rendered and did not publish."""
+        """Register a result that an earlier process run rendered but did not publish."""
         self.unpublished.append(record)

@@ -1,4 +1,5 @@
-"""What this node gives away of a job's work, what it takes, and whom it might ask."""
+"""The work-stealing state of one job: what this node has granted, what it renders speculatively, and which nodes to
+ask."""
 
 from __future__ import annotations
 
@@ -14,18 +15,19 @@ _ROUNDING = 1e-6
 
 @dataclass(slots=True)
 class Debounced:
-    """Finds what stays in a set that is looked at again and again."""
+    """Finds the positions that stay in a set over repeated observations."""
 
     spans: IntervalSet = field(default_factory=IntervalSet)
     since: float = 0.0
 
     def see(self, spans: IntervalSet, now: float) -> None:
+        """Keep the tracked positions that are still in `spans`. If none is left, start tracking `spans` from now."""
         self.spans = self.spans.common(spans)
         if not self.spans:
             self.spans, self.since = spans.copy(), now
 
     def ripe(self, now: float, wait: float) -> IntervalSet:
-        """What has been there for at least `wait`; it is then forgotten."""
+        """Return and forget the tracked positions if they have persisted for `wait` seconds. Otherwise return none."""
         if not self.spans or now - self.since < wait - _ROUNDING:
             return IntervalSet()
         ripe, self.spans = self.spans, IntervalSet()
@@ -45,26 +47,28 @@ class Assigned:
 
 @dataclass(slots=True)
 class Trade:
-    """Written by `stealing`."""
+    """This node's state as a thief and as a victim. Written by `stealing`."""
 
     granted_to: dict[NodeId, IntervalSet] = field(default_factory=dict)
-    """What each thief took from this node and has not finished, as far as known."""
+    """The positions that each thief took from this node and is not known to have finished."""
     speculative: dict[NodeId, IntervalSet] = field(default_factory=dict)
-    """By slow node: what this node has started although that one is at it. While both are, none of it is granted, or it
-    would go round in a circle."""
+    """For each slow node, the positions that this node has started although the slow node is rendering them. They are
+    not granted while both nodes render them, or they would be passed around in a circle."""
     overdue: IntervalSet = field(default_factory=IntervalSet)
     """The part of `speculative` on which the other node showed no progress."""
     interrupted: IntervalSet = field(default_factory=IntervalSet)
-    """What was being rendered by nodes that are gone now, and was not begun again here."""
+    """Positions whose rendering was interrupted because their node went offline, and that this node has not restarted
+    yet."""
     rich: dict[str, list[NodeId]] = field(default_factory=dict)
-    """By site: who had enough to give some of it away, by the claims at `rich_at` (`work_hints.py`)."""
+    """For each site, the nodes that had spare work according to the claims at `rich_at` (`work_hints.py`)."""
     rich_at: float = -1e9
     heard_pace: float = 0.0
-    """Seconds that a bucket takes another node, as it last said when it asked for work or gave some."""
+    """The seconds per bucket that another node last stated in a steal request or a grant."""
     overtaken_pace: float = 0.0
     """Seconds for a bucket of the last unit that a faster node had to start again. A slow node may never have a result."""
     refused_until: float = 0.0
-    """Others have nothing to give of it; not asked for again before, unless there is nothing else to do."""
+    """Other nodes had no work of this job to give. Before this time, this node asks again only if it has nothing else
+    to do."""
     orphans: Debounced = field(default_factory=Debounced)
     clashes: Debounced = field(default_factory=Debounced)
     assigned: dict[int, Assigned] = field(default_factory=dict)
@@ -74,20 +78,21 @@ class Trade:
     next_round: float = 0.0
 
     def begun_twice(self) -> IntervalSet:
-        """What this node has started although a slow one is at it."""
+        """Return the positions that this node renders speculatively, for any slow node."""
         return IntervalSet(span for spans in self.speculative.values() for span in spans)
 
     def end_second_try(self, start: int, stop: int) -> None:
-        """If these positions come back later, this node may be the only one that renders them."""
+        """Stop treating these positions as speculative. If they come back later, this node may be the only one that
+        renders them."""
         for spans in (self.overdue, *self.speculative.values()):
             spans.remove(start, stop)
 
     def begun(self, start: int, stop: int) -> None:
-        """Somebody has taken up what a node that is gone was rendering."""
+        """Note that these positions have been started or finished, so they no longer count as interrupted."""
         self.interrupted.remove(start, stop)
 
     def over(self) -> None:
-        """The job has ended: nothing is expected of thieves, or of those who have work."""
+        """Forget all grants, speculative work and assignments, because the job has ended."""
         self.granted_to.clear()
         self.speculative.clear()
         self.overdue = IntervalSet()

@@ -1,4 +1,5 @@
-"""This node's place in the broadcast tree along which a job was told, until the parts of its work are dealt out."""
+"""This node's place in the broadcast tree that announced a job. It matters until the initial shares of work are
+handed out."""
 
 from __future__ import annotations
 
@@ -13,16 +14,17 @@ class Tree:
     """Written by `sync`."""
 
     parent: NodeId | None = None
-    """Who told this node of the job, and has not been asked for its part of the work yet (`broadcast_tree.py`)."""
+    """The node that announced the job to this one, until this node has asked it for its share (`broadcast_tree.py`)."""
     children: dict[NodeId, int] = field(default_factory=dict)
-    """Whom this node told, who have not had their parts of the work yet, and for how many nodes each asks."""
+    """The nodes that this node announced the job to and that still await their shares, each with the size of its
+    subtree."""
     subtrees: int = 0
-    """How many this node was asked to tell."""
+    """How many subtrees this node has been asked to announce the job to."""
 
     def served(self, child: NodeId) -> None:
-        """It has its part of the work, or is gone."""
+        """Stop waiting for a child, because it has its share of the work or is offline."""
         self.children.pop(child, None)
 
     def asked(self) -> None:
-        """The parent was asked for this node's part, or cannot be."""
+        """Forget the parent, because it has been asked for this node's share or cannot be asked."""
         self.parent = None

@@ -1,25 +1,25 @@
-"""How many nodes have worked on a job of late: what people are shown beside its priority."""
+"""The average number of nodes that have recently worked on a job, which users see beside its priority."""
 
 from __future__ import annotations
 
 from collections import deque
 
 USAGE_SECONDS = 10.0
-_LOOK_SECONDS = 1.0
+_SAMPLE_SECONDS = 1.0
 
 
 class Usage:
-    """A mean over ten seconds of counts that are taken about once a second."""
+    """A time-weighted mean over ten seconds, of samples that are taken about once a second."""
 
     __slots__ = ("_looks",)
 
     def __init__(self) -> None:
         self._looks: deque[tuple[float, int]] = deque()
-        """(When, how many nodes were at work), oldest first; each holds until the next."""
+        """Pairs of a time and the number of working nodes, oldest first. Each sample is valid until the next."""
 
     def is_due(self, now: float) -> bool:
         """Whether it is time to count again."""
-        return not self._looks or now - self._looks[-1][0] >= _LOOK_SECONDS
+        return not self._looks or now - self._looks[-1][0] >= _SAMPLE_SECONDS
 
     def count(self, now: float, nodes: int) -> None:
         self._looks.append((now, nodes))
@@ -27,14 +27,15 @@ class Usage:
             self._looks.popleft()
 
     def mean(self, now: float) -> float:
-        """Nodes at work over the last ten seconds, or since the first look where that is less; 0 before it."""
+        """Return the mean number of working nodes over the last ten seconds, or since the first sample if that is
+        more recent. Return 0 if there is no sample."""
         if not self._looks:
             return 0.0
         since = max(now - USAGE_SECONDS, self._looks[0][0])
         if now <= since:
             return float(self._looks[-1][1])
         ends = [*[at for at, _ in self._looks][1:], now]
-        worked = sum(
+        node_seconds = sum(
             nodes * max(0.0, end - max(at, since)) for (at, nodes), end in zip(self._looks, ends, strict=True)
         )
-        return worked / (now - since)
+        return node_seconds / (now - since)

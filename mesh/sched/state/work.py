@@ -1,7 +1,7 @@
-"""What this node has in hand of a job: every position that it owns, renders, stores or has granted, in one state at a time.
+"""The positions of a job that this node owns, renders, stores or has granted. Each is in exactly one state.
 
-Others say what has happened; every move is checked against one table. What is published is in nobody's hand any more:
-the ledger knows it.
+Components call the methods of `Work` to report what has happened, and every change of state is checked against
+`TRANSITIONS`. A published position is no longer tracked here, because the ledger has it.
 """
 
 from __future__ import annotations
@@ -20,23 +20,23 @@ from mesh.wire.effects import Attempt
 
 class UnitState(Enum):
     ABSENT = "absent"
-    """Not in this node's hand."""
+    """This node does not hold the position."""
     OWNED = "owned"
-    """To be rendered here, unless somebody takes it."""
+    """This node will render it, unless a thief takes it."""
     RUNNING = "running"
     STORED = "stored"
     """Rendered and on disk here; a second copy is being made."""
     GRANTED = "granted"
-    """Given to another node, whose claims do not cover it yet."""
+    """Granted to a thief, which has not confirmed the grant yet."""
     GATHERING = "gathering"
-    """A last step that this node was told to do. It begins once the frame's pieces are on this disk."""
+    """Post-processing that was assigned to this node. It starts once the frame's pieces are on this disk."""
 
 
 _S = UnitState
 TRANSITIONS: dict[UnitState, frozenset[UnitState]] = {
     _S.ABSENT: frozenset(
         {_S.OWNED, _S.STORED, _S.GATHERING}
-    ),  # granted, adopted; found on disk after a restart
+    ),  # stolen or adopted; found on disk after a restart; assigned post-processing
     _S.OWNED: frozenset({_S.RUNNING, _S.GRANTED, _S.ABSENT}),
     _S.RUNNING: frozenset({_S.STORED, _S.OWNED, _S.ABSENT}),
     _S.STORED: frozenset({_S.ABSENT}),  # published, or not wanted any more
@@ -46,34 +46,34 @@ TRANSITIONS: dict[UnitState, frozenset[UnitState]] = {
 """From each state, the states that may follow."""
 
 _HELD = (UnitState.OWNED, UnitState.RUNNING, UnitState.STORED, UnitState.GRANTED, UnitState.GATHERING)
-_TO_LET_GO = (UnitState.OWNED, UnitState.GRANTED, UnitState.GATHERING)
+_RELEASABLE = (UnitState.OWNED, UnitState.GRANTED, UnitState.GATHERING)
 
 
 class IllegalTransition(AssertionError):
-    """A mistake in our own code: positions were moved that were not where they were said to be."""
+    """An internal error: the transition is forbidden, or the positions were not in the expected state."""
 
 
 @dataclass(slots=True)
 class Run:
-    """A unit that this node's engine has: it renders one after the other. Written by `running`."""
+    """A unit that was handed to this node's engine, which may queue it behind others. Written by `running`."""
 
     job: JobId
     attempt: Attempt
     start: int
     begun_stop: int
-    """Where the unit ended when it was begun; `stop` moves down when its back is granted."""
+    """The end of the unit when it was started. `stop` decreases when the unit's tail is granted to a thief."""
     stop: int
     began: float
     moved: float
-    """When it last reported `fraction`, or was seen to work before its first report."""
+    """When the engine last reported `fraction`, or was seen to work before its first report."""
     fraction: float = 0.0
-    """Of the unit as it was begun."""
+    """The progress from 0 to 1, relative to the unit's original size."""
     rendered: bool = False
-    """The engine is done with it, and the disk is not."""
+    """The engine has finished the unit, but the result is not on disk yet."""
     queued: bool = False
-    """The engine has it, and renders another unit before it."""
+    """The unit waits in the engine behind another unit."""
     is_ending: bool = False
-    """The engine was asked to return after the sample in hand."""
+    """The engine was asked to return after its current sample."""
     is_overdue: bool = False
     """It has shown no progress for so long that nothing should wait for it."""
     clock: StallClock = field(init=False)
@@ -84,7 +84,7 @@ class Run:
 
 @dataclass(frozen=True, slots=True)
 class Grant:
-    """What a thief was given and has not yet said that it has."""
+    """Positions that were granted to a thief, which has not confirmed them yet."""
 
     thief: NodeId
     request: int
@@ -96,22 +96,22 @@ class Grant:
 
 @dataclass(slots=True)
 class LastStep:
-    """One that this node was told to do. Written by `running`."""
+    """Post-processing that was assigned to this node. Written by `running`."""
 
     pieces: tuple[Digest, ...]
-    """What it is made of."""
+    """The results that are its inputs."""
     awaited: set[Digest]
-    """Those of them that are on their way here."""
+    """The pieces that are still being fetched."""
     teller: NodeId
-    """Who is told where it cannot be done."""
+    """The node that assigned it, and that is notified if it cannot be done here."""
     until: float
-    """So long a slot is kept free for it while they come."""
+    """A render slot is reserved for it until this time, while the pieces are fetched."""
     frames: tuple[int, ...] = ()
     """For a job with inputs: the source frame of each piece."""
 
 
 class Work:
-    """Written by `running`."""
+    """The state of each position that this node holds. Written by `running`."""
 
     __slots__ = ("_sets", "grants", "last_steps", "latest_pace", "load_seconds", "loads", "rendered", "runs")
 
@@ -120,15 +120,15 @@ class Work:
         self.runs: dict[Attempt, Run] = {}
         self.grants: list[Grant] = []
         self.last_steps: dict[int, LastStep] = {}
-        """By position, until they have a result."""
+        """The assigned post-processing by position, until it has a result."""
         self.rendered = Share()
-        """What this node's engine has rendered in this life: known before it is published."""
+        """The totals of what this node's engine has rendered in this process run, including unpublished results."""
         self.latest_pace = 0.0
         """Seconds for each position of the unit that it rendered last, or 0."""
         self.loads = 0
         """How often the engine has loaded the scene."""
         self.load_seconds = 0.0
-        """How long that last took, up to the first sample."""
+        """How long the last load took, up to the first sample."""
 
     @property
     def owned(self) -> IntervalSet:
@@ -159,10 +159,10 @@ class Work:
     def holds(self, position: int) -> bool:
         return any(position in held for held in self._sets.values())
 
-    # --- taking and letting go ----------------------------------------------------------------------
+    # --- acquiring and releasing --------------------------------------------------------------------
 
     def adopt(self, spans: Iterable[Interval]) -> IntervalSet:
-        """Owns whatever of `spans` is not held in any state; returns that."""
+        """Take ownership of the positions in `spans` that this node does not hold in any state, and return them."""
         fresh = IntervalSet(spans)
         for held in self._sets.values():
             fresh.remove_all(held)
@@ -170,55 +170,60 @@ class Work:
         return fresh
 
     def receive(self, spans: IntervalSet) -> IntervalSet:
-        """The same of what was granted to this node. Where this node had granted it itself, it has gone round in a
-        circle faster than the thief could say that it has it."""
-        back = self.granted.common(spans)
+        """Take ownership of positions that were granted to this node, and return those that it gained.
+
+        Unlike `adopt`, this includes positions that this node had granted itself. Those have been passed around in
+        a circle before the first thief's confirmation arrived.
+        """
+        returned = self.granted.common(spans)
         for grant in self.grants:
-            grant.spans.remove_all(back)
+            grant.spans.remove_all(returned)
         self.grants = [grant for grant in self.grants if grant.spans]
-        self._move(back, UnitState.GRANTED, UnitState.OWNED)
+        self._move(returned, UnitState.GRANTED, UnitState.OWNED)
         taken = self.adopt(spans)
-        taken.add_all(back)
+        taken.add_all(returned)
         return taken
 
     def release(self, spans: Iterable[Interval]) -> None:
-        """Lets go of what of `spans` is owned or granted, and of last steps there that were not begun."""
+        """Give up the positions in `spans` that are owned or granted, and post-processing there that has not started.
+        Running and stored positions stay."""
         for start, stop in list(spans):
-            for state in _TO_LET_GO:
+            for state in _RELEASABLE:
                 held = self._sets[state].within(start, stop)
                 if held:
                     self._move(held, state, UnitState.ABSENT)
         self._forget_last_steps()
 
     def let_go(self) -> None:
-        """Of all that is owned or granted, and of last steps that were not begun."""
-        for state in _TO_LET_GO:
+        """Give up all positions that are owned or granted, and all post-processing that has not started."""
+        for state in _RELEASABLE:
             self._move(self._sets[state], state, UnitState.ABSENT)
         self.grants.clear()
         self._forget_last_steps()
 
-    # --- last steps ---------------------------------------------------------------------------------
+    # --- post-processing ----------------------------------------------------------------------------
 
     def gather(self, position: int, step: LastStep) -> None:
-        """This node is to do the last step at `position`."""
+        """Accept the post-processing at `position`, which then waits for its pieces."""
         self._move([(position, position + 1)], UnitState.ABSENT, UnitState.GATHERING)
         self.last_steps[position] = step
 
     def gathered(self) -> int | None:
-        """A last step that can begin."""
+        """Return the position of unstarted post-processing whose pieces have all arrived, or None."""
         gathering = self._sets[UnitState.GATHERING]
         ready = (at for at, step in self.last_steps.items() if not step.awaited and at in gathering)
         return next(ready, None)
 
     def slot_kept_until(self) -> float:
-        """For last steps whose pieces are on their way; 0 where there are none."""
+        """Return until when a slot is reserved for post-processing that awaits pieces, or 0 if none does."""
         return max((step.until for step in self.last_steps.values() if step.awaited), default=0.0)
 
     def _forget_last_steps(self) -> None:
-        here = self._sets[UnitState.GATHERING], self._sets[UnitState.RUNNING]
-        gone = [at for at in self.last_steps if not any(at in held for held in here)]
-        for at in gone:
-            del self.last_steps[at]
+        """Drop the records of post-processing that is neither waiting nor running any more."""
+        active = self._sets[UnitState.GATHERING], self._sets[UnitState.RUNNING]
+        gone = [position for position in self.last_steps if not any(position in held for held in active)]
+        for position in gone:
+            del self.last_steps[position]
 
     # --- rendering ----------------------------------------------------------------------------------
 
@@ -228,23 +233,26 @@ class Work:
         self.runs[run.attempt] = run
 
     def shorten(self, run: Run, count: int) -> Interval:
-        """Owns the last `count` positions of a running unit again; returns them."""
-        back = (run.stop - count, run.stop)
-        self._move([back], UnitState.RUNNING, UnitState.OWNED)
+        """Cut the last `count` positions off a running unit, make them owned again, and return them."""
+        tail = (run.stop - count, run.stop)
+        self._move([tail], UnitState.RUNNING, UnitState.OWNED)
         run.stop -= count
-        return back
+        return tail
 
     def stop(self, run: Run, *, keep: bool) -> None:
-        """A unit ends without a result, and is owned again where it is to be kept. A last step is not: somebody is told to
-        do it anew."""
+        """End a unit without a result. With `keep`, its positions are owned again. Post-processing is never kept,
+        because it has to be assigned again."""
         keep = keep and run.start not in self.last_steps
         self._move([(run.start, run.stop)], UnitState.RUNNING, UnitState.OWNED if keep else UnitState.ABSENT)
         del self.runs[run.attempt]
         self._forget_last_steps()
 
     def store(self, run: Run, stop: int) -> None:
-        """A unit has a result, down to `stop`; what is left of it is owned again. One that was shortened too late covers
-        more than this node still held; the result says so."""
+        """Record that a unit has a result that ends at `stop`. Any positions beyond that are owned again.
+
+        If the unit was shortened too late, the result covers more than this node still held. Only the held part
+        becomes STORED; the result itself states its full range.
+        """
         done = (run.start, min(run.stop, stop))
         self._move([done], UnitState.RUNNING, UnitState.STORED)
         if done[1] < run.stop:
@@ -253,17 +261,17 @@ class Work:
         self._forget_last_steps()
 
     def count(self, buckets: int, seconds: float) -> None:
-        """The engine has rendered so many."""
+        """Record that the engine has rendered `buckets` in `seconds`."""
         self.rendered.buckets += buckets
         self.rendered.seconds += seconds
         self.latest_pace = seconds / buckets
 
     def restore(self, span: Interval) -> None:
-        """An earlier life has rendered it."""
+        """Mark as stored a span that an earlier process run rendered."""
         self._move(self.stored.outside(*span), UnitState.ABSENT, UnitState.STORED)
 
     def unload(self, span: Interval) -> None:
-        """What was stored of it is published, or not wanted any more."""
+        """Give up the stored positions in `span`, because they are published or no longer needed."""
         self._move(self.stored.within(*span), UnitState.STORED, UnitState.ABSENT)
 
     # --- granting -----------------------------------------------------------------------------------
@@ -274,37 +282,44 @@ class Work:
         self.grants.append(Grant(thief, request, granted))
 
     def hand_over(self, thief: NodeId, request: int) -> IntervalSet | None:
-        """The thief has what it was granted, and answers for it from now on; None where it was granted nothing."""
-        found = next((grant for grant in self.grants if grant.answers(thief, request)), None)
-        if found is None:
+        """Complete a grant that the thief has confirmed, so that this node no longer claims its positions. Return
+        them, or None if there is no such grant."""
+        confirmed = next((grant for grant in self.grants if grant.answers(thief, request)), None)
+        if confirmed is None:
             return None
-        self.grants.remove(found)
-        self._move(self.granted.common(found.spans), UnitState.GRANTED, UnitState.ABSENT)
-        return found.spans
+        self.grants.remove(confirmed)
+        self._move(self.granted.common(confirmed.spans), UnitState.GRANTED, UnitState.ABSENT)
+        return confirmed.spans
 
-    def take_back(self, which: Callable[[Grant], bool]) -> bool:
-        """Owns again what was granted and not taken; whether there was any."""
-        back = IntervalSet()
-        for grant in filter(which, self.grants):
-            back.add_all(self.granted.common(grant.spans))
-        self.grants = [grant for grant in self.grants if not which(grant)]
-        self._move(back, UnitState.GRANTED, UnitState.OWNED)
-        return bool(back)
+    def take_back(self, matches: Callable[[Grant], bool]) -> bool:
+        """Cancel the unconfirmed grants that `matches` selects, and own their positions again. Return whether there
+        were any such positions."""
+        reclaimed = IntervalSet()
+        for grant in filter(matches, self.grants):
+            reclaimed.add_all(self.granted.common(grant.spans))
+        self.grants = [grant for grant in self.grants if not matches(grant)]
+        self._move(reclaimed, UnitState.GRANTED, UnitState.OWNED)
+        return bool(reclaimed)
 
-    # --- the table ----------------------------------------------------------------------------------
+    # --- transitions --------------------------------------------------------------------------------
 
     def _move(self, spans: Iterable[Interval], source: UnitState, target: UnitState) -> None:
-        """Raises IllegalTransition where the table forbids it or positions are not in `source`."""
+        """Move positions from one state to another. ABSENT has no set of its own.
+
+        Raises `IllegalTransition` if `TRANSITIONS` forbids the move, or a position is not in `source` or is already
+        in `target`.
+        """
         if target not in TRANSITIONS[source]:
             raise IllegalTransition(f"{source} to {target}")
-        here, there = self._sets.get(source), self._sets.get(target)
+        source_set, target_set = self._sets.get(source), self._sets.get(target)
         for start, stop in list(spans):
-            if here is not None and here.remove(start, stop) != stop - start:
+            if source_set is not None and source_set.remove(start, stop) != stop - start:
                 raise IllegalTransition(f"{start}-{stop} is not {source}")
-            if there is not None and there.add(start, stop) != stop - start:
+            if target_set is not None and target_set.add(start, stop) != stop - start:
                 raise IllegalTransition(f"{start}-{stop} is already {target}")
 
     def check(self) -> None:
+        """Assert that each position is in one state, and that `runs` and `grants` agree with those states."""
         total = sum(held.size for held in self._sets.values())
         assert total == self.claimed().size, "a position is in two states"
         running = sum(run.stop - run.start for run in self.runs.values())
