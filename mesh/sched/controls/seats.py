@@ -35,6 +35,8 @@ class Seats:
         job.gate.seat, job.gate.next_round = 0, None
 
     def update(self, job: Job) -> None:
+        """Give up a seat that is no longer needed, and post-processing that this node has no seat for. On the first
+        keeper, also assign the seats, at most once in each round."""
         core, gate = self._core, job.gate
         is_limited = job.controls.max_nodes and not job.ended
         if gate.seat and not is_limited:
@@ -46,37 +48,49 @@ class Seats:
             gate.next_round = None
             gate.offered.clear()
         elif gate.next_round is None or self._may_lack_claims():
+            # Wait for the other nodes' claims, which show the seats that are already taken.
             gate.next_round = core.now + core.config.settle_seconds
         elif core.now >= gate.next_round:
             gate.next_round = core.now + _ROUND_SECONDS
             self._assign(job)
 
     def _may_lack_claims(self) -> bool:
-        """A node that has just started or woken has not found the others yet."""
+        """Return whether this node has just started or woken, and has not heard from the others yet."""
         core = self._core
         return core.knows_others and not core.heard and core.now < core.woke_at + core.config.lease_seconds
 
     def _assign(self, job: Job) -> None:
+        """Decide which nodes have seats, and notify each node whose seat changes.
+
+        Seated nodes keep their seats while they can render the job, the lowest numbers first. Free seats go first
+        to nodes that are already rendering it, and then to the least loaded.
+        """
         core, limit = self._core, job.controls.max_nodes
-        seats, able = self._seats(job), self._able(job)
+        seats, able = self._current_seats(job), self._eligible_nodes(job)
         kept = sorted((node for node in seats if node in able), key=lambda node: (seats[node], node))[:limit]
         tried = _failed_on_all(job, kept, able)
+        # Free a seat for a node that has not failed at that unit yet.
         if tried and len(kept) == limit:
             kept.pop()
         working = {node for node, claim in job.replica.claims.items() if claim.activities and core.here(node)}
         working |= {core.me} if job.work.runs else set()
+        # A node that has lost its seat counts towards the limit until its running units end.
         occupied = working | seats.keys()
         others = able.difference(seats, tried) if len(kept) < limit else ()
-        for node in sorted(others, key=lambda node: (node not in working, *self._load(job, node))):
+        for node in sorted(others, key=lambda node: (node not in working, *self._preference(job, node))):
             if len(kept) < limit and (node in working or len(occupied) < limit):
                 kept.append(node)
                 occupied.add(node)
-        for node, seat in (dict.fromkeys(seats, 0) | {node: at for at, node in enumerate(kept, 1)}).items():
+        # Number the kept nodes from 1, and revoke all other seats by sending 0.
+        for node, seat in (
+            dict.fromkeys(seats, 0) | {node: number for number, node in enumerate(kept, 1)}
+        ).items():
             if seat != seats.get(node):
-                self._send(job, node, seat)
+                self._send_seat(job, node, seat)
 
-    def _seats(self, job: Job) -> dict[NodeId, int]:
-        """The seats that online nodes claim, or have just been sent."""
+    def _current_seats(self, job: Job) -> dict[NodeId, int]:
+        """Return the seats that online nodes claim, or have just been offered. Offers that are confirmed or expired
+        are dropped."""
         core, gate = self._core, job.gate
         seats = {node: claim.seat for node, claim in job.replica.claims.items()} | {core.me: gate.seat}
         for node, (seat, at) in list(gate.offered.items()):
@@ -86,21 +100,29 @@ class Seats:
                 seats[node] = seat
         return {node: seat for node, seat in seats.items() if seat and core.here(node)}
 
-    def _able(self, job: Job) -> set[NodeId]:
-        """A job that waits has no seats, so that it gets the machines that are free when it starts."""
+    def _eligible_nodes(self, job: Job) -> set[NodeId]:
+        """Return the online nodes that may render the job, have its scene and are within the user's quota.
+
+        A job that waits gets no nodes and so has no seats, so that it gets the machines that are free when it
+        starts.
+        """
         core = self._core
         if job.paused or not job.open_work() or waits_for(core, job):
             return set()
         nodes = [core.me] * core.i_can_render(job) + list(filter(core.here, core.other_able(job)))
         return {node for node in nodes if node in job.facts.scene_holders and self._quotas.allows(job, node)}
 
-    def _load(self, job: Job, node: NodeId) -> tuple[float, ...]:
+    def _preference(self, job: Job, node: NodeId) -> tuple[float, ...]:
+        """Return a sort key that prefers few failures in this job, then few seats in any job, and then less other
+        work. A hash breaks ties."""
         core = self._core
-        limited = (one for one in core.jobs.values() if one.controls.max_nodes and not one.ended)
-        seats = sum(core.has_seat(one, node) or node in one.gate.offered for one in limited)
+        limited = (other for other in core.jobs.values() if other.controls.max_nodes and not other.ended)
+        seats = sum(core.has_seat(other, node) or node in other.gate.offered for other in limited)
         return job.facts.failures.by_node.get(node, 0), seats, busy_for(core, node), mixed(job.id, node)
 
-    def _send(self, job: Job, node: NodeId, seat: int) -> None:
+    def _send_seat(self, job: Job, node: NodeId, seat: int) -> None:
+        """Give a node a seat, or revoke its seat with 0. An offer to another node is remembered until its claim
+        confirms it."""
         core = self._core
         if node == core.me:
             self.take(job, seat)

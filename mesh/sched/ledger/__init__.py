@@ -1,1 +1,1 @@
-"""What is written about a job, and what it adds up to: plain data that every node joins alike."""
+"""A job's ledger: its replicated logs and edits, and the facts derived from them. All of it merges in any order."""

@@ -49,7 +49,7 @@ class DeliveredFrames:
         self._sets: tuple[Sequence[int], ...] = ()
         edit = _report(edits, submitter)
         if edit is not None:
-            state = next((one for one in DeliveryState if one == edit.words[0]), DeliveryState.PARTIAL)
+            state = next((known for known in DeliveryState if known == edit.words[0]), DeliveryState.PARTIAL)
             self._report = Delivery(state, min(edit.number, len(frames)), edit.counter)
             self._sets = (frames,) if state is DeliveryState.DELIVERED else tuple(_ranges(edit.words[1]))
 
@@ -59,24 +59,31 @@ class DeliveredFrames:
     def summary(self) -> Delivery:
         """The submitter's report, corrected for the rerenders that it has not answered yet."""
         report = self._report
-        newer = (one for one in self._rerenders.requests if one.epoch > report.unix_ms and report.frames)
-        outdated = _count_named(tuple(one.frames for one in newer), self._sets) if self._rerenders else 0
+        newer = (
+            request
+            for request in self._rerenders.requests
+            if request.epoch > report.unix_ms and report.frames
+        )
+        outdated = (
+            _count_named(tuple(request.frames for request in newer), self._sets) if self._rerenders else 0
+        )
         if not outdated:
             return report
         return Delivery(DeliveryState.PENDING, max(0, report.frames - outdated), report.unix_ms)
 
     def _was_reported(self, frame: int) -> bool:
-        return any(frame in one for one in self._sets)
+        return any(frame in frames for frames in self._sets)
 
 
 @lru_cache(maxsize=64)
 def _count_named(requests: tuple[str, ...], reported: tuple[Sequence[int], ...]) -> int:
     """Count the reported frames that these frame sets name. Every view of the job asks, and the sets may be huge."""
     named = {frame for text in requests for part in few_ranges(text) for frame in part}
-    return sum(any(frame in one for one in reported) for frame in named)
+    return sum(any(frame in frames for frames in reported) for frame in named)
 
 
 def _report(edits: Edits, submitter: NodeId) -> Edit | None:
+    """Return the DELIVERED edit, if the submitter wrote it and it has both words."""
     edit = edits.get(EditName.DELIVERED)
     return edit if edit is not None and edit.author == submitter and len(edit.words) > 1 else None
 

@@ -1,9 +1,9 @@
-"""A job's registers that people and nodes may write while it runs; the newest write wins everywhere.
+"""The properties of a job that users and nodes may change after submission, as last-writer-wins registers.
 
-Last-writer-wins registers (Shapiro et al. 2011, section 3.2.1): joining is commutative, associative and idempotent.
-Their counters are hybrid logical clocks (Kulkarni et al. 2014): the time of day in milliseconds, or one more than the
-newest write that is known. A write from far in the future is not believed before its time comes, so nobody can write
-one that cannot be followed by another.
+Merging such registers is commutative, associative and idempotent (Shapiro et al. 2011, section 3.2.1). Their
+counters are hybrid logical clocks (Kulkarni et al. 2014): the Unix time in milliseconds, or one more than the
+newest known counter if that is higher. An edit from the far future is not accepted before its time, so no node can
+write an edit that could never be overwritten.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from mesh.wire.codec import encode_record
 from mesh.wire.jobs import BOOKKEEPING, MAX_EDITS, MOST_REPLACED, UNSIGNED, Edit, EditName
 
 AHEAD_MS = 24 * 3600 * 1000
-"""So far may a node's clock be ahead of another's without its writes being held back there."""
+"""How far a node's clock may be ahead of another's before that other node holds back its edits."""
 
 _NUMBERS = {
     EditName.CANCELLED: range(2),
@@ -63,7 +63,8 @@ _WORDS = {
     EditName.QUEUE: 1,
 }
 _NODES = {EditName.ON: MOST_NODES, EditName.KEEPERS: MOST_NODES}
-"""What each register may hold; nothing where it is not named."""
+"""These three tables give each register's valid numbers, and its maximum count of words and of nodes. A register that
+a table does not list may hold only 0, no words or no nodes."""
 _WITH_SUBJECT = (EditName.EXCLUDED, EditName.RERENDER)
 _ROOT = re.compile(f"[0-9a-f]{{{2 * DIGEST_SIZE}}}")
 _UNIX_MS = re.compile("[0-9]{1,13}")
@@ -72,6 +73,8 @@ _MAX_EXTENDED_BYTES = 256 << 10
 
 
 class Edits:
+    """The registers of one job. Each is identified by a name and a subject, and holds the newest edit."""
+
     __slots__ = ("_brief", "_extended", "_registers", "_released_brief", "replaced")
 
     def __init__(self) -> None:
@@ -80,7 +83,7 @@ class Edits:
         """The registers whose edits 0.1.0 cannot read, and the bytes of each."""
         self._brief = self._released_brief = 0
         self.replaced: tuple[Edit, ...] = ()
-        """The last of people's writes that counted here and do no more, oldest first."""
+        """The most recent edits by users that have been overwritten here, oldest first."""
 
     def __len__(self) -> int:
         return len(self._registers) + len(self.replaced)
@@ -97,6 +100,7 @@ class Edits:
         return SourceRevision(*edit.words) if edit and len(edit.words) == _WORDS[EditName.SOURCE] else None
 
     def controls(self, submitted: JobControls) -> JobControls:
+        """Return the controls that the job was submitted with, overridden by any edits."""
         start = self.get(EditName.START_AT)
         return JobControls(
             self.number(EditName.SCOUT, submitted.scout),
@@ -131,37 +135,49 @@ class Edits:
         nodes: tuple[NodeId, ...] = (),
         unix_ms: int = 0,
     ) -> Edit:
-        """A write that is newer than all that is known; `join` puts it into effect."""
+        """Return an edit whose counter is higher than that of every known edit. It takes effect only through `join`."""
         newest = max((edit.counter for edit in self._registers.values()), default=0)
         return Edit(name, subject, max(unix_ms, newest + 1), author, number, words, nodes)
 
-    def join(self, edits: Iterable[Edit], may: Callable[[Edit], bool] = lambda _edit: True) -> list[Edit]:
-        """Takes over what is newer, makes sense, and is such that it `may` be taken over, and returns it."""
-        news = []
+    def join(
+        self, edits: Iterable[Edit], is_authorized: Callable[[Edit], bool] = lambda _edit: True
+    ) -> list[Edit]:
+        """Merge edits into the registers, and return those that were accepted.
+
+        An edit is accepted if it is newer than the register's current edit, fits the size limits, is well-formed,
+        and passes `is_authorized`.
+        """
+        accepted = []
         for edit in edits:
             key = (edit.name, edit.subject)
-            mine = self._registers.get(key)
-            if mine is None and len(self._registers) >= MAX_EDITS and (edit.subject or edit.name.feature):
+            current = self._registers.get(key)
+            # At the limit, only the registers without a subject that every release knows may still be created.
+            if current is None and len(self._registers) >= MAX_EDITS and (edit.subject or edit.name.feature):
                 continue
-            if mine is not None and _age(mine) >= _age(edit):
+            if current is not None and _precedence(current) >= _precedence(edit):
                 continue
             size = len(encode_record(edit)) if features_of(edit) else 0
-            if self._has_room(key, size) and makes_sense(edit) and may(edit):
+            if self._fits_budget(key, size) and makes_sense(edit) and is_authorized(edit):
                 self._extended.pop(key, None)
                 if size:
                     self._extended[key] = size
                 self._registers[key] = edit
-                news.append(edit)
-                if mine is not None and mine.name not in BOOKKEEPING and not _signs(edit, mine):
-                    self.replaced = (*self.replaced, mine)[-MOST_REPLACED:]
-        if news:
+                accepted.append(edit)
+                if (
+                    current is not None
+                    and current.name not in BOOKKEEPING
+                    and not _is_signed_version(edit, current)
+                ):
+                    self.replaced = (*self.replaced, current)[-MOST_REPLACED:]
+        if accepted:
             self._brief = self._released_brief = self._digest(self._registers)
             if self._extended:
                 self._released_brief = self._digest(self._registers.keys() - self._extended.keys())
-        return news
+        return accepted
 
-    def _has_room(self, key: tuple[EditName, bytes], size: int) -> bool:
-        """Extended edits share a budget, because all edits of a job must fit into one message."""
+    def _fits_budget(self, key: tuple[EditName, bytes], size: int) -> bool:
+        """Return whether an edit of `size` bytes may replace the one at `key`. Edits that 0.1.0 cannot read share a
+        budget, because all edits of a job must fit into one message. Other edits pass 0 as their size."""
         return (
             not size
             or sum(self._extended.values()) - self._extended.get(key, 0) + size <= _MAX_EXTENDED_BYTES
@@ -175,6 +191,7 @@ class Edits:
         return self._brief if extensions else self._released_brief
 
     def _digest(self, keys: Iterable[tuple[EditName, bytes]]) -> int:
+        """Return a checksum of the counters and authors of the signed edits in these registers."""
         digest = blake2b(digest_size=7)
         for name, subject in sorted(keys):
             edit = self._registers[name, subject]
@@ -192,7 +209,8 @@ def rerender_subject(frames: str) -> bytes:
 
 
 def makes_sense(edit: Edit) -> bool:
-    """Whether the register can hold what is written to it. A register of a later release can hold anything."""
+    """Return whether the edit's subject and value are valid for its register. An unknown register of a later release
+    may hold anything."""
     name = edit.name
     if name is EditName.SCENE and not (edit.words and _ROOT.fullmatch(edit.words[0])):
         return False
@@ -208,13 +226,13 @@ def makes_sense(edit: Edit) -> bool:
     )
 
 
-def _signs(edit: Edit, before: Edit) -> bool:
+def _is_signed_version(edit: Edit, before: Edit) -> bool:
     """Whether `edit` is the signed version of a migrated edit, and so no second entry in the job's history."""
     same = (edit.number, edit.words, edit.nodes) == (before.number, before.words, before.nodes)
     return same and before.proof == UNSIGNED
 
 
-def _age(edit: Edit) -> tuple[int, bytes, int, tuple[str, ...], tuple[NodeId, ...]]:
-    """Total order of writes; the value decides where one author wrote twice under one counter, which a
-    node restored from an old disk may do."""
+def _precedence(edit: Edit) -> tuple[int, bytes, int, tuple[str, ...], tuple[NodeId, ...]]:
+    """Return the key that orders edits totally; the highest wins. The value breaks the tie if one author wrote twice
+    with the same counter, which a node that was restored from an old disk may do."""
     return edit.counter, edit.author, edit.number, edit.words, edit.nodes

@@ -1,4 +1,4 @@
-"""What the results of a job have taken: by whom, how long a bucket takes, and how much that varies."""
+"""Statistics of a job's render times: each node's share, the mean time per bucket, and how much that time varies."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ class Share:
     """Frames that it rendered whole."""
     failures: int = 0
     finishing: float = 0.0
-    """Seconds that last steps took which it did by themselves."""
+    """The seconds that it spent on post-processing that ran as a separate unit."""
 
 
 class Effort:
@@ -25,20 +25,21 @@ class Effort:
         self.shares: dict[NodeId, Share] = {}
         self.seconds = 0.0
         self.buckets = 0
-        self._finished = 0
-        self._strayed = 0.0
-        self._compared = 0
+        self._post_processing_count = 0
+        self._weighted_deviation = 0.0
+        self._compared_buckets = 0
 
     def share(self, node: NodeId) -> Share:
         return self.shares.setdefault(node, Share())
 
     def spend(self, node: NodeId, buckets: int, seconds: float, *, redone: int) -> None:
-        """Counts a result of so many buckets, some of which were done before."""
+        """Count a result of `buckets` buckets, of which `redone` already had a result. Also record how far its time
+        deviates from the node's pace so far."""
         share = self.share(node)
-        usual = share.seconds / share.buckets * buckets if share.buckets else 0.0
-        if usual > 0:
-            self._strayed += buckets * min(1.0, abs(seconds / usual - 1.0))
-            self._compared += buckets
+        expected = share.seconds / share.buckets * buckets if share.buckets else 0.0
+        if expected > 0:
+            self._weighted_deviation += buckets * min(1.0, abs(seconds / expected - 1.0))
+            self._compared_buckets += buckets
         share.buckets += buckets
         share.redone += redone
         share.seconds += seconds
@@ -46,22 +47,22 @@ class Effort:
         self.buckets += buckets
 
     def finish(self, node: NodeId, seconds: float) -> None:
-        """Counts a last step that was done by itself: it does not tell how long a bucket takes."""
+        """Count post-processing that ran as a separate unit. It says nothing about the time per bucket."""
         self.share(node).finishing += seconds
-        self._finished += 1
+        self._post_processing_count += 1
 
     @property
     def last_step(self) -> float:
-        """Mean seconds that one takes by itself; 0 while there are none."""
-        return sum(share.finishing for share in self.shares.values()) / max(1, self._finished)
+        """The mean seconds of post-processing that ran as a separate unit, or 0 if none has."""
+        return sum(share.finishing for share in self.shares.values()) / max(1, self._post_processing_count)
 
     @property
     def pace(self) -> float:
-        """Mean seconds a bucket over all results; 0 while there are none."""
+        """The mean seconds per bucket over all results, or 0 if there are none."""
         return self.seconds / self.buckets if self.buckets else 0.0
 
     @property
     def unevenness(self) -> float:
-        """By what part units were off the pace that their node had until then, in the mean; 1 while nobody
-        knows."""
-        return self._strayed / self._compared if self._compared else 1.0
+        """The mean relative deviation of a unit's time from its node's earlier pace, from 0 to 1. It is 1 while there
+        is nothing to compare."""
+        return self._weighted_deviation / self._compared_buckets if self._compared_buckets else 1.0

@@ -1,11 +1,11 @@
-"""What a job's log entries add up to: what is done, who did it, who holds it, what has failed.
+"""Derives from a job's log entries what is done, which node did it, which nodes hold it, and what has failed.
 
-A pure function of the set of entries, kept up to date entry by entry; the order in which they come
-changes only the order of `results`. Results may overlap, for two nodes may have cut a frame differently:
-a bucket is done where any result covers it.
+The facts are a pure function of the set of entries, and are updated incrementally. The order of arrival affects
+only the order of `results`. Results may overlap, because two nodes may have split a frame differently. A bucket is
+done if any result covers it.
 
-Where frames have a last step, its result covers the whole frame. It counts as long as none of the pieces that it was made
-of was found false, whether or not anybody still holds them.
+If frames have post-processing, its result covers the whole frame. That result counts as long as none of its input
+pieces was found incorrect, whether or not any node still holds those pieces.
 """
 
 from __future__ import annotations
@@ -55,13 +55,18 @@ class Change:
     frames_failed: list[int] = field(default_factory=list)
     audit: AuditFact | None = None
     recounted: bool = False
-    """Other results count now than before."""
+    """The set of results that count has changed."""
     lost: Digest | None = None
-    """Pixels that the author has no more."""
+    """A result that the entry's author no longer holds."""
     away: AwayFact | None = None
 
 
 class Facts:
+    """The state of a job according to its ledger. Each position is in exactly one of `done`, `failed` and `missing`.
+
+    A frame's *place* is its index in the render order.
+    """
+
     def __init__(self, layout: Layout, attempts: int) -> None:
         self._layout = layout
         self.done = IntervalSet()
@@ -70,9 +75,10 @@ class Facts:
         self.failed = IntervalSet()
         self.frames_done = 0
         self.awaiting_last_step: dict[int, None] = {}
-        """Places of frames that lack nothing but their last step."""
+        """The places of the frames that lack only their post-processing."""
         self.results: list[tuple[NodeId, ResultFact]] = []
-        """In the order in which this node learned of them; `counts` says which are to be believed."""
+        """Each result with its author, in the order in which this node learned of them. `counts` decides which are
+        valid."""
         self.effort = Effort()
         self.longest_frame = 0.0
         """The render time of the longest frame so far, summed over its pieces."""
@@ -84,10 +90,11 @@ class Facts:
         """The nodes that have the scene, each with the mask of its parts there."""
         self.phases: dict[NodeId, NodePhases] = {}
         self.too_far: dict[NodeId, float] = {}
-        """Nodes that the scene would reach only after the job's end, and in how many seconds."""
+        """Nodes that the scene would reach only after the job's end, each with the seconds that the transfer would
+        take."""
         self.without_room: dict[NodeId, None] = {}
         """The nodes that have no disk space for more results."""
-        self._room_boots: dict[NodeId, Boot] = {}
+        self._free_space_boots: dict[NodeId, Boot] = {}
         self.warnings: dict[str, NodeId] = {}
         """The first warnings of renderers, each with the node that reported it."""
         self.absent_files: dict[str, None] = {}
@@ -108,7 +115,11 @@ class Facts:
 
     def waiting_for_files(self) -> Iterator[tuple[NodeId, FailureFact]]:
         """The reports of missing files that hold up a frame. Its positions are in `failed`, so that no node starts them."""
-        return (one for one in self.failures.for_files if self.failed.meets(*self._layout.span(one[1].unit)))
+        return (
+            report
+            for report in self.failures.for_files
+            if self.failed.meets(*self._layout.span(report[1].unit))
+        )
 
     @property
     def failed_for_good(self) -> IntervalSet:
@@ -118,7 +129,7 @@ class Facts:
 
     @property
     def rejections(self) -> int:
-        """Grows when results are found incorrect. It is 0 if all are believed."""
+        """Increases when results are found incorrect. It is 0 if no result is rejected."""
         return len(self.verdicts.convicted) + self.reuse.is_refuted
 
     @property
@@ -131,27 +142,29 @@ class Facts:
         return len({place for start, stop in failed for place in range(start // size, -(-stop // size))})
 
     def learn(self, author: NodeId, entry: Entry, boot: Boot = FIRST_LIFE) -> Change:
-        """Takes in one entry of the log (author, boot), each exactly once. Entries about frames that the job
-        has not are ignored."""
+        """Apply one entry of the log (author, boot), and return what it changed.
+
+        Pass each entry exactly once. Entries about frames that the job does not have are ignored.
+        """
         change = Change()
         if entry.result is not None:
             was_refuted = self.reuse.is_refuted
             self._learn_result(author, entry.result, change)
             if self.reuse.is_refuted and not was_refuted:
                 change.recounted = True
-                self._add_up_all()
+                self._recount_all_frames()
         elif entry.failure is not None:
             self._learn_failure(author, entry.failure, change)
         elif entry.holder is not None:
             self._learn_holder(author, boot, entry.holder, change)
         elif entry.away is not None:
             change.away = away = self.holders.heed(author, entry.away)
-            self._learn_who_holds(away.pixels, lambda: self.holders.miss(away), change)
+            self._change_holders(away.pixels, lambda: self.holders.miss(away), change)
         elif entry.audit is not None:
             change.audit = entry.audit
             change.recounted = self.verdicts.learn(author, entry.audit)
             if change.recounted:
-                self._add_up_all()
+                self._recount_all_frames()
         elif entry.speculation is not None:
             self._learn_speculation(author, entry.speculation)
         elif entry.scene is not None:
@@ -164,8 +177,8 @@ class Facts:
                 self.scene_holders[author] = ALL_PARTS if parts is None else unpack_parts(parts)
             else:
                 self.scene_holders.pop(author, None)
-        elif entry.has_room is not None and boot >= self._room_boots.get(author, boot):
-            self._room_boots[author] = boot
+        elif entry.has_room is not None and boot >= self._free_space_boots.get(author, boot):
+            self._free_space_boots[author] = boot
             self.without_room.pop(author, None)
             if not entry.has_room:
                 self.without_room[author] = None
@@ -185,34 +198,36 @@ class Facts:
         return self.scene_holders.get(node, 0)
 
     def retry(self, epoch: int) -> None:
-        """Forgives all failures of earlier epochs."""
+        """Start a new epoch after a user's retry: forgive all earlier failures, so that their positions are missing
+        again. An epoch that is not newer than the current one is ignored."""
         if epoch > self.failures.epoch:
             self.failures.forgive(epoch)
             self.missing.add_all(self.failed)
             self.failed.clear()
             for place in self.failures.places():
                 self.changed_frames.append(self._layout.frame(place))
-                self._give_up(*self._layout.bounds(place))
-                self._see_to_last_step(place)
+                self._mark_failed(*self._layout.bounds(place))
+                self._update_post_processing(place)
 
     def rerender(self, rerenders: Rerenders) -> None:
         """Discount the results and forgive the failures that are older than the requests for their frames."""
         self.failures.rerenders = rerenders
         self.failures.forgive(self.failures.epoch)
         for place in dict.fromkeys((*self._by_frame, *self.failures.places())):
-            self._add_up(place)
+            self._recount_frame(place)
 
     def is_replaced(self, fact: ResultFact) -> bool:
         """Whether its frame was asked for again after it was rendered. That says nothing about its pixels."""
         return fact.epoch < self.rerenders.epoch(fact.unit.frame)
 
     def pardon(self, nodes: frozenset[NodeId]) -> None:
-        """People let these nodes in again, whatever they published before."""
+        """Set the nodes that users have included again despite incorrect results, and recount if that matters."""
         if self.verdicts.pardon(nodes):
-            self._add_up_all()
+            self._recount_all_frames()
 
     def counts(self, index: int) -> bool:
-        """Whether a result is to be believed, can be had, and has not been replaced."""
+        """Return whether the result at `index` is valid: it is trusted, some node holds it, and no rerender has
+        replaced it."""
         author, fact = self.results[index]
         return self._counts(author, fact)
 
@@ -222,53 +237,57 @@ class Facts:
         return self.is_true(author, fact) and self.holders.anybody(author, fact)
 
     def is_true(self, author: NodeId, fact: ResultFact) -> bool:
-        """Whether a result is to be believed, as far as known, with the pieces that it was made of."""
+        """Return whether a result is trusted: no audit or spot check has rejected it, its author or a piece that it
+        was made from."""
         if not self.verdicts.counts(author, fact.pixels) or self.reuse.rejects(fact):
             return False
-        return not (fact.pieces and self.verdicts.convicted) or not self._made_of_false(fact)
+        return not (fact.pieces and self.verdicts.convicted) or not self._has_rejected_piece(fact)
 
-    def _made_of_false(self, fact: ResultFact) -> bool:
-        """Whether a last step was made of any piece that nobody published who is to be believed."""
+    def _has_rejected_piece(self, fact: ResultFact) -> bool:
+        """Return whether a post-processed frame was made from a piece that no trusted node has published."""
         indices = self._by_frame.of(self._layout.place(fact.unit.frame))
         pieces = dict.fromkeys(self.results[index][1].pixels for index in indices)
         return any(not self.believes(piece) and is_named(piece, fact.pieces) for piece in pieces)
 
     def believes(self, pixels: Digest) -> bool:
-        """True where a trusted node published these pixels, or where no publisher is known yet."""
+        """Return whether a trusted node has published this result, or no publisher is known yet."""
         results = [self.results[index] for index in self._by_pixels.of(pixels)]
         return not results or any(self.verdicts.counts(author, pixels) for author, _ in results)
 
     def lost(self) -> Iterator[Digest]:
-        """Pixels that are true, and that nobody is believed to hold."""
+        """Yield the results that are trusted and not replaced, but that no node is believed to hold any more."""
         for pixels in self.holders.ever_lost:
             results = [self.results[index] for index in self._by_pixels.of(pixels)]
-            true = [(author, fact) for author, fact in results if self.is_true(author, fact)]
-            if all(self.is_replaced(fact) for _, fact in true):
+            trusted = [(author, fact) for author, fact in results if self.is_true(author, fact)]
+            if all(self.is_replaced(fact) for _, fact in trusted):
                 continue
-            if not any(self.holders.anybody(author, fact) for author, fact in true):
+            if not any(self.holders.anybody(author, fact) for author, fact in trusted):
                 yield pixels
 
     def out_of_reach(self, here: Callable[[NodeId], bool]) -> Iterator[int]:
-        """Indices of results that count, whose holders are all away, and whose buckets no reachable result covers. `here`
-        says whether a node can be reached."""
-        to_be_had: dict[int, IntervalSet] = {}
+        """Yield the indices of the valid results that the job needs but cannot fetch.
+
+        Their holders are all offline, and reachable results do not cover all of their buckets. `here` returns
+        whether a node is online.
+        """
+        reachable: dict[int, IntervalSet] = {}
         for index, (author, fact) in enumerate(self.results):
             if here(author) and fact.pixels not in self.holders.ever_lost:
-                continue  # nearly all of them
-            if self._can_be_had(index, here) or not self.counts(index):
+                continue  # the common case: the author is online and still holds it
+            if self._is_reachable(index, here) or not self.counts(index):
                 continue
             start, stop = self._covered_by(fact)
             place = start // self._layout.buckets
-            if place not in to_be_had:
-                to_be_had[place] = IntervalSet(
+            if place not in reachable:
+                reachable[place] = IntervalSet(
                     self._covered_by(self.results[other][1])
                     for other in self._by_frame.of(place)
-                    if self.counts(other) and self._can_be_had(other, here)
+                    if self.counts(other) and self._is_reachable(other, here)
                 )
-            if not to_be_had[place].covers(start, stop):
+            if not reachable[place].covers(start, stop):
                 yield index
 
-    def _can_be_had(self, index: int, here: Callable[[NodeId], bool]) -> bool:
+    def _is_reachable(self, index: int, here: Callable[[NodeId], bool]) -> bool:
         return any(map(here, self.holders.of(*self.results[index])))
 
     def _covered_by(self, fact: ResultFact) -> Interval:
@@ -282,7 +301,7 @@ class Facts:
         )
 
     def results_of(self, place: int) -> tuple[int, ...]:
-        """Indices into `results` of one frame."""
+        """Return the indices into `results` of one frame's results."""
         return self._by_frame.of(place)
 
     def check(self) -> None:
@@ -301,6 +320,8 @@ class Facts:
         return self.result(indices[-1]) if indices else None
 
     def _learn_result(self, author: NodeId, fact: ResultFact, change: Change) -> None:
+        """Record a result. If it counts, mark its positions as done and update the statistics of its author and its
+        frame."""
         try:
             start, stop = self._layout.span(fact.unit)
         except KeyError:
@@ -309,25 +330,25 @@ class Facts:
         if not self._counts(author, fact):
             self._remember_result(author, fact, place)
             if self._layout.has_last_step:
-                self._add_up(place)  # a last step that was made of it may have been known before
+                self._recount_frame(place)  # this may invalidate post-processing that was made from it
             return
-        settled = self._layout.covered_by(start, stop)
-        new = self.done.add(*settled)
-        self.missing.remove(*settled)
-        self.failed.remove(*settled)
+        covered = self._layout.covered_by(start, stop)
+        newly_done = self.done.add(*covered)
+        self.missing.remove(*covered)
+        self.failed.remove(*covered)
         size = stop - start
         if size == 1 and self._layout.is_last_step(start):
             self.effort.finish(author, fact.seconds)
         else:
-            self.effort.spend(author, size, fact.seconds, redone=size - new)
+            self.effort.spend(author, size, fact.seconds, redone=size - newly_done)
         self._remember_result(author, fact, place)
-        self._see_to_last_step(place)
+        self._update_post_processing(place)
         change.result = fact
         is_done = self.done.covers(*self._layout.bounds(place))
         if is_done:  # also if it was before, because the frame may now be made of this result
             self.changed_frames.append(fact.unit.frame)
         self.longest_frame = max(self.longest_frame, fact.seconds)
-        if new and is_done:
+        if newly_done and is_done:
             self.frames_done += 1
             pieces = (self.results[index][1] for index in self._by_frame.of(place))
             seconds = sum(piece.seconds for piece in pieces if not self.is_replaced(piece))
@@ -342,13 +363,13 @@ class Facts:
         self.reuse.learn(len(self.results), fact)
         self.results.append((author, fact))
 
-    def _add_up_all(self) -> None:
-        """What is done, now that other results count than before."""
+    def _recount_all_frames(self) -> None:
+        """Recompute every frame that has results, because the set of results that count has changed."""
         for place in self._by_frame:
-            self._add_up(place)
+            self._recount_frame(place)
 
-    def _add_up(self, place: int) -> None:
-        """What is done of one frame."""
+    def _recount_frame(self, place: int) -> None:
+        """Recompute from scratch which positions of one frame are done, failed and missing."""
         start, stop = self._layout.bounds(place)
         was_done = self.done.covers(start, stop)
         self.done.remove(start, stop)
@@ -359,14 +380,16 @@ class Facts:
                 span = self._covered_by(self.results[index][1])
                 self.done.add(*span)
                 self.missing.remove(*span)
-        self._give_up(start, stop)
-        self._see_to_last_step(place)
+        self._mark_failed(start, stop)
+        self._update_post_processing(place)
         is_done = self.done.covers(start, stop)
         self.frames_done += is_done - was_done
         if not (was_done and is_done):
             self.changed_frames.append(self._layout.frame(place))
 
     def _learn_failure(self, author: NodeId, fact: FailureFact, change: Change) -> None:
+        """Record a failed attempt, and mark its positions as failed if they have no attempts left. A report of
+        missing files is not blamed on the node, and is not listed in `change.frames_failed`."""
         try:
             start, stop = self._layout.span(fact.unit)
         except KeyError:
@@ -376,21 +399,26 @@ class Facts:
         place = start // self._layout.buckets
         self.failures.learn(author, fact, place)
         self.effort.share(author).failures += not fact.missing
-        if self._give_up(start, stop) and not fact.missing:
+        if self._mark_failed(start, stop) and not fact.missing:
             change.frames_failed.append(fact.unit.frame)
-        self._see_to_last_step(place)
+        self._update_post_processing(place)
 
-    def _give_up(self, start: int, stop: int) -> bool:
-        """Marks as failed what of these positions of one frame was tried in vain; says whether that was news."""
-        found = 0
-        for vain in self.failures.in_vain(start, stop):
-            for hole in self.done.outside(*vain):
-                found += self.failed.add(*hole)
-                self.missing.remove(*hole)
-        return found > 0
+    def _mark_failed(self, start: int, stop: int) -> bool:
+        """Mark as failed the positions in this range of one frame that are not done and have no attempts left. Return
+        whether any position is newly failed."""
+        newly_failed = 0
+        for exhausted in self.failures.in_vain(start, stop):
+            for undone in self.done.outside(*exhausted):
+                newly_failed += self.failed.add(*undone)
+                self.missing.remove(*undone)
+        return newly_failed > 0
 
-    def _see_to_last_step(self, place: int) -> None:
-        """The last step of a frame fails with any of its pieces, and can be done once all of them are."""
+    def _update_post_processing(self, place: int) -> None:
+        """Update the state of a frame's post-processing, unless it is done.
+
+        It fails if it has no attempts left, or if a bucket has failed and no other is still missing. Otherwise it
+        is missing, and is listed in `awaiting_last_step` once all buckets are done.
+        """
         if not self._layout.has_last_step:
             return
         start, stop = self._layout.bounds(place)
@@ -418,17 +446,19 @@ class Facts:
         self.speculated += stop - start
 
     def _learn_holder(self, author: NodeId, boot: Boot, fact: HolderFact, change: Change) -> None:
+        """Apply a node's statement that it holds or has lost a result, unless it has made too many such statements."""
         if self.holders.is_fickle(author, fact.pixels):
             return
         if not fact.held:
             change.lost = fact.pixels
-        self._learn_who_holds((fact.pixels,), lambda: self.holders.say(author, boot, fact), change)
+        self._change_holders((fact.pixels,), lambda: self.holders.say(author, boot, fact), change)
 
-    def _learn_who_holds(self, pixels: Iterable[Digest], learn: Callable[[], None], change: Change) -> None:
-        """What is done, now that `learn` told something of who holds these pixels."""
-        indices = [index for one in pixels for index in self._by_pixels.of(one)]
+    def _change_holders(self, pixels: Iterable[Digest], apply: Callable[[], None], change: Change) -> None:
+        """Call `apply`, which changes the holders of these results. Then recompute each frame in which a result has
+        started or stopped counting."""
+        indices = [index for digest in pixels for index in self._by_pixels.of(digest)]
         before = [self.counts(index) for index in indices]
-        learn()
+        apply()
         changed = [
             index for index, counted in zip(indices, before, strict=True) if counted != self.counts(index)
         ]
@@ -436,4 +466,4 @@ class Facts:
         size = self._layout.buckets
         starts = (self._layout.span(self.results[index][1].unit)[0] for index in changed)
         for place in dict.fromkeys(start // size for start in starts):
-            self._add_up(place)
+            self._recount_frame(place)

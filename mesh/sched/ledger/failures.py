@@ -1,10 +1,11 @@
-"""Who has failed at which units of a job, and what was tried so often that nobody tries it again.
+"""Tracks which nodes have failed at which units of a job, and which positions have no attempts left.
 
-A retry begins a new epoch: failures of earlier ones are remembered, and forgiven. A rerender does the same for its frames.
+A retry starts a new epoch. Failures of earlier epochs stay on record, but are forgiven. A rerender does the same
+for its frames.
 
-Where a scene does not fit into a node's memory, or its files onto the disk, no unit has failed: that node alone does not
-try again. How much memory the scene takes counts for all other nodes once two of them have said so, since one that lies
-could keep everybody from the job.
+If a scene does not fit into a node's memory, or its files onto the disk, the unit does not lose an attempt. Only
+that node stops trying. A reported memory requirement applies to other nodes only once two nodes have reported it,
+because a single lying node could otherwise keep all nodes from the job.
 """
 
 from __future__ import annotations
@@ -21,20 +22,21 @@ from mesh.wire.ledger import FailureFact
 
 class Failures:
     def __init__(self, layout: Layout, attempts: int) -> None:
-        """What `attempts` units failed at is given up."""
+        """A position is given up after `attempts` failures."""
         self._layout = layout
         self._attempts = attempts
         self.epoch = 0
-        """Only failures of this epoch count: when people last said retry, by the counter of that edit."""
+        """The counter of the latest retry edit. Only failures of this epoch count."""
         self.rerenders = Rerenders()
         self.all: list[tuple[NodeId, FailureFact]] = []
-        """In the order in which this node learned of them, forgiven ones too."""
+        """Every failure, including forgiven ones, in the order in which this node learned of them."""
         self.by_node: dict[NodeId, int] = {}
-        """In this epoch."""
+        """The number of failures that each node is blamed for in this epoch."""
         self.too_small: dict[NodeId, int] = {}
-        """Nodes whose memory the scene did not fit into, in this epoch, and how many bytes it takes, as they say."""
+        """The nodes that ran out of memory for the scene in this epoch, each with the bytes that it reported the
+        scene to need."""
         self.memory = 0
-        """Bytes that it takes at least, as two nodes say."""
+        """The bytes that the scene needs according to at least two nodes: the second highest report."""
         self.no_room: set[NodeId] = set()
         """Nodes whose disks the scene's files do not fit onto, in this epoch."""
         self.small_cards: set[NodeId] = set()
@@ -44,19 +46,19 @@ class Failures:
         self.for_files: list[tuple[NodeId, FailureFact]] = []
         """The failures of this epoch that name missing files. No node is blamed for them."""
         self._by_frame: dict[int, list[tuple[NodeId, FailureFact]]] = {}
-        self._so_often: dict[int, list[IntervalSet]] = {}
-        """For each frame `attempts` sets of positions: where one unit has failed in this epoch, where two have, and so on. A
-        node may say that it failed as often as it likes: this does not grow with that."""
+        self._failure_levels: dict[int, list[IntervalSet]] = {}
+        """For each frame, `attempts` sets of positions: those that have failed at least once in this epoch, at least
+        twice, and so on. A node can report any number of failures, and this structure does not grow with that number."""
 
     def learn(self, author: NodeId, fact: FailureFact, place: int) -> None:
-        """Takes in a failure at the frame that is at this place of the job."""
+        """Record a failure of the frame that is at `place` in the render order."""
         self.all.append((author, fact))
         self._by_frame.setdefault(place, []).append((author, fact))
         self._blame(author, fact)
-        self._count(fact, place)
+        self._use_attempt(fact, place)
 
     def forgive(self, epoch: int) -> None:
-        """All failures of other epochs than this one."""
+        """Make `epoch` the current epoch, and rebuild all counts from the failures that are not forgiven."""
         self.epoch = epoch
         self.by_node.clear()
         self.too_small.clear()
@@ -65,14 +67,16 @@ class Failures:
         self.overflows.clear()
         self.for_files.clear()
         self.memory = 0
-        self._so_often.clear()
+        self._failure_levels.clear()
         for author, fact in self.all:
             self._blame(author, fact)
         for place, tries in self._by_frame.items():
             for _, fact in tries:
-                self._count(fact, place)
+                self._use_attempt(fact, place)
 
     def _blame(self, author: NodeId, fact: FailureFact) -> None:
+        """Record what a failure says about its node: too little memory, disk space or card memory, missing files, or
+        an ordinary failure. Forgiven failures are ignored."""
         if self.forgives(fact):
             return
         if fact.memory:
@@ -90,7 +94,8 @@ class Failures:
                 self.overflows.setdefault(author, IntervalSet()).add(*self._layout.span(fact.unit))
 
     def forgives(self, fact: FailureFact) -> bool:
-        """Whether it is of another epoch: of an earlier one, or of none that there ever was."""
+        """Return whether the failure is not of its frame's current epoch. Its epoch may be an earlier one, or one
+        that never existed."""
         return fact.epoch != self.epoch_of(fact.unit.frame)
 
     def epoch_of(self, frame: int) -> int:
@@ -98,11 +103,12 @@ class Failures:
         return max(self.epoch, self.rerenders.epoch(frame))
 
     def places(self) -> list[int]:
-        """Of frames at which anybody ever failed."""
+        """Return the places of the frames that have ever had a failure."""
         return list(self._by_frame)
 
     def tried_by(self, start: int, stop: int) -> list[NodeId]:
-        """Who has failed at any of these positions of one frame, in this epoch."""
+        """Return the nodes that have failed at any of these positions of one frame in this epoch, once for each
+        failure."""
         return [
             author
             for author, (first, last), _ in self._tries(start // self._layout.buckets)
@@ -110,19 +116,22 @@ class Failures:
         ]
 
     def in_vain(self, start: int, stop: int) -> list[Interval]:
-        """Of these positions of one frame, those at which enough units have failed, or one that would fail anywhere, in this
-        epoch."""
-        so_often = self._so_often.get(start // self._layout.buckets)
-        return [] if so_often is None else so_often[-1].within(start, stop)
+        """Return the parts of this range of one frame that have no attempts left in this epoch. They have failed
+        often enough, or once in a way that would recur on any node."""
+        levels = self._failure_levels.get(start // self._layout.buckets)
+        return [] if levels is None else levels[-1].within(start, stop)
 
-    def _count(self, fact: FailureFact, place: int) -> None:
+    def _use_attempt(self, fact: FailureFact, place: int) -> None:
+        """Use up one attempt of the failure's positions, or all attempts if no other node could succeed. A failure
+        that is forgiven, or that only shows the node to be too small, uses none."""
         if self.forgives(fact) or fact.of_scene or fact.card_full:
             return
         span = self._layout.span(fact.unit)
-        so_often = self._so_often.setdefault(place, [IntervalSet() for _ in range(self._attempts)])
-        for fewer, more in reversed(list(pairwise(so_often))):
+        levels = self._failure_levels.setdefault(place, [IntervalSet() for _ in range(self._attempts)])
+        # Promote the positions by one level, from the top down so that none is promoted twice.
+        for fewer, more in reversed(list(pairwise(levels))):
             more.add_all(fewer.within(*span))
-        for failed in so_often if not fact.retryable or fact.missing else so_often[:1]:
+        for failed in levels if not fact.retryable or fact.missing else levels[:1]:
             failed.add(*span)
 
     def _tries(self, place: int) -> list[tuple[NodeId, Interval, FailureFact]]:

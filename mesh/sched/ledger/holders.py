@@ -1,14 +1,16 @@
-"""Who holds a result's pixels, from what nodes say of themselves. The order of learning does not matter.
+"""Tracks which nodes hold each result, from their statements about themselves. The order of arrival does not matter.
 
-A result names its first holders. Later each node may say that it holds the pixels too, or has lost them. Of two such
-statements of one node the later counts: that of its later life, or the later within one life.
+A result's entry names its first holders. Later, any node may state that it also holds the result, or has lost it.
+Of two statements by one node the later counts: the one from the later boot, or the later one within a boot.
 
-When nodes have been away for too long, what only they hold is rendered again (`AwayFact`), and they count as holding nothing
-until they are back and say otherwise. For that everybody counts how often a node was found away with these pixels. The node's
-statement that it has them repeats that number, and is believed only as long as the two are equal.
+If all holders of a result have been offline for too long, an `AwayFact` has it rendered again. Those nodes then
+count as not holding it until they return and state otherwise. To order these events, every node counts the
+`AwayFact`s for each holder and result. A holder's statement repeats that count, and is believed only while the two
+are equal.
 
-Each statement has all results with these pixels looked at again, and there may be very many, as of black buckets. So a node
-that has said too often that it holds some pixels, or does not, is not heard any more: it counts as having lost them.
+Each statement causes a recount of all results with the same digest. There may be very many of those, such as black
+buckets. A node that has made too many statements about one digest is therefore ignored, and counts as having lost
+the result.
 """
 
 from __future__ import annotations
@@ -21,84 +23,93 @@ from mesh.model.ids import Boot, Digest, NodeId
 from mesh.wire.ledger import AwayFact, HolderFact, ResultFact
 
 MOST_WORDS = 32
-"""So often a node is heard on whether it holds some pixels. Honest ones say so a few times."""
+"""How many statements of one node about one result are accepted. An honest node makes only a few."""
 MOST_MISSED = 16
-"""So often one node is believed that others are away with some pixels."""
+"""How many of one node's reports that the holders of a result are offline are accepted."""
 
 
 @dataclass(frozen=True, slots=True)
-class _Word:
+class _Statement:
+    """A node's latest statement about whether it holds a result."""
+
     boot: Boot
     held: bool
     after: int
+    """The number of `AwayFact`s about this node and result that the node knew of."""
     number: int = 0
-    """How many the node has said in all."""
+    """How many statements the node has made about the result in total."""
 
 
-_UNSAID = _Word(Boot(0), held=True, after=0)
+_NO_STATEMENT = _Statement(Boot(0), held=True, after=0)
 
 
 class Holders:
     def __init__(self) -> None:
-        self._said: dict[Digest, dict[NodeId, _Word]] = {}
-        self._away: dict[Digest, dict[NodeId, int]] = {}
-        """How often nodes were found away with these pixels."""
-        self._missed_by: dict[tuple[NodeId, Digest], int] = {}
-        """How often each node said so."""
+        self._statements: dict[Digest, dict[NodeId, _Statement]] = {}
+        self._away_counts: dict[Digest, dict[NodeId, int]] = {}
+        """For each result, how often each holder was reported offline."""
+        self._away_reports: dict[tuple[NodeId, Digest], int] = {}
+        """How many such reports each node has made about each result."""
         self.ever_lost: dict[Digest, None] = {}
-        """Pixels that somebody has lost at some time, or that were out of reach, by anybody's account."""
+        """The results that any node has ever reported as lost or unreachable. All others still have their first
+        holders."""
 
     def say(self, author: NodeId, boot: Boot, fact: HolderFact) -> None:
-        said = self._said.setdefault(fact.pixels, {})
-        before = said.get(author, _UNSAID)
-        word = _Word(boot, fact.held, fact.after) if before.boot <= boot else before
-        said[author] = replace(word, number=before.number + 1)
+        """Record a node's statement that it holds or has lost a result. One from an earlier boot than the current
+        statement only adds to the count of statements."""
+        statements = self._statements.setdefault(fact.pixels, {})
+        before = statements.get(author, _NO_STATEMENT)
+        latest = _Statement(boot, fact.held, fact.after) if before.boot <= boot else before
+        statements[author] = replace(latest, number=before.number + 1)
         if not fact.held or fact.after or self.is_fickle(author, fact.pixels):
             self.ever_lost[fact.pixels] = None
 
     def is_fickle(self, node: NodeId, pixels: Digest) -> bool:
-        """Whether its words on these pixels count no more, for there are too many."""
-        return self._said.get(pixels, {}).get(node, _UNSAID).number > MOST_WORDS
+        """Return whether the node has made so many statements about this result that they are ignored."""
+        return self._statements.get(pixels, {}).get(node, _NO_STATEMENT).number > MOST_WORDS
 
     def heed(self, author: NodeId, fact: AwayFact) -> AwayFact:
-        """What of it is believed: of pixels that `author` has missed too often, nothing."""
-        heard = []
+        """Count a report of offline holders against its author's limit. Return the report without the results that
+        `author` has already reported too often."""
+        accepted = []
         for pixels in dict.fromkeys(fact.pixels):
-            number = self._missed_by.get((author, pixels), 0)
-            if number < MOST_MISSED:
-                self._missed_by[author, pixels] = number + 1
-                heard.append(pixels)
-        return replace(fact, pixels=tuple(heard))
+            reports = self._away_reports.get((author, pixels), 0)
+            if reports < MOST_MISSED:
+                self._away_reports[author, pixels] = reports + 1
+                accepted.append(pixels)
+        return replace(fact, pixels=tuple(accepted))
 
     def miss(self, fact: AwayFact) -> None:
-        """Its nodes are away, and what is on their disks out of reach."""
+        """Record that the fact's nodes are offline, so that they no longer count as holders of its results."""
         for pixels in fact.pixels:
-            away = self._away.setdefault(pixels, {})
+            away = self._away_counts.setdefault(pixels, {})
             for node in fact.nodes:
                 away[node] = away.get(node, 0) + 1
             self.ever_lost[pixels] = None
 
     def missed(self, node: NodeId, pixels: Digest) -> int:
-        """How often `node` was found away with these pixels."""
-        return self._away.get(pixels, {}).get(node, 0)
+        """Return how often `node` was reported offline as a holder of this result."""
+        return self._away_counts.get(pixels, {}).get(node, 0)
 
     def statement(self, node: NodeId, pixels: Digest) -> HolderFact:
-        """What `node` writes into the ledger when it holds these pixels, whatever was said before."""
+        """Return the fact that `node` must publish to count as a holder of this result, whatever was reported before."""
         return HolderFact(pixels, held=True, after=self.missed(node, pixels))
 
     def of(self, author: NodeId, fact: ResultFact) -> tuple[NodeId, ...]:
-        """Who is believed to hold the pixels that `author` published."""
-        return self.believed(fact.pixels, (author, *fact.holders, *self._said.get(fact.pixels, ())))
+        """Return the nodes that are believed to hold a result that `author` published."""
+        return self.believed(fact.pixels, (author, *fact.holders, *self._statements.get(fact.pixels, ())))
 
     def believed(self, pixels: Digest, nodes: Iterable[NodeId]) -> tuple[NodeId, ...]:
-        """Those of `nodes`, who are said to hold these pixels, that have not lost them since; each once."""
+        """Filter the reported holders `nodes` down to those that have not lost the result, without duplicates."""
         return tuple(node for node in dict.fromkeys(nodes) if not self.has_lost(node, pixels))
 
     def anybody(self, author: NodeId, fact: ResultFact) -> bool:
-        """Whether the pixels are held at all; nodes that are away count, for they come back with their disks."""
+        """Return whether any node holds the result. An offline node counts until an `AwayFact` names it, because it
+        may return with its disk."""
         return fact.pixels not in self.ever_lost or bool(self.of(author, fact))
 
     def has_lost(self, node: NodeId, pixels: Digest) -> bool:
-        """Whether `node` last said that it has them no more, or was found away since."""
-        word = self._said.get(pixels, {}).get(node, _UNSAID)
-        return not word.held or self.missed(node, pixels) != word.after or self.is_fickle(node, pixels)
+        """Return whether `node` last stated that it lost the result, has been reported offline since its last
+        statement, or is ignored."""
+        latest = self._statements.get(pixels, {}).get(node, _NO_STATEMENT)
+        return not latest.held or self.missed(node, pixels) != latest.after or self.is_fickle(node, pixels)

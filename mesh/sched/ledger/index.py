@@ -1,5 +1,8 @@
-"""Where in a list the things of each key are. Most keys have one, and a bare number takes a quarter of a list of one:
-a node remembers every result of every job of the last week."""
+"""A compact map from keys to the indices of their items in a list.
+
+Most keys have one item, and a bare integer takes a quarter of the memory of a one-element list. That matters
+because a node holds every result of every job of the last week.
+"""
 
 from __future__ import annotations
 
@@ -17,16 +20,16 @@ class Index(Generic[Key]):
 
     def add(self, key: Key, place: int) -> None:
         before = self._found.get(key)
-        self._found[key] = place if before is None else (*_all(before), place)
+        self._found[key] = place if before is None else (*_as_tuple(before), place)
 
     def __iter__(self) -> Iterator[Key]:
         return iter(self._found)
 
     def of(self, key: Key) -> tuple[int, ...]:
-        """In the order in which they were added."""
-        found = self._found.get(key)
-        return () if found is None else _all(found)
+        """Return the key's indices in the order in which they were added."""
+        indices = self._found.get(key)
+        return () if indices is None else _as_tuple(indices)
 
 
-def _all(found: int | tuple[int, ...]) -> tuple[int, ...]:
-    return (found,) if isinstance(found, int) else found
+def _as_tuple(indices: int | tuple[int, ...]) -> tuple[int, ...]:
+    return (indices,) if isinstance(indices, int) else indices

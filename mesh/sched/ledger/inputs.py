@@ -16,12 +16,13 @@ def frame_results(
 ) -> list[JobResult] | None:
     """Return valid results that make up a whole frame, in order, or None if online nodes do not have all of it."""
     results = [facts.result(index) for index in _indices(facts, layout, frame) if facts.counts(index)]
-    results = [one for one in results if any(map(online, one.holders))]
+    results = [result for result in results if any(map(online, result.holders))]
+    # The result of post-processing is the whole frame, so the newest one is enough.
     if layout.has_last_step:
-        return [one for one in results if layout.is_progressive or one.unit.stop == layout.buckets][
+        return [result for result in results if layout.is_progressive or result.unit.stop == layout.buckets][
             -1:
         ] or None
-    chosen = cover([(one.unit.start, one.unit.stop) for one in results], layout.buckets)
+    chosen = cover([(result.unit.start, result.unit.stop) for result in results], layout.buckets)
     return None if chosen is None else [results[index] for index in chosen]
 
 

@@ -1,7 +1,7 @@
-"""Sets of integers as sorted disjoint half-open intervals: positions of a job, by the million.
+"""Sets of integers, stored as sorted, disjoint, half-open intervals. A job may have millions of positions.
 
-Looking up costs O(log n) and changing O(n) in the number n of intervals (a memory move, not a loop), so a
-job of 100,000 frames done in any order stays cheap. Knows nothing of jobs.
+For n intervals, a lookup costs O(log n) and a change O(n). The change is a memory move and not a loop, so a job of
+100,000 frames stays cheap in whatever order it is rendered. This module knows nothing about jobs.
 """
 
 from __future__ import annotations
@@ -26,14 +26,14 @@ class IntervalSet:
 
     @property
     def size(self) -> int:
-        """How many positions."""
+        """The number of positions."""
         return self._size
 
     def __bool__(self) -> bool:
         return bool(self._starts)
 
     def __len__(self) -> int:
-        """How many intervals."""
+        """Return the number of intervals, not of positions."""
         return len(self._starts)
 
     def __iter__(self) -> Iterator[Interval]:
@@ -53,9 +53,9 @@ class IntervalSet:
         return f"IntervalSet({list(self)})"
 
     def copy(self) -> IntervalSet:
-        twin = IntervalSet()
-        twin._starts, twin._stops, twin._size = self._starts[:], self._stops[:], self._size
-        return twin
+        duplicate = IntervalSet()
+        duplicate._starts, duplicate._stops, duplicate._size = self._starts[:], self._stops[:], self._size
+        return duplicate
 
     def clear(self) -> None:
         self._starts.clear()
@@ -67,15 +67,16 @@ class IntervalSet:
         if start >= stop:
             return 0
         low = bisect_left(self._stops, start)
+        # The intervals from `low` up to `high` overlap or touch the new one, and are merged with it.
         high = bisect_right(self._starts, stop)
-        before = 0
+        already_present = 0
         if low < high:
             start = min(start, self._starts[low])
-            before = sum(self._stops[low:high]) - sum(self._starts[low:high])
+            already_present = sum(self._stops[low:high]) - sum(self._starts[low:high])
             stop = max(stop, self._stops[high - 1])
         self._starts[low:high] = [start]
         self._stops[low:high] = [stop]
-        new = stop - start - before
+        new = stop - start - already_present
         self._size += new
         return new
 
@@ -88,11 +89,12 @@ class IntervalSet:
         if low >= high:
             return 0
         first, last = self._starts[low], self._stops[high - 1]
-        before = sum(self._stops[low:high]) - sum(self._starts[low:high])
+        overlapping_size = sum(self._stops[low:high]) - sum(self._starts[low:high])
+        # Of the overlapping intervals, only the parts before `start` and after `stop` remain.
         rest = [(a, b) for a, b in ((first, min(start, last)), (max(stop, first), last)) if a < b]
         self._starts[low:high] = [a for a, _ in rest]
         self._stops[low:high] = [b for _, b in rest]
-        removed = before - sum(b - a for a, b in rest)
+        removed = overlapping_size - sum(b - a for a, b in rest)
         self._size -= removed
         return removed
 
@@ -108,7 +110,7 @@ class IntervalSet:
         return at >= 0 and stop <= self._stops[at]
 
     def end(self, position: int) -> int:
-        """Where the interval ends that `position` is in; the position itself where it is in none."""
+        """Return the end of the interval that contains `position`, or `position` itself if none does."""
         at = bisect_right(self._starts, position) - 1
         return max(position, self._stops[at]) if at >= 0 else position
 
@@ -118,7 +120,7 @@ class IntervalSet:
         return at < len(self._starts) and self._starts[at] < stop
 
     def within(self, start: int, stop: int) -> list[Interval]:
-        """The parts of the interval that are here."""
+        """Return the parts of the interval that are in the set."""
         low = bisect_right(self._stops, start)
         high = bisect_left(self._starts, stop)
         if low >= high:
@@ -129,12 +131,12 @@ class IntervalSet:
         ]
 
     def outside(self, start: int, stop: int) -> list[Interval]:
-        """The parts of the interval that are not here."""
+        """Return the parts of the interval that are not in the set."""
         gaps = []
-        for a, b in self.within(start, stop):
-            if start < a:
-                gaps.append((start, a))
-            start = b
+        for covered_start, covered_stop in self.within(start, stop):
+            if start < covered_start:
+                gaps.append((start, covered_start))
+            start = covered_stop
         if start < stop:
             gaps.append((start, stop))
         return gaps
@@ -169,16 +171,18 @@ class IntervalSet:
             count -= stop - cut
         return taken[::-1]
 
-    def numbers(self, most: int) -> tuple[int, ...]:
-        """Start, stop, start, stop ...: as it travels. At most `most` numbers, the largest intervals kept."""
+    def numbers(self, max_numbers: int) -> tuple[int, ...]:
+        """Flatten the set to (start, stop, start, stop, ...) for a message. If that would exceed `max_numbers`, only
+        the largest intervals are kept."""
         pairs = list(self)
-        if 2 * len(pairs) > most:
-            pairs = sorted(sorted(pairs, key=lambda pair: pair[0] - pair[1])[: most // 2])
+        if 2 * len(pairs) > max_numbers:
+            pairs = sorted(sorted(pairs, key=lambda pair: pair[0] - pair[1])[: max_numbers // 2])
         return tuple(number for pair in pairs for number in pair)
 
 
 def from_numbers(numbers: tuple[int, ...], limit: int) -> IntervalSet:
-    """The reverse of `IntervalSet.numbers`, for positions below `limit`; what makes no sense is left out."""
+    """Invert `IntervalSet.numbers`. Positions from `limit` on, empty intervals and an unpaired last number are
+    dropped."""
     return IntervalSet(
         (start, min(stop, limit)) for start, stop in zip(numbers[::2], numbers[1::2], strict=False)
     )

@@ -1,13 +1,14 @@
-"""A job's buckets numbered through in render order: positions, and the way between them and units.
+"""Numbers a job's buckets in render order (*positions*), and converts between positions, frames and units.
 
-Position p is bucket `p % buckets` of the frame that is rendered `p // buckets`-th. All nodes compute the
-same order from manifest and policy.
+A frame's *place* is its index in the render order. Position p is bucket `p % buckets` of the frame at place `p //
+buckets`. All nodes compute the same order from the manifest and the policy.
 
-Where the renderer has a last step over the whole frame, that is one more position behind the frame's buckets. A frame is
-rendered whole, with it; or in pieces, and then the last step is done by itself when all of them have results. What a last
-step makes is the finished frame, whatever the pieces were.
+If the renderer post-processes whole frames (the *last step*), that step is one more position after the frame's
+buckets. A frame is either rendered whole, including its post-processing, or in pieces. In that case the
+post-processing is a separate unit, which runs when all pieces have results. Its result is the finished frame,
+however the frame was split.
 
-The positions of a progressive still are its samples, followed by a last step that is always done by itself.
+The positions of a progressive still are its samples, followed by post-processing that is always a separate unit.
 """
 
 from __future__ import annotations
@@ -36,11 +37,12 @@ class Layout:
 
     def __init__(self, manifest: Manifest, order: FrameOrder) -> None:
         self.has_inputs = manifest.inputs is not None
-        """Each frame is one position that reads results of another job. It is assigned like a last step, and never owned."""
+        """Each frame is one position that reads results of another job. It is assigned like post-processing, and
+        never owned."""
         self.buckets = 1 if self.has_inputs else manifest.picture.positions
-        """Of one frame, its last step among them."""
+        """The positions of one frame, including its post-processing."""
         self.has_last_step = manifest.picture.has_last_step and not self.has_inputs
-        """Frames have one."""
+        """Whether the last position of each frame is post-processing."""
         self.is_progressive, self.step = manifest.is_progressive, 1
         if manifest.progressive is not None and self.is_progressive:
             self.buckets, self.has_last_step = manifest.traits.samples + 1, True
@@ -51,46 +53,48 @@ class Layout:
         self.total = len(self._frames) * self.buckets
 
     def frame(self, place: int) -> int:
-        """The frame rendered `place`-th."""
+        """Return the number of the frame at `place` in the render order."""
         return self._frames[self._order.index(place) if self._order else place]
 
     def place(self, frame: int) -> int:
-        """The reverse of `frame`. Raises KeyError for a frame that is not of the job."""
+        """Return a frame's place in the render order. Raises KeyError if the job does not have the frame."""
         return self.turn(self._frames.place(frame))
 
     def positions(self, ranges: Iterable[range]) -> IntervalSet:
-        """The positions of those frames that are of the job. Frames in a row take no longer than one."""
+        """Return the positions of the frames in `ranges`, ignoring frames that the job does not have. Consecutive
+        frames are converted together, not one by one."""
         found = IntervalSet()
-        for each in ranges:
-            rows = [each] if each.step == 1 else (range(frame, frame + 1) for frame in each)
-            for row in rows:
-                start, stop = self._frames.before(row.start), self._frames.before(row.stop)
+        for frames in ranges:
+            consecutive = [frames] if frames.step == 1 else (range(frame, frame + 1) for frame in frames)
+            for block in consecutive:
+                start, stop = self._frames.before(block.start), self._frames.before(block.stop)
                 places = self._order.places(start, stop) if self._order else [(start, stop)]
                 found.add_all((first * self.buckets, last * self.buckets) for first, last in places)
         return found
 
     def whole(self, positions: Iterable[Interval]) -> FrameSet:
-        """The frames that lie in `positions` with all of their buckets."""
+        """Return the frames whose positions are all in `positions`."""
         size = self.buckets
-        return self._at((-(-start // size), stop // size) for start, stop in positions)
+        return self._frames_at((-(-start // size), stop // size) for start, stop in positions)
 
     def touched(self, positions: Iterable[Interval]) -> FrameSet:
-        """The frames of which any bucket is in `positions`."""
+        """Return the frames that have at least one position in `positions`."""
         size = self.buckets
-        return self._at((start // size, -(-stop // size)) for start, stop in positions)
+        return self._frames_at((start // size, -(-stop // size)) for start, stop in positions)
 
     def turn(self, index: int) -> int:
-        """The place of the `index`-th frame, ascending."""
+        """Return the place of the frame that has this index in ascending frame order."""
         return self._order.place(index) if self._order else index
 
     def run(self, place: int, positions: IntervalSet) -> int:
-        """How many frames from this one on, ascending, lie in one interval of `positions` with all of their buckets; one at
-        most where frames are rendered in another order."""
+        """Count the consecutive frames from `place` on that lie entirely in one interval of `positions`. The count is
+        at most 1 unless the job renders its frames in ascending order."""
         start = place * self.buckets
         whole = (positions.end(start) - start) // self.buckets
         return min(whole, 1) if self._order else whole
 
-    def _at(self, places: Iterable[Interval]) -> FrameSet:
+    def _frames_at(self, places: Iterable[Interval]) -> FrameSet:
+        """Return the frames at these intervals of places."""
         distinct = IntervalSet(places)
         if self._order:
             return FrameSet.of(self.frame(place) for span in distinct for place in range(*span))
@@ -116,29 +120,37 @@ class Layout:
         return self.has_inputs or self.is_last_step(position)
 
     def covered_by(self, start: int, stop: int) -> Interval:
-        """What is done once this run has a result: the run itself, or the whole frame where its last step is in it."""
+        """Return the positions that a result for this range completes: the range itself, or the whole frame if the
+        range includes the post-processing."""
         return self.bounds(start // self.buckets) if self.is_last_step(stop - 1) else (start, stop)
 
     def without_last_step(self, start: int, stop: int) -> Interval:
-        """A run without the frame's last step, unless that is all of it."""
+        """Return the range without the frame's post-processing, unless the range consists of nothing else."""
         return start, stop - (stop - start > 1 and self.is_last_step(stop - 1))
 
     def loose_last_steps(self, spans: Iterable[Interval]) -> IntervalSet:
-        """Last steps in `spans` that are there without all buckets of their frames. Spans are disjoint and do not touch."""
+        """Return the positions in `spans` that must be assigned as separate units, instead of being owned.
+
+        These are the post-processing of frames that `spans` does not contain whole, the post-processing of a
+        progressive still, and every position of a job with inputs. The spans must not overlap or touch.
+        """
         if self.has_inputs:
             return IntervalSet(spans)
         if self.is_progressive:
             return IntervalSet([(self.total - 1, self.total)]).common(spans)
         if not self.has_last_step:
             return IntervalSet()
+        # Only the first frame of a span can have its last position in the span without its first.
         ends = ((start, self.frame_end(start)) for start, stop in spans if self.frame_end(start) <= stop)
         return IntervalSet((end - 1, end) for start, end in ends if end - start < self.buckets)
 
-    def units(self, start: int, stop: int, most: int) -> Iterator[Interval]:
-        """What a run of positions is rendered in: units of at most `most`, each of one frame, and with its last step only
-        where they have all of it."""
+    def units(self, start: int, stop: int, max_size: int) -> Iterator[Interval]:
+        """Split a range of positions into units of at most `max_size` positions, each within one frame.
+
+        A unit includes post-processing only if it is the whole frame. Other post-processing is skipped.
+        """
         while start < stop:
-            end = min(stop, self.frame_end(start), start + most)
+            end = min(stop, self.frame_end(start), start + max_size)
             whole = end - start == self.buckets
             last = end if whole or not self.is_last_step(end - 1) else end - 1
             if start < last:
@@ -146,19 +158,24 @@ class Layout:
             start = end
 
     def buckets_in(self, spans: IntervalSet) -> int:
-        """How many buckets are in `spans`, without last steps."""
+        """Count the positions in `spans` that are not post-processing."""
         if not self.has_last_step:
             return spans.size
         return sum(self._buckets_before(stop) - self._buckets_before(start) for start, stop in spans)
 
     def back(self, spans: IntervalSet, count: int) -> list[Interval]:
-        """The last `count` buckets of `spans`, and the last steps of frames that are among them as a whole."""
+        """Return the last `count` buckets of `spans`, plus the post-processing of each frame that is among them
+        whole.
+
+        In a progressive still, the cut is rounded to a multiple of `step` samples.
+        """
         if not self.has_last_step:
             return spans.back(count)
         taken = IntervalSet()
         for start, stop in reversed(spans):
             if count <= 0:
                 break
+            # Find the first bucket to take, and convert it to a position by adding the post-processing before it.
             bucket = self._buckets_before(stop) - count
             cut = max(
                 start, (bucket + bucket // (self.buckets - 1) + self.step // 2) // self.step * self.step
@@ -170,12 +187,15 @@ class Layout:
         return list(taken.without(self.loose_last_steps(taken)))
 
     def _buckets_before(self, position: int) -> int:
-        """How many positions before this one are no last steps, where frames have one."""
+        """Count the positions before this one that are not post-processing. The job must have post-processing."""
         return position - position // self.buckets
 
     def span(self, unit: Unit) -> Interval:
-        """The positions of `unit`. Raises KeyError for a frame or buckets that are not of the job, and for a last step
-        together with some of the others."""
+        """Return the positions of `unit`.
+
+        Raises KeyError if the job does not have that frame or those buckets, or if the unit combines
+        post-processing with only a part of the frame, or with samples.
+        """
         if not 0 <= unit.start < unit.stop <= self.buckets:
             raise KeyError(unit)
         may_end_frame = unit.size == 1 or (unit.start == 0 and not self.is_progressive)
@@ -185,7 +205,7 @@ class Layout:
         return base + unit.start, base + unit.stop
 
     def has(self, unit: Unit) -> bool:
-        """Whether a unit that somebody else named is of the job."""
+        """Return whether a unit, which another node may have sent, is valid for this job."""
         try:
             self.span(unit)
         except KeyError:
@@ -193,7 +213,7 @@ class Layout:
         return True
 
     def spans(self, units: Iterable[Unit]) -> IntervalSet:
-        """The positions of units that somebody else named; those that are not of the job are left out."""
+        """Return the positions of units that another node has sent, ignoring those that are not valid for this job."""
         return IntervalSet(self.span(unit) for unit in units if self.has(unit))
 
     def unit(self, start: int, stop: int) -> Unit:

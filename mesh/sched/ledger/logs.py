@@ -1,12 +1,13 @@
-"""The replicated part of a job's ledger: append-only logs, one for each life of each node.
+"""The replicated part of a job's ledger: one append-only log for each process run of each node.
 
-A log is named (author, boot) and its entries are numbered from 1 without gaps; only its author's one life
-ever appends. So the join of two ledgers is the longer of each log: commutative, associative and
-idempotent, and a vector of heights says all about what somebody has (delta CRDTs, Almeida et al. 2016).
+A log is named (author, boot), and its entries are numbered from 1 without gaps. Only that one process run appends
+to it, so two ledgers merge by taking the longer copy of each log. This merge is commutative, associative and
+idempotent. The lengths of the logs, their *heights*, form a version vector that describes a replica completely
+(delta CRDTs, Almeida et al. 2016).
 
-Each entry makes a new digest of the log, from the digest before it and its own bytes. Before an author tells others, it
-signs the newest digest: one signature then vouches for every entry up to there. Entries travel in runs, and each run ends
-at an entry that has a signature, which travels along.
+Each log is a hash chain: an entry's digest covers the previous digest and the entry's bytes. Before an author sends
+entries, it signs the newest digest, so one signature authenticates every entry up to there. Entries are sent in
+*runs*. Each run ends at a signed entry, and carries that signature.
 """
 
 from __future__ import annotations
@@ -23,11 +24,12 @@ from mesh.wire.ledger import MAX_ENTRY, MAX_RUN, NOTHING, Entry, LogHeight, LogR
 LogName = tuple[NodeId, Boot]
 
 MAX_RUN_BYTES = 256 << 10
-"""Of a run's entries."""
-_SIZE = 32
+"""The maximum total size of the entries in one run."""
+_DIGEST_BYTES = 32
 """Bytes of a digest."""
-_APART = 32
-"""Signatures closer than this are not all kept. So many of the longest entries make less than MAX_RUN_BYTES."""
+_SIGNATURE_SPACING = 32
+"""Signatures that are within this many entries of each other are thinned out. This many entries of the maximum size
+still fit into `MAX_RUN_BYTES`."""
 _MASK = 2**64 - 1
 
 
@@ -37,56 +39,63 @@ class PoolWorker(NamedTuple):
 
 
 class _Log:
-    """Of one author, in one of its lives."""
+    """The entries that one author wrote in one process run."""
 
     __slots__ = ("digests", "entries", "proofs")
 
     def __init__(self) -> None:
         self.entries: list[bytes] = []
         self.digests = bytearray()
-        """After each entry, one after the other."""
+        """The digest of the chain after each entry, concatenated."""
         self.proofs: dict[int, bytes] = {}
         """The author's signatures, by the height that each is for, in ascending order."""
 
     @property
     def signed(self) -> int:
-        """So many entries have their author's word."""
+        """The number of entries that a signature covers."""
         return next(reversed(self.proofs), 0)
 
     def digest(self, height: int) -> Digest:
-        """Of the entries up to there."""
-        return Digest(bytes(self.digests[_SIZE * (height - 1) : _SIZE * height])) if height else NOTHING
+        """Return the digest of the first `height` entries."""
+        return (
+            Digest(bytes(self.digests[_DIGEST_BYTES * (height - 1) : _DIGEST_BYTES * height]))
+            if height
+            else NOTHING
+        )
 
     def prove(self, height: int, proof: bytes) -> None:
-        """The newest signature vouches for all that earlier ones did. Of those only so many are kept that runs stay short."""
+        """Store a signature for the first `height` entries. It covers all that earlier signatures did, so the
+        previous one is dropped unless it is needed to keep runs short."""
         last, before = (*islice(reversed(self.proofs), 2), 0, 0)[:2]
-        if last and height - before <= _APART:
+        if last and height - before <= _SIGNATURE_SPACING:
             del self.proofs[last]
         self.proofs[height] = proof
 
     def runs(self, name: LogName, first: int) -> Iterator[LogRun]:
-        """Entries from `first` on, each run up to a signature; what is not signed yet comes last."""
+        """Yield the entries from number `first` on, in runs that each end at a signature. Unsigned entries come last."""
         stops = list(takewhile(lambda height: height >= first, reversed(self.proofs)))
         for stop in reversed(stops):
             entries = tuple(self.entries[first - 1 : stop])
             yield LogRun(*name, first, entries, self.digest(first - 1), self.proofs[stop])
             first = stop + 1
-        for part in _fitting(tuple(self.entries[first - 1 :])):
+        for part in _split_to_fit(tuple(self.entries[first - 1 :])):
             yield LogRun(*name, first, part, self.digest(first - 1))
             first += len(part)
 
 
 class Logs:
+    """This node's replica of all logs of one job."""
+
     __slots__ = ("_logs", "_unsigned", "_writers", "checksum", "count", "workers")
 
     def __init__(self) -> None:
         self._logs: dict[LogName, _Log] = {}
         self._unsigned: dict[LogName, None] = {}
-        """The caller's own, where it has written more than it has signed."""
+        """This node's own logs that have entries which it has not signed yet."""
         self.count = 0
-        """Entries in all."""
+        """The total number of entries."""
         self.checksum = 0
-        """Equal where two ledgers are equal, and nearly never else."""
+        """A checksum of the logs' heights. It is equal for equal ledgers, and almost never for different ones."""
         self.workers: dict[NodeId, PoolWorker] = {}
         self._writers: dict[LogName, NodeId] = {}
 
@@ -104,13 +113,14 @@ class Logs:
         return 0 if log is None else len(log.entries)
 
     def append(self, name: LogName, entry: bytes) -> int:
-        """Adds to the caller's own log; the number of the entry."""
+        """Append an entry to this node's own log, and return the entry's number."""
         fresh = LogRun(*name, self.height(name) + 1, (entry,), self._digest(name))
         self.take(fresh, digests_of(fresh))
         return fresh.first
 
     def news(self, run: LogRun) -> LogRun | None:
-        """What of `run` is not here yet, as it would go on from what is; None where a gap keeps it out."""
+        """Return the entries of `run` that are new here, as a run that continues the local log. Return None if there
+        is a gap between the local log and `run`."""
         name = (run.author, run.boot)
         height = self.height(name)
         if run.first > height + 1:
@@ -118,8 +128,10 @@ class Logs:
         return LogRun(*name, height + 1, run.entries[height + 1 - run.first :], self._digest(name), run.proof)
 
     def take(self, news: LogRun, digests: bytes) -> None:
-        """Adds what is new here. The caller has made sure that its author has signed the last of its `digests_of`, or is
-        the author."""
+        """Append a run that continues the local log. `digests` is `digests_of(news)`.
+
+        The caller must be the author, or must have verified the author's signature of the last digest.
+        """
         name = (news.author, news.boot)
         log = self._logs.setdefault(name, _Log())
         log.entries += news.entries
@@ -131,35 +143,40 @@ class Logs:
         self._count(name, len(news.entries))
 
     def sign(self, sign: Callable[[LogName, int, Digest], bytes]) -> None:
-        """Has the caller's own logs signed to their ends: by log, height and digest."""
+        """Sign this node's own logs up to their ends, with a signature for each run that fits into a message. `sign`
+        receives the log's name, a height and the digest at that height."""
         for name in self._unsigned:
             log = self._logs[name]
-            for part in _fitting(tuple(log.entries[log.signed :])):
+            for part in _split_to_fit(tuple(log.entries[log.signed :])):
                 height = log.signed + len(part)
                 log.prove(height, sign(name, height, log.digest(height)))
         self._unsigned.clear()
 
     def run(self, name: LogName, first: int) -> Iterator[LogRun]:
-        """All entries from `first` on, in runs that a message may carry."""
+        """Return a log's entries from number `first` on, in runs that each fit into a message."""
         log = self._logs.get(name)
         return iter(()) if log is None else log.runs(name, first)
 
     def heights(self) -> list[LogHeight]:
-        """Of all logs, in the order of their names."""
+        """Return the version vector: the height of every log, sorted by name."""
         return [LogHeight(*name, len(self._logs[name].entries)) for name in sorted(self._logs)]
 
     def missing(self, theirs: Iterable[LogHeight], low: bytes, high: bytes) -> Iterator[LogRun]:
-        """What somebody lacks who has `theirs`, of these logs and of all others by authors in [low, high)."""
-        named = {(height.author, height.boot): height.height for height in theirs}
+        """Yield the runs that a peer with the heights `theirs` lacks.
+
+        `theirs` is complete only for authors in [low, high). A log that it omits counts as empty if its author is
+        in that range, and is skipped otherwise.
+        """
+        their_heights = {(height.author, height.boot): height.height for height in theirs}
         for name, log in list(self._logs.items()):
-            has = named.get(name)
-            if has is None and low <= name[0] < high:
-                has = 0
-            if has is not None and has < len(log.entries):
-                yield from log.runs(name, has + 1)
+            their_height = their_heights.get(name)
+            if their_height is None and low <= name[0] < high:
+                their_height = 0
+            if their_height is not None and their_height < len(log.entries):
+                yield from log.runs(name, their_height + 1)
 
     def lacking(self, theirs: Iterable[LogHeight]) -> list[LogHeight]:
-        """My heights of those logs that somebody has more of."""
+        """Return this node's heights of the logs of which a peer with the heights `theirs` has more entries."""
         return [
             LogHeight(height.author, height.boot, self.height((height.author, height.boot)))
             for height in theirs
@@ -171,26 +188,28 @@ class Logs:
         return NOTHING if log is None else log.digest(len(log.entries))
 
     def _count(self, name: LogName, entries: int) -> None:
+        """Add new entries of a log to `count` and `checksum`. The checksum is a weighted sum, so their order does not
+        matter."""
         self.count += entries
         weight = int.from_bytes(name[0][:8], "big") * 0x9E3779B97F4A7C15 + name[1] * 0xBF58476D1CE4E5B9
         self.checksum = (self.checksum + (weight | 1) * entries) & _MASK
 
 
 def digests_of(run: LogRun) -> bytes:
-    """The log's digests after each of these entries, one after the other."""
+    """Return the digest of the hash chain after each entry of the run, concatenated."""
     digest, digests = bytes(run.before), bytearray()
     for entry in run.entries:
-        digest = blake2b(digest + entry, digest_size=_SIZE).digest()
+        digest = blake2b(digest + entry, digest_size=_DIGEST_BYTES).digest()
         digests += digest
     return bytes(digests)
 
 
 def last_of(digests: bytes) -> Digest:
-    return Digest(digests[-_SIZE:])
+    return Digest(digests[-_DIGEST_BYTES:])
 
 
 def read(entry: bytes) -> Entry:
-    """What an author wrote. Nothing, where it makes no sense: so it says the same to everybody."""
+    """Decode an entry. A malformed one becomes an empty entry, so that it means the same on every node."""
     try:
         return decode_record(Entry, entry, MAX_ENTRY)
     except BadMessage:
@@ -198,15 +217,15 @@ def read(entry: bytes) -> Entry:
 
 
 def length_of(entries: Iterable[bytes]) -> int:
-    """Bytes that entries take on their way, at most."""
+    """Return an upper bound for the bytes that the entries take in a message."""
     return sum(len(entry) + 3 for entry in entries)
 
 
-def _fitting(entries: tuple[bytes, ...]) -> Iterator[tuple[bytes, ...]]:
-    """Halves of halves, until each may travel."""
+def _split_to_fit(entries: tuple[bytes, ...]) -> Iterator[tuple[bytes, ...]]:
+    """Halve the entries recursively until each part fits into one run."""
     half = len(entries) // 2
     if half and (len(entries) > MAX_RUN or length_of(entries) > MAX_RUN_BYTES):
-        yield from _fitting(entries[:half])
-        yield from _fitting(entries[half:])
+        yield from _split_to_fit(entries[:half])
+        yield from _split_to_fit(entries[half:])
     elif entries:
         yield entries

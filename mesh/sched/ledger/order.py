@@ -1,7 +1,8 @@
-"""In which order a job's frames are rendered, where it is another than forward: in a few kilobytes, however many they are.
+"""The render order of a job whose frames are not rendered in ascending order.
 
-Beyond `MOST` frames it is runs of neighbours that are put in order, each rendered forward. A job of a million frames is told of
-in a few hundred bytes, and every node of the mesh remembers it.
+The order takes a few kilobytes, however many frames there are. That matters because a job of a million frames is
+announced in a few hundred bytes, and every node holds it. A job with more than `MOST` frames is divided into that
+many *runs* of consecutive frames. The runs are reordered, and each is rendered in ascending order.
 """
 
 from __future__ import annotations
@@ -17,44 +18,48 @@ MOST = 4096
 
 
 class Order:
+    """Converts between a frame's *index* in ascending order and its *place* in the render order."""
+
     __slots__ = ("_count", "_runs", "_starts", "_turns")
 
     def __init__(self, count: int, order: FrameOrder) -> None:
-        """Of `count` frames, one at least."""
+        """`count` is the number of frames, which must be at least 1."""
         self._count = count
-        most = min(count, MOST)
-        self._runs = array("l", _bit_reversed(most) if order is FrameOrder.SCATTERED else _halving(most))
-        """Which run of frames is rendered first, second ..."""
+        run_count = min(count, MOST)
+        self._runs = array(
+            "l", _bit_reversed(run_count) if order is FrameOrder.SCATTERED else _halving(run_count)
+        )
+        """The runs in render order. A run's index in this array is its *turn*."""
         self._turns = array("l", self._runs)
-        """The reverse."""
+        """The turn of each run, which is the inverse of `_runs`."""
         for turn, run in enumerate(self._runs):
             self._turns[run] = turn
-        sizes = (self._first(run + 1) - self._first(run) for run in self._runs)
+        sizes = (self._first_index(run + 1) - self._first_index(run) for run in self._runs)
         self._starts = array("l", accumulate(sizes, initial=0))
         """How many frames are rendered before each turn."""
 
     def index(self, place: int) -> int:
-        """Which frame, ascending, is rendered `place`-th."""
+        """Return the index of the frame that is rendered at `place`."""
         turn = bisect_right(self._starts, place) - 1
-        return self._first(self._runs[turn]) + place - self._starts[turn]
+        return self._first_index(self._runs[turn]) + place - self._starts[turn]
 
     def place(self, index: int) -> int:
-        """The reverse."""
-        run = self._run(index)
-        return self._starts[self._turns[run]] + index - self._first(run)
+        """Return the place of the frame with this index."""
+        run = self._run_of(index)
+        return self._starts[self._turns[run]] + index - self._first_index(run)
 
     def places(self, start: int, stop: int) -> Iterator[tuple[int, int]]:
-        """Likewise of the frames from `start` to `stop`, as runs of places."""
+        """Yield the places of the frames with indices from `start` up to `stop`, as half-open intervals."""
         while start < stop:
-            end = min(stop, self._first(self._run(start) + 1))
+            end = min(stop, self._first_index(self._run_of(start) + 1))
             place = self.place(start)
             yield place, place + end - start
             start = end
 
-    def _run(self, index: int) -> int:
+    def _run_of(self, index: int) -> int:
         return ((index + 1) * len(self._runs) - 1) // self._count
 
-    def _first(self, run: int) -> int:
+    def _first_index(self, run: int) -> int:
         return run * self._count // len(self._runs)
 
 
@@ -67,7 +72,8 @@ def _bit_reversed(count: int) -> list[int]:
 
 
 def _halving(count: int) -> list[int]:
-    """First, last, then the middle of every gap, gap by gap, level by level."""
+    """Return 0 to count - 1 by repeated bisection: the first, the last, and then the middle of every gap, level by
+    level."""
     order = [0, count - 1][: min(count, 2)]
     gaps = [(0, count - 1)]
     while gaps:

@@ -16,5 +16,5 @@ class NodePhases:
 
     def plus(self, fact: SceneFact | NodePhases) -> NodePhases:
         """The result does not depend on the order of the facts."""
-        queued = min((one for one in (self.queued, fact.queued) if one is not None), default=None)
+        queued = min((seconds for seconds in (self.queued, fact.queued) if seconds is not None), default=None)
         return NodePhases(queued, self.transfer + fact.transfer, self.load + fact.load)

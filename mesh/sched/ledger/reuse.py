@@ -20,6 +20,7 @@ class ReuseFacts:
         self._summary: tuple[Rerenders, ReuseSummary] | None = None
 
     def learn(self, index: int, fact: ResultFact) -> None:
+        """Index a result by its reuse keys and count its outcome. Results without reuse data are ignored."""
         if reuse := fact.reuse:
             self._results.append((fact, reuse))
             self._summary = None
@@ -37,6 +38,8 @@ class ReuseFacts:
         return self._summary[1]
 
     def _sum_up(self, rerenders: Rerenders) -> ReuseSummary:
+        """Count the unchanged frames and the seconds that they saved, and give the reason why the lowest changed
+        frame was rendered. After a failed spot check, report only the lowest frame at which one failed."""
         if self.is_refuted:
             failed = (
                 fact.unit.frame for fact, reuse in self._results if reuse.outcome is ReuseOutcome.REFUTED

@@ -42,6 +42,7 @@ def continuations(edits: Edits, manifest: Manifest) -> tuple[Rerender, ...]:
 
 
 def current_session(edits: Edits, frame: int, submitted: Progressive) -> SamplingSession:
+    """Derive the still's current session from its edits: the epoch, the limits, and what has stopped it, if anything."""
     epoch = sums_epoch = edits.rerenders().epoch(frame)
     limits, continued = submitted, edits.get(EditName.CONTINUE)
     if continued is not None and continued.counter > epoch:
@@ -56,6 +57,7 @@ def current_session(edits: Edits, frame: int, submitted: Progressive) -> Samplin
 
 
 def _with_limits(submitted: Progressive, words: tuple[str, ...]) -> Progressive:
+    """Return `submitted` with the time and noise limits of a CONTINUE edit. Invalid words mean no limits."""
     with suppress(ValueError):
         time_limit, noise_limit = map(float, words)
         if 0 <= time_limit <= MAX_TIME_LIMIT and 0 <= noise_limit <= 1:

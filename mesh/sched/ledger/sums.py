@@ -1,7 +1,8 @@
-"""What the ledger of a progressive still adds up to (docs/design/progressive.md).
+"""Derives the state of a progressive still from its ledger (docs/design/progressive.md).
 
-Its results are sums of samples, and the finished frame. Buckets may overlap, but sums must not, so the picture consists of
-a disjoint choice of the sums that count. The choice depends only on the set of entries. All other samples are missing.
+Its results are sums of samples, and the finished frame. Buckets may overlap, but sums must not, so the picture
+consists of a disjoint choice of the sums that count. The choice depends only on the set of entries. All other
+samples are missing.
 """
 
 from __future__ import annotations
@@ -50,10 +51,10 @@ class LedgerSum:
 def choose_disjoint(sums: Iterable[LedgerSum]) -> tuple[list[LedgerSum], IntervalSet]:
     """Return the best sums that share no sample, best first, and all of their samples."""
     chosen, samples = [], IntervalSet()
-    for one in sorted(sums, key=lambda one: one.rank):
-        if not one.overlaps(samples):
-            chosen.append(one)
-            samples.add_all(one.samples)
+    for candidate in sorted(sums, key=lambda candidate: candidate.rank):
+        if not candidate.overlaps(samples):
+            chosen.append(candidate)
+            samples.add_all(candidate.samples)
     return chosen, samples
 
 
@@ -86,14 +87,20 @@ class SumFacts(Facts):
         self.session, self._is_stale = session, True
 
     def add_up(self) -> bool:
-        """Apply the entries and edits since the last call. Returns whether there were any."""
+        """Apply the entries and edits since the last call, and return whether there were any.
+
+        This chooses the disjoint sums again, and derives from them which positions are done, missing and failed.
+        """
         if not self._is_stale:
             return False
         self._is_stale, self._shown = False, None
-        self._candidates = {index: one for index, one in self._candidates.items() if self.counts(index)}
+        self._candidates = {
+            index: candidate for index, candidate in self._candidates.items() if self.counts(index)
+        }
         self.chosen, self.samples = choose_disjoint(self._candidates.values())
         self._frames = list(filter(self.counts, self.results_of(_PLACE)))
         total = self._layout.total
+        # A finished frame completes everything. A stopped still lacks only its post-processing, the last position.
         if self._frames or self.is_stopped:
             self.done = IntervalSet([(0, total if self._frames else total - 1)])
         else:
@@ -102,6 +109,7 @@ class SumFacts(Facts):
         has_failed = any(self.failures.in_vain(*span) for span in rest)
         if self._frames or self.frames_done or has_failed or self.failed:
             self.changed_frames.append(self._frame_unit.frame)
+        # If any remaining position has no attempts left, all of them fail.
         self.failed, self.missing = (rest, IntervalSet()) if has_failed else (IntervalSet(), rest)
         self.frames_done = int(bool(self._frames))
         self.awaiting_last_step = {_PLACE: None} if self.missing.size == 1 else {}
@@ -110,40 +118,55 @@ class SumFacts(Facts):
     def shown(self) -> tuple[list[LedgerSum], Counter[NodeId]]:
         """Return the sums of the picture that users see, best first, and how many of its samples each node rendered."""
         if self._shown is None:
-            current = [one for one in self._sums.values() if not self.is_replaced(one.fact)]
+            current = [
+                ledger_sum for ledger_sum in self._sums.values() if not self.is_replaced(ledger_sum.fact)
+            ]
             sums = self.chosen[:1]
             if self._frames:
                 names = self.results[self._frames[-1]][1].pieces
-                sums, _ = choose_disjoint(one for one in current if is_named(one.fact.pixels, names))
-            uncredited = IntervalSet(span for one in sums for span in one.samples)
+                sums, _ = choose_disjoint(
+                    ledger_sum for ledger_sum in current if is_named(ledger_sum.fact.pixels, names)
+                )
+            uncredited = IntervalSet(span for ledger_sum in sums for span in ledger_sum.samples)
             shares = Counter[NodeId]()
-            for one in current:
-                if not one.is_merged:
-                    shares[one.author] += uncredited.remove_all(one.samples)
+            for ledger_sum in current:
+                if not ledger_sum.is_merged:
+                    shares[ledger_sum.author] += uncredited.remove_all(ledger_sum.samples)
             self._shown = sums, +shares
         return self._shown
 
     def is_superseded(self, pixels: Digest, here: Callable[[NodeId], bool]) -> bool:
         """Whether a blob is a sum that is no longer needed, because a rerender or a reachable merged sum replaces it."""
         sums = [self._sums.get(index) for index in self._by_pixels.of(pixels)]
-        merged = [one for one in self.chosen if one.is_merged and self._can_be_had(one.index, here)]
+        merged = [
+            ledger_sum
+            for ledger_sum in self.chosen
+            if ledger_sum.is_merged and self._is_reachable(ledger_sum.index, here)
+        ]
 
-        def is_useless(one: LedgerSum) -> bool:
-            better = (other for other in merged if other.rank < one.rank)
-            return self.is_replaced(one.fact) or any(one.overlaps(other.samples) for other in better)
+        def is_useless(ledger_sum: LedgerSum) -> bool:
+            better = (other for other in merged if other.rank < ledger_sum.rank)
+            return self.is_replaced(ledger_sum.fact) or any(
+                ledger_sum.overlaps(other.samples) for other in better
+            )
 
-        return bool(sums) and all(one is not None and is_useless(one) for one in sums)
+        return bool(sums) and all(ledger_sum is not None and is_useless(ledger_sum) for ledger_sum in sums)
 
     def reachable(self, here: Callable[[NodeId], bool]) -> list[LedgerSum]:
         """Return the chosen sums that have a holder online."""
-        return [one for one in self.chosen if self._can_be_had(one.index, here)]
+        return [ledger_sum for ledger_sum in self.chosen if self._is_reachable(ledger_sum.index, here)]
 
     def out_of_reach(self, here: Callable[[NodeId], bool]) -> Iterator[int]:
-        if not any(self._can_be_had(index, here) for index in self._frames):
-            needed = self._frames or [one.index for one in self.chosen]
-            yield from (index for index in needed if self.counts(index) and not self._can_be_had(index, here))
+        """Yield the needed results whose holders are all offline: the finished frames, or the chosen sums if there is
+        no such frame yet. Yield nothing if a finished frame is reachable."""
+        if not any(self._is_reachable(index, here) for index in self._frames):
+            needed = self._frames or [ledger_sum.index for ledger_sum in self.chosen]
+            yield from (
+                index for index in needed if self.counts(index) and not self._is_reachable(index, here)
+            )
 
     def lost(self) -> Iterator[Digest]:
+        """Yield the current finished frames that no node holds. Sums are never reported."""
         frames = (self.results[index] for index in self.results_of(_PLACE))
         current = ((author, fact) for author, fact in frames if not self.is_replaced(fact))
         return (fact.pixels for author, fact in current if not self.holders.anybody(author, fact))
@@ -159,6 +182,7 @@ class SumFacts(Facts):
         return result if index in self._sums else replace(result, unit=self._frame_unit)
 
     def _learn_result(self, author: NodeId, fact: ResultFact, change: Change) -> None:
+        """Record a sum or a finished frame. The positions change only at the next `add_up`."""
         if not self._layout.has(fact.unit):
             return
         index, self._is_stale = len(self.results), True
@@ -171,7 +195,11 @@ class SumFacts(Facts):
             change.result = fact
 
     def _learn_sum(self, index: int, author: NodeId, fact: ResultFact) -> None:
-        """Sums are left out of `results_of`, whose callers look for the pixels of a frame."""
+        """Record a sum as a candidate for the picture. Only a rendered sum counts as render time, and a merged one
+        does not.
+
+        Sums are left out of `results_of`, whose callers look for the pixels of a frame.
+        """
         samples = IntervalSet([self._layout.span(fact.unit)])
         if fact.merged is None:
             self.effort.spend(
@@ -183,16 +211,16 @@ class SumFacts(Facts):
         self._by_pixels.add(fact.pixels, index)
         self.results.append((author, fact))
 
-    def _learn_who_holds(self, pixels: Iterable[Digest], learn: Callable[[], None], change: Change) -> None:  # noqa: ARG002 - `add_up` recounts
-        learn()
-        indices = (index for one in pixels for index in self._by_pixels.of(one))
+    def _change_holders(self, pixels: Iterable[Digest], apply: Callable[[], None], change: Change) -> None:  # noqa: ARG002 - `add_up` recounts
+        apply()
+        indices = (index for digest in pixels for index in self._by_pixels.of(digest))
         self._candidates |= {index: self._sums[index] for index in indices if index in self._sums}
         self._is_stale = True
 
-    def _add_up_all(self) -> None:
+    def _recount_all_frames(self) -> None:
         self._candidates, self._is_stale = dict(self._sums), True
 
-    def _add_up(self, place: int) -> None:  # noqa: ARG002 - there is only one
+    def _recount_frame(self, place: int) -> None:  # noqa: ARG002 - there is only one
         self._is_stale = True
 
-    _see_to_last_step = _add_up
+    _update_post_processing = _recount_frame

@@ -46,7 +46,8 @@ def findings_in(edits: Edits, submitter: NodeId) -> SubmitterFindings:
 
 @lru_cache(maxsize=4096)
 def _read(number: int, words: tuple[str, ...]) -> SubmitterFindings:
-    """A cause of a later release still takes the check mark away."""
+    """Decode the register. An unknown cause from a later release is read as CHANGED, so that the job still counts as
+    outdated."""
     newer, cause, name = (*words, "", "", "")[:3]
     return SubmitterFindings(
         bool(number),

@@ -1,10 +1,11 @@
-"""Whose pixels are to be believed: what audits of results add up to. Pure; the same votes, the same verdict.
+"""Decides from the votes of audits which results are incorrect. The same votes give the same verdict on every node.
 
-An audit renders a piece of somebody's result again and compares. One that differs proves nothing alone, for
-either of the two may be wrong: others vote on the same piece. A result is false where at least two, and more
-than say the opposite, found it to differ. Whoever published a false result is convicted, and nothing of what
-it rendered for the job counts any more; where people let it back in (`mesh include`), only what was found
-false does not.
+An audit renders a piece of another node's result again, and compares the two. One difference proves nothing,
+because either node may be wrong, so more nodes vote on the same piece. A result is incorrect if at least two
+auditors, and a majority of all who voted, found a difference.
+
+The node that published an incorrect result is banned, and none of its results for the job count any more. If a user
+includes the node again (`mesh include`), only the results that were found incorrect stay rejected.
 """
 
 from __future__ import annotations
@@ -18,14 +19,15 @@ from mesh.wire.ledger import AuditFact
 
 QUORUM = 2
 MOST_DIFFERENCES = 64
-"""That one auditor finds in a job and others look into. Honest ones find a few: who is caught once takes no more part."""
+"""How many differences one auditor may report in a job. An honest auditor finds only a few, because a node that is
+caught once takes no further part."""
 
 ResultKey = tuple[NodeId, Digest]
-"""Who published it, and its pixels."""
+"""The node that published a result, and the result's digest."""
 
 
 def is_false(against: int, votes: int) -> bool:
-    """What so many votes, and so many of them against it, make of a result."""
+    """Return whether a result is incorrect if `against` of its `votes` found a difference."""
     return against >= QUORUM and 2 * against > votes
 
 
@@ -34,7 +36,7 @@ class Ballot:
     """The votes on one result, by auditor."""
 
     piece: Unit
-    """Of the first vote that differed, or else of the first: what others are to vote on."""
+    """The piece that further auditors should render: that of the first vote that differed, or else of the first vote."""
     votes: dict[NodeId, AuditFact] = field(default_factory=dict)
 
     def against(self) -> list[NodeId]:
@@ -46,35 +48,39 @@ class Ballot:
 
     @property
     def disputed(self) -> bool:
-        """Somebody found a difference, and it is not settled who is wrong."""
+        """Whether an auditor found a difference, and the votes have not yet decided which side is wrong."""
         against = len(self.against())
         return against > 0 and not self.false and len(self.votes) - against < QUORUM
 
 
 class Verdicts:
-    """Of one job."""
+    """The audit votes of one job, and the bans that follow from them."""
 
     def __init__(self) -> None:
         self.ballots: dict[ResultKey, Ballot] = {}
         self.checked = 0
-        """Buckets rendered again."""
+        """The number of buckets that audits have rendered."""
         self.confirmed: dict[NodeId, int] = {}
-        """Audits of each node's results that found them right."""
+        """For each node, the number of audits that confirmed its results."""
         self.convicted: frozenset[NodeId] = frozenset()
         self.pardoned: frozenset[NodeId] = frozenset()
-        """Let back in by people."""
+        """The nodes that users have included again."""
         self._contested: dict[ResultKey, Ballot] = {}
-        """Those in which somebody found a difference: few, whatever happens to the others."""
+        """The ballots in which an auditor found a difference. They stay few, however many ballots there are."""
         self._differences: dict[NodeId, int] = {}
-        """How many each auditor found."""
-        self._false: frozenset[ResultKey] = frozenset()
+        """How many differences each auditor has reported."""
+        self._incorrect: frozenset[ResultKey] = frozenset()
 
     def learn(self, auditor: NodeId, fact: AuditFact) -> bool:
-        """Takes in a vote, one a result from each auditor; whether other results count now than before."""
+        """Record an auditor's vote, and return whether the set of incorrect results has changed.
+
+        A vote is ignored if it is on the auditor's own result, is its second on that result, or exceeds its limit
+        of differences.
+        """
         key = (fact.renderer, fact.pixels)
         if auditor == fact.renderer:
             return False
-        if not fact.equal and not self._heeds_difference(auditor):
+        if not fact.equal and not self._admit_difference(auditor):
             return False
         self.checked += fact.unit.size
         ballot = self.ballots.setdefault(key, Ballot(fact.unit))
@@ -88,25 +94,26 @@ class Verdicts:
             self.confirmed[fact.renderer] = self.confirmed.get(fact.renderer, 0) + 1
         return key in self._contested and self._judge()
 
-    def _heeds_difference(self, auditor: NodeId) -> bool:
-        """Whether one more that it finds is looked into."""
+    def _admit_difference(self, auditor: NodeId) -> bool:
+        """Count a difference that the auditor reports, and return whether it is within the auditor's limit."""
         found = self._differences[auditor] = self._differences.get(auditor, 0) + 1
         return found <= MOST_DIFFERENCES
 
     def pardon(self, nodes: frozenset[NodeId]) -> bool:
-        """People let these back in; whether other results count now than before."""
+        """Set the nodes that users have included again, and return whether that changes which results count."""
         before = self.convicted - self.pardoned
         self.pardoned = nodes
         return before != self.convicted - self.pardoned
 
     def counts(self, author: NodeId, pixels: Digest) -> bool:
-        """Whether the pixels that `author` published are to be believed."""
+        """Return whether a result is trusted: it was not found incorrect, and its author is not banned or was
+        included again."""
         if author in self.convicted and author not in self.pardoned:
             return False
-        return (author, pixels) not in self._false
+        return (author, pixels) not in self._incorrect
 
     def outvoted(self, node: NodeId) -> int:
-        """How often it found a difference that most others did not."""
+        """Count the differences that `node` reported and that other auditors have refuted."""
         return sum(
             node in ballot.against()
             for ballot in self._contested.values()
@@ -117,19 +124,22 @@ class Verdicts:
         return [(key, ballot) for key, ballot in self._contested.items() if ballot.disputed]
 
     def _judge(self) -> bool:
-        false = frozenset(key for key, ballot in self._contested.items() if ballot.false)
-        changed = false != self._false
-        self._false = false
-        self.convicted = frozenset(author for author, _ in false)
+        """Recompute the incorrect results and the banned nodes, and return whether the former have changed."""
+        incorrect = frozenset(key for key, ballot in self._contested.items() if ballot.false)
+        changed = incorrect != self._incorrect
+        self._incorrect = incorrect
+        self.convicted = frozenset(author for author, _ in incorrect)
         return changed
 
 
 def audit_chance(budget: float, unit: int, piece: int, confirmed: int, auditors: int) -> float:
-    """The chance with which each of `auditors` nodes looks at a result of `unit` buckets by rendering `piece`
-    of them again, so that all together spend about `budget` of the work. Nodes that nothing is known of are
-    looked at twice as often, those with a long record half as often; each node decides by its own dice, so
-    that nobody can foresee which of its results will be looked at."""
+    """Return the probability with which each of `auditors` nodes audits a result of `unit` buckets.
+
+    An audit renders `piece` buckets again, and all audits together should cost about the fraction `budget` of the
+    work. A node without `confirmed` results is audited twice as often, and one with many half as often. Each
+    auditor draws for itself, so no node can predict which of its results will be audited.
+    """
     if auditors <= 0 or piece <= 0:
         return 0.0
-    wary = max(0.5, 2.0 / (1.0 + confirmed / 10.0))
-    return min(1.0, budget * unit / piece * wary) / auditors
+    scrutiny = max(0.5, 2.0 / (1.0 + confirmed / 10.0))
+    return min(1.0, budget * unit / piece * scrutiny) / auditors
