@@ -1,63 +1,87 @@
-"""The scheduler of one node: what it renders next, who gets work from it, what it copies, and when a job is done.
+"""The scheduler of one node. It decides what the node renders, which nodes get work from it, and when a job is done.
 
-A job's buckets are numbered through (*positions*), and rendered in runs (*units*). Each node says which it means to finish (its
-*claim*). Six nodes, the job's *keepers*, replicate its ledger; the others report to one of them.
+A job's buckets are numbered in render order (*positions*), and are rendered in ranges (*units*). Each node announces the
+positions that it intends to finish (its *claim*), and an idle node (the *thief*) steals from a busy one (the *victim*).
+Results go into the job's *ledger*. Six nodes, the job's *keepers*, replicate the ledger, and the others report to one of
+them. docs/design/scheduler.md describes the protocol.
 
-One event comes in, a list of effects goes out (`scheduler.py`). The event first goes to the components that it concerns:
-messages by way of `inbox.py`, timers by `alarms.py`, nodes that come and go by `presence.py`, what engine and disk say by
-`answers.py`, what people want by `wishes.py`. These change what is known, and mark the jobs that were touched. Then all is
-settled (`settling.py`), always in the same order, since each step builds on those before it:
+**The event loop.** `Scheduler.handle` takes one event and returns a list of effects. It does no I/O itself. The event first
+goes to the components that it concerns:
 
-1. each job that was touched: is it over, is its scene wanted, which of its results are to be audited?
-2. audits begin: they are few, and would otherwise never get a slot;
-3. free slots are filled with the work that is here;
-4. nodes that wait for work get what is left, or are told who has some;
-5. only now does this node ask others for work, if it still has none;
-6. last, what has changed is sent, so that one message tells all of it.
+- `inbox.py` dispatches messages from peers;
+- `alarms.py` dispatches timers;
+- `presence.py` handles peers that come online or go offline;
+- `answers.py` dispatches events from the engine and the block store;
+- `wishes.py` handles requests from users.
 
-**A unit's way**, from one node to another and into the ledger:
+The components change the shared state (`state/core.py`), and mark the jobs that they affect as *touched*. Then
+`settling.py` does all that may follow. Its order is fixed, because each step builds on the earlier ones:
 
-- `stealing/thief.py` asks for work. At the other node `stealing/requests.py` takes the request, and `stealing/victim.py`
-  grants the unit.
-- `running/runner.py` renders it, and `storage/copies.py` has its pixels copied to a second node.
-  If that is slow, `storage/uploads.py` reports it, and `stealing/speculation.py` lets a node with a better pace
-  (`state/pace.py`) render the unit again.
-- `sync/recorder.py` enters the result into the ledger. Nobody else writes there, and what is missing of a job is never set
-  by hand: `ledger/facts.py` works it out from the entries, and from what people have forgiven (retry, include).
-- `storage/eviction.py` unpins it once the submitter has its files, and `storage/room.py` stops new units until then if the disk is full.
-- `consequences.py` sees to what this node does about the entry. Once nothing is missing and all pixels are in reach,
-  `lifecycle.py` ends the job, and keepers tell the other nodes.
+1. Each touched job is updated: has it ended, is its scene needed, and which of its results should be audited?
+2. Audits start. They are few, and would never get a slot if they came later.
+3. Free slots are filled with the work that this node owns.
+4. Waiting thieves get what is left, or a hint about which nodes have work.
+5. Only now does this node ask others for work, if it still has none.
+6. The changes are scheduled to be sent last, so that one message carries all of them.
 
-A frame may have a last step, such as denoising, after all its buckets: `stealing/last_steps.py` has somebody do it.
-A job may read the results of another job: `sources.py` follows that job, and `stealing/dispatch.py` assigns the ready units.
-`reuse.py` finds the earlier result that an unchanged frame is copied from.
-`graph.py` derives which jobs belong together, and which are outdated.
+**One frame, from event to effect.** This node is idle, and has the scene of a job that another node submitted.
 
-**Folders.** Each may import only from the lines below it. Modules beside the folders may import from all, except those in
-the last line (`tests/test_layers.py` checks this):
+1. Settling reaches `Thief.seek`, which emits a `Send` effect with a `StealRequest`.
+2. The victim gets that as a `MessageReceived` event. `Requests.on_request` calls `Victim.give`, which splits off some
+   positions and sends a `StealGrant`.
+3. Here, `Thief.on_grant` takes ownership of the positions and confirms them with `GrantTaken`. In the same call of `handle`,
+   `Runner.fill` starts the first unit by emitting a `Render` effect.
+4. The engine reports `RenderProgress`, and then `RenderEnded`, which frees the slot. `RenderDone` follows when the result
+   is on disk.
+5. `Runner.on_done` passes the result to `Copies.on_stored`. That emits `Persist` and `Pin` effects, and sends `CopyPixels`
+   to the submitter, which fetches a second copy and answers `PixelsCopied`.
+6. `Copies.on_copied` publishes the result with `Recorder.append`. `Facts.learn` marks its positions as done, and
+   `Consequences.entered` emits a `Notify` effect with `ResultKnown`.
+7. `Replication.flush` sends the new entry to the keepers in a `LedgerDelta`. Once nothing is missing and all results are
+   reachable, `Lifecycle.update` ends the job with `JobFinished`, and the keepers notify the other nodes that worked on it.
 
-    controls                      what scout frames, a start time and a machine limit allow
+Only `sync/recorder.py` writes to the ledger. The missing work is never set directly: `ledger/facts.py` derives it from the
+entries, and from what users have forgiven with `mesh retry` and `mesh include`.
+
+**Other paths.**
+
+- If a copy is slow, `storage/uploads.py` reports that, and `stealing/speculation.py` lets a node with a better pace
+  (`state/pace.py`) render the unit too.
+- If a node dies, a keeper adopts its work (`stealing/rescue.py`).
+- `storage/eviction.py` unpins a result once the submitter has its files. Until then, `storage/room.py` holds back new units
+  if the disk is full.
+- A frame may need post-processing after all its buckets, such as denoising. The code calls that its *last step*, and
+  `stealing/last_steps.py` assigns it to a node.
+- A job may read the results of another job. `sources.py` follows that job, and `stealing/dispatch.py` assigns the units
+  whose inputs are ready.
+- `reuse.py` finds the earlier result that an unchanged frame is copied from.
+- `graph.py` derives which jobs belong together, and which are outdated.
+
+**Folders.** Each may import only from the lines below it. The modules beside the folders may import from all of them, except
+for the modules in the last line (`tests/test_layers.py` checks this):
+
+    controls                      scout frames, start times and machine limits
     progressive                   when a progressive still stops, and how its sums are merged
-    recovery                      how a scheduler begins: from disk, after a mistake of ours, in another mesh
-    stealing                      how work changes hands: asked for, granted, started twice, adopted from the dead
-    running                       which unit is rendered here next, and what becomes of it
-    fairness | storage | trust    which job goes first | where pixels and scenes are held | whose pixels are true
-    sync                          how entries, claims, jobs and edits get to the other nodes
-    state                         what this node knows of a job, of the others, and of how fast work goes
-    ledger                        what is written about a job, and what it adds up to: the same on all nodes
-    config, events, notifications, rights, view_types    settings, and the types of what comes in and goes out
+    recovery                      starting from disk, after an internal error, or in another mesh
+    stealing                      moving work between nodes: requests, grants, speculation and adoption from dead nodes
+    running                       which unit this node renders next, and handling its outcome
+    fairness | storage | trust    which job goes first | copies of results and scenes | audits and bans
+    sync                          replicating ledger entries, claims, jobs and edits to the other nodes
+    state                         this node's state of jobs and peers, and its estimates of speed
+    ledger                        a job's logs and edits, and the facts that every node derives from them
+    config, events, notifications, rights, view_types    settings, and the types of inputs and outputs
 
-**Records.** What a node knows of a job (`state/job.py`) is a few records. Each is written by one folder only; all others call
-one of the record's methods to say what has happened (`tests/test_owners.py` checks this):
+**Records.** A node's state of a job (`state/job.py`) consists of a few records. Only one folder or module writes the fields
+of each. All others call the record's methods to report what has happened (`tests/test_owners.py` checks this):
 
     record of the job       written by    holds
-    facts, edits, logs      sync          the ledger: what is done, missing and failed, and what people want
-    replica, tree           sync          claims, and what has yet to be told to whom; who told this node of the job
-    work                    running       what this node owns, renders, stores or has granted: each position in one state
-    stored                  storage       its scene and its pixels, on this disk and others
-    barred                  trust         who takes no part in it
-    trade                   stealing      what thieves have taken, and whom to ask
-    sampling                progressive   the time of a progressive still, and this node's unmerged sums
+    facts, edits, logs      sync          the ledger: what is done, missing and failed, and what users have changed
+    replica, tree           sync          claims and unsent changes; this node's place in the job's broadcast tree
+    work                    running       the positions that this node owns, renders, stores or has granted
+    stored                  storage       where the scene and the results are stored, here and on other nodes
+    barred                  trust         the nodes that are blocked or banned
+    trade                   stealing      what thieves have taken, and which nodes to ask for work
+    sampling                progressive   the render time of a progressive still, and this node's unmerged sums
     gate                    controls      which frames may start, and this node's seat under a machine limit
-    end                     lifecycle     since when it is over
+    end                     lifecycle     whether and when the job ended
 """

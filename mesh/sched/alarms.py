@@ -1,4 +1,4 @@
-"""Which component each alarm wakes. Alarms are set with `Core.wake`."""
+"""Dispatches each timer that fires to the component that handles it. Timers are set with `Core.wake`."""
 
 from __future__ import annotations
 
@@ -17,6 +17,8 @@ class Alarms:
         self._components = components
 
     def ring(self, alarm: AlarmKey) -> None:
+        """Handle a timer that has fired. A job's timer also touches the job, and is ignored if the job has been
+        forgotten."""
         core = self._core
         match alarm:
             case (Alarm.ROLL,):
@@ -24,7 +26,7 @@ class Alarms:
                 self._components.roll_call.compare()
                 core.wake(alarm, core.now + core.config.roll_call_seconds * core.rng.uniform(0.75, 1.25))
             case (Alarm.SEEK,) | (Alarm.AHEAD,):
-                pass  # settling is all that is wanted
+                pass  # the settling after every event does the work
             case (Alarm.SERVE,):
                 self._components.requests.serve()
             case (Alarm.STEAL, int(request)):
@@ -40,16 +42,17 @@ class Alarms:
                 if NodeId(node) not in core.peers:
                     self._components.copies.on_holder_gone(NodeId(node))
             case (Alarm.ASKED, _):
-                pass  # only keeps this node from asking again at once
+                pass  # this timer only limits how often an unknown job is requested
             case (Alarm(), bytes(job_id), *_):
-                job_or_none = core.jobs.get(JobId(job_id))
-                if job_or_none is not None:
-                    core.touch(job_or_none)
-                    self._ring_for(job_or_none, alarm)
+                timer_job = core.jobs.get(JobId(job_id))
+                if timer_job is not None:
+                    core.touch(timer_job)
+                    self._on_job_timer(timer_job, alarm)
             case _:
                 raise AssertionError(f"unknown alarm {alarm}")
 
-    def _ring_for(self, job: Job, alarm: AlarmKey) -> None:
+    def _on_job_timer(self, job: Job, alarm: AlarmKey) -> None:
+        """Dispatch a timer that belongs to a known job."""
         core = self._core
         match alarm:
             case (Alarm.FLUSH, _):

@@ -1,4 +1,4 @@
-"""What this node's engine and disk say, and which component has asked for it."""
+"""Dispatches the events from this node's engine and block store to the components that wait for them."""
 
 from __future__ import annotations
 
@@ -22,6 +22,8 @@ class Answers:
         self._components = components
 
     def on_render(self, event: RenderEvent) -> None:
+        """Handle an event from the engine. What it shows about the scene is recorded first. It then goes to the
+        audits if it belongs to an audit, and otherwise to the runner."""
         job = self._core.jobs.get(event.job)
         if job is not None and isinstance(event, RenderFailed) and event.scene_gone:
             self._components.scenes.gone(job)
@@ -48,6 +50,10 @@ class Answers:
             self._components.runner.on_failed(job, event)
 
     def on_blob(self, event: BlobReady | BlobFailed) -> None:
+        """Report that a blob has arrived, or could not be fetched, to every component that may be waiting for it.
+
+        The event names only the blob's root, so each component checks whether the blob concerns it.
+        """
         root, here = event.root, isinstance(event, BlobReady)
         parts = event.parts if isinstance(event, BlobReady) else None
         is_postponed = isinstance(event, BlobFailed) and event.is_postponed
@@ -58,8 +64,8 @@ class Answers:
         lacking = event.lacking if isinstance(event, BlobFailed) else ()
         self._components.availability.on_blob(root, lacking)
         self._components.copies.on_blob(root, here=here)
-        for job, position, teller in self._components.gathering.on_blob(root, lacking, here=here):
-            self._components.last_steps.give_back(job, position, teller)
+        for job, position, assigner in self._components.gathering.on_blob(root, lacking, here=here):
+            self._components.last_steps.give_back(job, position, assigner)
         self._components.merger.on_blob(root, here=here)
         self._components.audits.on_blob(root, here=here)
         self._components.scrub.on_blob(root, here=here)

@@ -1,4 +1,4 @@
-"""The components of one node's scheduler, each in its own file, wired to each other."""
+"""Creates the components of one node's scheduler, and connects them to each other."""
 
 from __future__ import annotations
 
@@ -49,6 +49,9 @@ from mesh.sched.trust.convictions import ConvictionBook
 
 
 class Components:
+    """Holds one instance of each component. They are created in dependency order, and a callback is assigned
+    afterwards where an earlier component must call a later one."""
+
     def __init__(self, core: Core, rights: Rights) -> None:
         self.recorder = Recorder(core, rights)
         self.convictions = ConvictionBook(core, rights)

@@ -1,6 +1,8 @@
-"""What this node does about each new entry of a job's ledger: about its own work, the pixels it holds, and whom it trusts.
-The recorder tells of every entry and edit, in the order in which they are learned. Whether the job is over by now is looked
-at later, when all is settled (`lifecycle.py`).
+"""Applies the local side effects of new ledger entries and edits: on this node's work, its stored results and its
+audits.
+
+The recorder calls this listener for every entry and edit, in the order in which it learns them. Whether the job has
+ended is checked later, during settling (`lifecycle.py`).
 """
 
 from __future__ import annotations
@@ -33,9 +35,10 @@ class Consequences:
         self._audits = audits
 
     def entered(self, job: Job, author: NodeId, entry: Entry, change: Change) -> None:
+        """React to a new ledger entry by any node. `change` is what the entry has changed in the job's facts."""
         core = self._core
         if change.result is not None:
-            self._rendered(job, change.result)
+            self._on_result(job, change.result)
             self._copy_log(job, author, change.result.log)
             self._copy_log(job, author, change.result.reuse.parts if change.result.reuse else None)
         elif entry.holder is not None and author == core.me:
@@ -45,12 +48,13 @@ class Consequences:
         elif entry.thumbnail is not None:
             core.notify(JobChanged(job.id))
         if change.failure is not None:
-            self._failed(job, author, change.failure)
-        if self._may_be_away(author, entry, change):
+            self._on_failure(job, author, change.failure)
+        if self._may_change_availability(author, entry, change):
             core.wake((Alarm.AWAY, job.id), core.now + core.config.settle_seconds)
         if change.lost is not None:
             self._copies.lost_by(job, author, change.lost)
-        # Delivered files that were missed earlier may be back.
+        # Check the disk again if this node was reported offline, because it may still hold those results.
+        # Delivered files that were missing earlier may be back too.
         has_files = core.me == job.submitter and bool(job.stored.written)
         if change.away is not None and (core.me in change.away.nodes or has_files):
             core.wake((Alarm.SCRUB,), core.now + core.config.settle_seconds)
@@ -59,18 +63,21 @@ class Consequences:
         for frame in change.frames_failed:
             core.notify(FrameGivenUp(job.id, frame, change.failure.reason if change.failure else ""))
 
-    def _rendered(self, job: Job, fact: ResultFact) -> None:
-        """It is nobody's to do any more, whoever did it."""
+    def _on_result(self, job: Job, fact: ResultFact) -> None:
+        """Release the positions of a new result, whichever node rendered it, and report the result to the rest of
+        this node."""
         span = job.layout.covered_by(*job.layout.span(fact.unit))
         job.replica.worked(self._core.now)
         job.work.release([span])
         job.trade.begun(*span)
-        known = job.facts.result(len(job.facts.results) - 1)
+        result = job.facts.result(len(job.facts.results) - 1)
         if not job.layout.is_sum(fact.unit):
-            self._core.notify(ResultKnown(job.id, known))
-        self._copies.recall(job, known)
+            self._core.notify(ResultKnown(job.id, result))
+        self._copies.recall(job, result)
 
-    def _failed(self, job: Job, author: NodeId, fact: FailureFact) -> None:
+    def _on_failure(self, job: Job, author: NodeId, fact: FailureFact) -> None:
+        """Report a failed unit, check whether its node must be blocked, and release the frame's positions that have
+        failed for good."""
         core = self._core
         core.notify(UnitFailed(job.id, fact.unit, author, fact.reason, fact.log))
         self._copy_log(job, author, fact.log)
@@ -83,14 +90,14 @@ class Consequences:
         if log is not None and self._core.me == job.submitter != author:
             self._core.out.extend((Pin(job.id, log), Fetch(log, (author,))))
 
-    def _may_be_away(self, author: NodeId, entry: Entry, change: Change) -> bool:
-        """Whether an entry may tell of results that only nodes hold which are away, or the reverse."""
+    def _may_change_availability(self, author: NodeId, entry: Entry, change: Change) -> bool:
+        """Return whether the entry may change which results are held only by offline nodes."""
         if entry.result is not None:
             return not self._core.here(author)
         return change.recounted or change.lost is not None or change.away is not None
 
     def edited(self, job: Job, *, retry: bool) -> None:
-        """People, or nodes for them, have written registers of the job; `retry`: they want that now."""
+        """React to new edits of the job. `retry` is set if a user has just asked for a retry."""
         reconsider_blocked(self._core, job)
         retry_first(self._core, (job,))
         if retry:
@@ -101,8 +108,9 @@ class Consequences:
             self._core.wake((Alarm.RETAIN, job.id), self._core.now + self._core.config.settle_seconds)
 
     def rerendered(self, job: Job, before: Rerenders) -> None:
-        """Some frames have a new epoch. Only work that starts from now on counts for them."""
-        now = job.facts.rerenders
-        self._runner.restart(job, lambda frame: now.epoch(frame) != before.epoch(frame))
+        """Restart this node's work on the frames that have a new epoch, because only work that starts from now on
+        counts for them."""
+        current = job.facts.rerenders
+        self._runner.restart(job, lambda frame: current.epoch(frame) != before.epoch(frame))
         for alarm in (Alarm.APPOINT, Alarm.AWAY):
             self._core.wake((alarm, job.id), self._core.now + self._core.config.rescue_seconds)

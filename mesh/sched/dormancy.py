@@ -1,8 +1,9 @@
-"""Finds the jobs that nobody can work on, so that they cost no processor time while they wait.
+"""Finds the jobs that no node can work on, so that they cost no processor time while they wait.
 
-A job is *dormant* if no node is working on it, and it is paused, waits for its start time or for another job, or has no node
-that could render it. A dormant job is not ranked, and its keepers neither expire nor renew claims. Whatever can end that
-state must touch the job. If two nodes disagree for longer than a lease, the one that is awake adopts the work.
+A job is *dormant* if no node is working on it, and it is paused, waits for its start time or for another job, or
+has no node that could render it. A dormant job is not ranked, and its keepers neither expire nor renew claims.
+Whatever can end that state must touch the job. If two nodes disagree for longer than a lease, the one that is awake
+adopts the work.
 """
 
 from __future__ import annotations
@@ -24,6 +25,11 @@ class Dormancy:
         """The jobs that have waited for each job."""
 
     def update(self, job: Job) -> None:
+        """Decide whether the job is dormant, and add it to or remove it from `Core.awake`.
+
+        If it has ended or was replaced, also touch the dormant jobs that were waiting for it and need wait no
+        longer.
+        """
         core = self._core
         is_idle = not _has_workers(job)
         is_dormant = is_idle and not job.ended and self._must_wait(job)
@@ -42,6 +48,8 @@ class Dormancy:
                     core.touch(later)
 
     def _must_wait(self, job: Job) -> bool:
+        """Return whether the job is paused, waits for its start time or another job, or has no node that could render
+        it."""
         core = self._core
         if job.paused or job.gate.is_early or self._awaits_job(job):
             return True
@@ -50,7 +58,8 @@ class Dormancy:
         return not any(core.can_render(job, peer) for peer in core.peers.infos())
 
     def _awaits_job(self, job: Job) -> bool:
-        """Whether it comes after a job that has not ended. It is checked again when that job ends or is replaced."""
+        """Return whether the job comes after one that has not ended. If so, register it to be checked again when that
+        job ends or is replaced."""
         core = self._core
         for lineage in (lineage_of(core, other) for other in after_of(job)):
             awaited = core.jobs.get(lineage[-1])
@@ -63,4 +72,6 @@ class Dormancy:
 
 def _has_workers(job: Job) -> bool:
     claims = job.replica.claims.values()
-    return bool(job.is_in_progress or job.gate.seat or job.gate.offered or any(one.seat for one in claims))
+    return bool(
+        job.is_in_progress or job.gate.seat or job.gate.offered or any(claim.seat for claim in claims)
+    )

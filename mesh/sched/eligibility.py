@@ -15,13 +15,19 @@ from mesh.sched.view_types import Obstacle
 
 @dataclass(frozen=True, slots=True)
 class NodeGroup:
+    """Online nodes that the job's constraints treat alike, with the reason that keeps them out, if any."""
+
     example: PeerInfo
     nodes: Sequence[NodeId]
     obstacle: Obstacle | None
 
 
 def node_groups(core: Core, job: Job) -> list[NodeGroup]:
-    return [NodeGroup(info, nodes, _reason(job, info)) for info, nodes in _alike(core, job) if info.engines]
+    return [
+        NodeGroup(info, nodes, _reason(job, info))
+        for info, nodes in _equivalent_nodes(core, job)
+        if info.engines
+    ]
 
 
 def _reason(job: Job, peer: PeerInfo) -> Obstacle | None:
@@ -30,7 +36,11 @@ def _reason(job: Job, peer: PeerInfo) -> Obstacle | None:
     return obstacle(job, peer) if found in (None, Obstacle.HELD) else found
 
 
-def _alike(core: Core, job: Job) -> Iterator[tuple[PeerInfo, Sequence[NodeId]]]:
+def _equivalent_nodes(core: Core, job: Job) -> Iterator[tuple[PeerInfo, Sequence[NodeId]]]:
+    """Yield groups of nodes that the job's constraints treat alike, each as an example and its members.
+
+    This node, and each node that the job names individually, is a group of its own.
+    """
     yield core.myself(), (core.me,)
     named = named_nodes(job)
     for info in filter(None, map(core.peers.get, sorted(named))):

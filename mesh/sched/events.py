@@ -1,4 +1,5 @@
-"""What the scheduler is told beside the common events. What it tells others is in `notifications.py`."""
+"""The scheduler's own input events. The common ones are in `mesh/wire/effects.py`, and its reports in
+`notifications.py`."""
 
 from __future__ import annotations
 
@@ -19,7 +20,7 @@ from mesh.wire.ledger import ThumbnailFact
 
 @dataclass(frozen=True, slots=True)
 class PeerInfo:
-    """What gossip says of another node."""
+    """What gossip reports about another node."""
 
     node: NodeId
     boot: Boot
@@ -30,15 +31,15 @@ class PeerInfo:
     tags: tuple[str, ...] = ()
     site: str = ""
     rtt: float | None = None
-    """Seconds, where known."""
+    """The round-trip time in seconds, if it is known."""
     memory_bytes: int = 0
-    """0 where unknown."""
+    """0 if unknown."""
     exclusive: bool = False
-    """Works only for jobs that ask for it, by name or by tags."""
+    """It works only on jobs that ask for it, by name or by tags."""
     quarantined: bool = False
-    """It comes and goes: it keeps what it has, and gets nothing new."""
+    """It keeps going offline and returning, so it keeps its work but gets no more."""
     full: bool = False
-    """Its disk takes nothing: it begins nothing, and goes on once there is room."""
+    """Its disk is full, so it starts nothing until it has free space again."""
     features: int = SUPPORTED
     held: bool = False
     """It starts no rendering for now (`mesh.model.machines.Hold`)."""
@@ -50,17 +51,17 @@ class PeerInfo:
 
 @dataclass(frozen=True, slots=True)
 class Start:
-    """The first event of a life, after any Restore: timers may be set from here on."""
+    """The first event of a process run, apart from `Restore`. Timers may be set from now on."""
 
     unix_ms: int = 0
-    """The time of day, for what must outlast lives; 0 where there is none, as in simulations."""
+    """The Unix time, for records that outlive the process. It is 0 if there is none, as in simulations."""
     others: bool = False
-    """Other members are known from earlier lives."""
+    """Whether other members are known from earlier process runs."""
 
 
 @dataclass(frozen=True, slots=True)
 class RestoredRecord:
-    """One record that Persist wrote in an earlier life."""
+    """One record that a `Persist` effect stored in an earlier process run."""
 
     job: JobId
     key: tuple[str, ...]
@@ -69,14 +70,14 @@ class RestoredRecord:
 
 @dataclass(frozen=True, slots=True)
 class Restore:
-    """Everything on disk, before Start. May come in several parts."""
+    """The records on disk. They are passed in before `Start`, possibly in several events."""
 
     records: tuple[RestoredRecord, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class SubmitJob:
-    """A job begins here. Its scene is on this node's disk."""
+    """A job is submitted on this node. Its scene is already on this node's disk."""
 
     job: JobId
     manifest: Manifest
@@ -94,62 +95,65 @@ class PeerUp:
 
 @dataclass(frozen=True, slots=True)
 class PeerChanged:
-    """Something in its PeerInfo changed; another boot means that it died and came back."""
+    """A peer's `PeerInfo` has changed. A new boot means that its process has restarted."""
 
     peer: PeerInfo
 
 
 @dataclass(frozen=True, slots=True)
 class PeerDown:
-    """Dead or gone, as gossip has it. A suspicion is not yet this."""
+    """Gossip reports that a peer is dead or has left. A peer that is only suspect is not down."""
 
     node: NodeId
 
 
 @dataclass(frozen=True, slots=True)
 class PeerAway:
-    """Its site is out of reach. It is not dead, and goes on with what it has in hand; PeerUp says that it is back."""
+    """A peer's site is unreachable. The peer is not dead, and continues with its work. `PeerUp` reports its return."""
 
     node: NodeId
 
 
 @dataclass(frozen=True, slots=True)
 class PeerVanished:
-    """Its connection broke and nobody listens at its address: its process has ended, in all likelihood, long
-    before gossip may say so. Nothing is lost where that is wrong, but work may be done twice."""
+    """A peer's connection broke, and its address refuses new ones.
+
+    Its process has almost certainly ended, which gossip would report only much later. If this guess is wrong, work
+    may be done twice, but none is lost.
+    """
 
     node: NodeId
 
 
 @dataclass(frozen=True, slots=True)
 class Removed:
-    """Everybody who was ever put out of the mesh. Results of theirs that were never audited are audited now."""
+    """All nodes that were ever removed from the mesh. Their results that were never audited are audited now."""
 
     nodes: frozenset[NodeId]
 
 
 @dataclass(frozen=True, slots=True)
 class DiskDamaged:
-    """A block that this node should have could not be read: look what else is gone."""
+    """A block that this node should have could not be read, so it must check what else is missing."""
 
 
 @dataclass(frozen=True, slots=True)
 class SetCapacity:
-    """What this node offers."""
+    """Sets the resources that this node offers for rendering."""
 
     slots: int
-    """Units that it renders at once, normally 1, for a unit uses all threads; 0 stops taking work (an artist at the
-    machine)."""
+    """How many units it renders at once. That is normally 1, because a unit uses all threads. With 0 it takes no
+    work, for example while an artist uses the machine."""
     engines: tuple[EngineBuild, ...]
     tags: tuple[str, ...] = ()
     site: str = ""
     memory_bytes: int = 0
     threads: int = 1
-    """Buckets that the engine has in hand at once: they cannot be taken from a running unit."""
+    """How many buckets the engine works on at once. Those cannot be stolen from a running unit."""
     exclusive: bool = False
-    """Works only for jobs that ask for it, by name or by tags."""
+    """It works only on jobs that ask for it, by name or by tags."""
     full: bool = False
-    """Its disk takes nothing for now."""
+    """Its disk is full for now."""
     lanes: tuple[tuple[EngineBuild, tuple[Lanes, ...]], ...] = ()
     """The renderers that have several units of a job at once."""
     held: bool = False
@@ -170,7 +174,7 @@ class SetRenderers:
 
 @dataclass(frozen=True, slots=True)
 class ActOnJob:
-    """Write one register of a job, from any node with the right: the node has checked that."""
+    """Write one register of a job. The node has checked that it has the right."""
 
     job: JobId
     name: EditName
@@ -235,7 +239,7 @@ class ResultsDelivered:
 
 @dataclass(frozen=True, slots=True)
 class DiskRoom:
-    """How many more bytes the block store could pin."""
+    """Reports the free space: how many more bytes the block store could pin."""
 
     free: int
 
@@ -249,8 +253,8 @@ class DeleteJob:
 
 @dataclass(frozen=True, slots=True)
 class GoOnWithout:
-    """People here say that the job is not to wait for nodes that are away. Everybody may, since pixels that exist twice
-    harm nobody."""
+    """A user on this node asks that the job not wait for offline nodes. Any user may, because rendering a frame twice
+    is harmless."""
 
     job: JobId
 
@@ -266,20 +270,23 @@ class WantFrames:
 
 @dataclass(frozen=True, slots=True)
 class Watch:
-    """Somebody on this node looks at the job (show, collect): keep its whole ledger here for a while."""
+    """A client of this node shows or collects the job, so subscribe to its whole ledger for a while."""
 
     job: JobId
 
 
 @dataclass(frozen=True, slots=True)
 class Leave:
-    """Hand back everything claimed; take no more. Give the effects time to be sent, then stop."""
+    """Return all claimed work, and take no more. The caller should give the effects time to be sent before it stops."""
 
 
 @dataclass(frozen=True, slots=True)
 class Woke:
-    """The machine slept for `asleep` seconds that its steady clock did not count: claims are dropped before
-    anything else. Where that clock went on, late timers tell, and this is not needed."""
+    """The machine slept for `asleep` seconds, which its monotonic clock did not count.
+
+    The scheduler drops its claims before it does anything else. If that clock keeps running during sleep, late
+    timers reveal the gap, and this event is not needed.
+    """
 
     asleep: float
 

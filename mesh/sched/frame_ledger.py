@@ -82,32 +82,38 @@ class FrameLedger:
 
     def reuse(self, frame: int) -> tuple[bool | None, str]:
         """Return whether the frame was unchanged, or None if it was not compared, and why it was rendered."""
-        found = [one for index in self._valid(frame) if (one := self.facts.results[index][1].reuse)]
-        if any(one.outcome.is_unchanged for one in found):
+        found = [reuse for index in self._valid(frame) if (reuse := self.facts.results[index][1].reuse)]
+        if any(reuse.outcome.is_unchanged for reuse in found):
             return True, ""
-        return next(((False, one.reason) for one in found if one.reason), (None, ""))
+        return next(((False, reuse.reason) for reuse in found if reuse.reason), (None, ""))
 
     def builds(self, frame: int) -> set[str]:
         """Return `ResultFact.build` of the frame's current results. If two nodes raced, either may have been delivered."""
         return {self.facts.results[index][1].build for index in self._valid(frame)}
 
     def finished(self, frame: int) -> FinishedFrame | None:
+        """Return the results that make up a finished frame, the nodes that rendered them and the time of each phase.
+        Return None if the frame is not done."""
         if not self.is_done(frame):
             return None
         facts, valid = self.facts, self._valid(frame)
-        used = spent = self._cover([index for index in valid if facts.counts(index)], self.layout.buckets)
+        # The frame's files are made of `output`. The nodes and times are taken from `credited`.
+        output = credited = self._cover(
+            [index for index in valid if facts.counts(index)], self.layout.buckets
+        )
         if self.layout.has_last_step:
             last = [index for index in valid if facts.counts(index) and self._ends_frame(index)][-1]
-            used = spent = [last]
+            output = credited = [last]
+            # Post-processing ran as a separate unit, so the pieces that it read are credited too.
             if facts.results[last][1].unit.start:
                 pieces = [index for index in valid if not self._ends_frame(index)]
-                spent = [*self._cover(pieces, self.layout.buckets - 1), last]
+                credited = [*self._cover(pieces, self.layout.buckets - 1), last]
         results: list[JobResult] = []
-        for result in map(facts.result, used):
+        for result in map(facts.result, output):
             start = results[-1].unit.stop if results else 0
             results.append(replace(result, unit=Unit(frame, start, result.unit.stop)))
-        nodes = dict.fromkeys(facts.results[index][0] for index in spent)
-        phases = zip(*(self._phases(facts.results[index][1]) for index in spent), strict=True)
+        nodes = dict.fromkeys(facts.results[index][0] for index in credited)
+        phases = zip(*(self._phases(facts.results[index][1]) for index in credited), strict=True)
         epoch = self.rerenders.epoch(frame)
         return FinishedFrame(frame, epoch, tuple(results), tuple(nodes), tuple(map(sum, phases)))
 
@@ -129,11 +135,14 @@ class FrameLedger:
         return self.facts.results[index][1].unit.stop == self.layout.buckets
 
     def _cover(self, indices: list[int], stop: int) -> list[int]:
+        """Choose from these results a sequence that covers the buckets up to `stop`. Return all of them if none does."""
         units = (self.facts.results[index][1].unit for index in indices)
         chosen = cover([(unit.start, unit.stop) for unit in units], stop)
-        return indices if chosen is None else [indices[one] for one in chosen]
+        return indices if chosen is None else [indices[choice] for choice in chosen]
 
     def _phases(self, fact: ResultFact) -> tuple[float, ...]:
+        """Split a result's time into loading, preparing, rendering and finishing. Separate post-processing has only
+        the first and the last."""
         times = fact.phases
         if self.layout.is_last_step(fact.unit.start):
             return times.loading, 0.0, 0.0, fact.seconds

@@ -1,4 +1,5 @@
-"""How the frames of a job stand, for people. Neighbours that stand alike are one view, or a long job would take minutes."""
+"""Reports the state of a job's frames to users. Consecutive frames in the same state share a view, or a long job
+would take minutes."""
 
 from __future__ import annotations
 
@@ -12,41 +13,47 @@ from mesh.sched.state.job import Job
 from mesh.sched.view_types import FrameView
 
 _State = tuple[bool, bool, float, tuple[NodeId, ...]]
-"""Whether a frame is done, whether it has failed, which part of it is done, and by whom."""
+"""Whether a frame is done, whether it has failed, the fraction that is done, and the nodes that rendered it."""
 
 
 def frame_views(
-    job: Job, under_way: Iterable[int], after: int, most: int
+    job: Job, under_way: Iterable[int], after: int, limit: int
 ) -> tuple[tuple[FrameView, ...], int]:
-    """Views of the job's frames, ascending, without the first `after`; and what to ask `after` next. Each frame `under_way`
-    has a view of its own. At most `most` frames are looked at; a run of frames that nobody has begun counts as one."""
+    """Return a page of views of the job's frames in ascending order, and the value of `after` for the next page.
+
+    The first `after` frames are skipped. Each frame in `under_way` gets a view of its own. At most `limit` frames
+    are examined, and consecutive frames that are entirely missing count as one.
+    """
     frames, layout = FrameSet.of(job.manifest.frames), job.layout
-    alone = [*sorted(frames.place(frame) for frame in set(under_way) if frame in frames), len(frames)]
+    separate = [*sorted(frames.place(frame) for frame in set(under_way) if frame in frames), len(frames)]
     runs: list[tuple[int, int, _State]] = []
-    at, joins, failed = after, False, job.facts.failed_for_good
-    for _ in range(most):
-        if at >= len(frames):
+    index, may_extend_last, failed = after, False, job.facts.failed_for_good
+    for _ in range(limit):
+        if index >= len(frames):
             break
-        place, next_alone = layout.turn(at), alone[bisect_left(alone, at)]
-        found = _state(job, place, failed)
-        if next_alone == at:
-            runs.append((at, at + 1, found))
-            at, joins = at + 1, False
+        place, next_separate = layout.turn(index), separate[bisect_left(separate, index)]
+        state = _frame_state(job, place, failed)
+        if next_separate == index:
+            runs.append((index, index + 1, state))
+            index, may_extend_last = index + 1, False
             continue
-        stop = min(at + max(1, layout.run(place, job.facts.missing)), next_alone)
-        if joins and runs[-1][2] == found:
-            runs[-1] = runs[-1][0], stop, found
+        stop = min(index + max(1, layout.run(place, job.facts.missing)), next_separate)
+        if may_extend_last and runs[-1][2] == state:
+            runs[-1] = runs[-1][0], stop, state
         else:
-            runs.append((at, stop, found))
-        at, joins = stop, True
-    return tuple(FrameView(FrameSet(frames.part(start, stop)), *found) for start, stop, found in runs), at
+            runs.append((index, stop, state))
+        index, may_extend_last = stop, True
+    return tuple(FrameView(FrameSet(frames.part(start, stop)), *state) for start, stop, state in runs), index
 
 
-def _state(job: Job, place: int, failed: IntervalSet) -> _State:
+def _frame_state(job: Job, place: int, failed: IntervalSet) -> _State:
+    """Return the state of the frame at `place` in the render order."""
     facts = job.facts
     start, stop = job.layout.bounds(place)
     indices = facts.results_of(place)
-    if len(indices) == 1 and facts.done.covers(start, stop):  # as with nearly all
+    if len(indices) == 1 and facts.done.covers(
+        start, stop
+    ):  # the common case: one result for the whole frame
         return True, False, 1.0, (facts.results[indices[0]][0],)
     done = sum(b - a for a, b in facts.done.within(start, stop))
     nodes = dict.fromkeys(facts.results[index][0] for index in indices if facts.counts(index))

@@ -33,30 +33,31 @@ class JobGraph:
     def __init__(self, core: Core) -> None:
         self.core = core
         self._referrers: dict[JobId, list[JobId]] = {}
-        self._indexed = -1
+        self._indexed_at_links = -1
         self._outdated: dict[JobId, Outdated | None] = {}
-        self._judged = -1
+        self._cached_at_event = -1
 
     # --- resubmissions --------------------------------------------------------------------------------
 
     def successors(self, job: JobId) -> tuple[JobId, ...]:
         """The jobs that have replaced a job, oldest first."""
-        return tuple(one for one in lineage_of(self.core, job)[1:] if one in self.core.jobs)
+        return tuple(successor for successor in lineage_of(self.core, job)[1:] if successor in self.core.jobs)
 
     def newest(self, job: JobId) -> JobId:
         return (job, *self.successors(job))[-1]
 
     def predecessors(self, job: JobId) -> tuple[JobId, ...]:
-        """The jobs that a job has replaced, nearest first. Only the node that submitted a job can claim that."""
+        """The jobs that a job has replaced, nearest first. A SUCCESSOR edit counts only if the successor's submitter
+        wrote it."""
         found = [job] if job in self.core.jobs else []
         for later in found:
-            for one in self._referring(later):
-                edit = one.edits.get(EditName.SUCCESSOR)
+            for earlier in self._referring(later):
+                edit = earlier.edits.get(EditName.SUCCESSOR)
                 is_claimed = (
                     edit and later in jobs_in(edit) and edit.author == self.core.jobs[later].submitter
                 )
-                if is_claimed and one.id not in found:
-                    found.append(one.id)
+                if is_claimed and earlier.id not in found:
+                    found.append(earlier.id)
         return tuple(found[1:])
 
     # --- the jobs of one request ----------------------------------------------------------------------
@@ -66,11 +67,11 @@ class JobGraph:
         owner = self.core.jobs.get(job)
         if owner is None:
             return ()
-        found = [one for one in self._referring(job) if job in _named(one, EditName.PART_OF)]
+        found = [part for part in self._referring(job) if job in _named(part, EditName.PART_OF)]
         inputs = owner.manifest.inputs
         if inputs and (inputs.dedicated or kind_of(owner.manifest) is Kind.MOVIE):
             found += filter(None, [self._source(owner)])
-        return tuple(dict.fromkeys(one.id for one in found if one.submitter == owner.submitter))
+        return tuple(dict.fromkeys(part.id for part in found if part.submitter == owner.submitter))
 
     def owner(self, job: JobId) -> JobId | None:
         """The job that this one is a part of. A bake that several jobs read has the first as its owner."""
@@ -79,19 +80,24 @@ class JobGraph:
             return None
         readers = self.readers(job) if part.edits.number(EditName.UNLISTED) else ()
         candidates = (*_named(part, EditName.PART_OF), *readers)
-        return next((one for one in candidates if job in self.parts(one)), None)
+        return next((candidate for candidate in candidates if job in self.parts(candidate)), None)
 
     def readers(self, job: JobId) -> tuple[JobId, ...]:
         """The jobs whose inputs are the results of this one, oldest first."""
-        return tuple(one.id for one in self._referring(job) if (it := one.manifest.inputs) and it.job == job)
+        return tuple(
+            reader.id
+            for reader in self._referring(job)
+            if (inputs := reader.manifest.inputs) and inputs.job == job
+        )
 
     def movies(self, job: JobId) -> tuple[JobId, ...]:
         """The movies of a job's frames, whoever asked for them."""
-        found = (movie for one in self.readers(job) for movie in self.readers(one))
+        found = (movie for segments in self.readers(job) for movie in self.readers(segments))
         return tuple(movie for movie in found if self.shot(movie) == job)
 
     def shot(self, movie: JobId) -> JobId | None:
-        """The job whose frames a movie shows."""
+        """The job whose frames a movie shows. A movie reads a job of segments, which reads the shot. If the segments
+        are not known, the movie's owner is the shot."""
         join = self.core.jobs.get(movie)
         if join is None or kind_of(join.manifest) is not Kind.MOVIE:
             return None
@@ -131,12 +137,14 @@ class JobGraph:
         while waiting:
             earlier = waiting.pop()
             later = (
-                one.id for one in self._referring(earlier) if earlier not in _named(one, EditName.SUCCESSOR)
+                other.id
+                for other in self._referring(earlier)
+                if earlier not in _named(other, EditName.SUCCESSOR)
             )
-            fresh = [one for one in (*later, *self.successors(earlier)) if one not in found]
+            fresh = [other for other in (*later, *self.successors(earlier)) if other not in found]
             found.update(dict.fromkeys(fresh))
             waiting += fresh
-        return tuple(one for one in found if one != job)
+        return tuple(other for other in found if other != job)
 
     def opened_ms(self, job: JobId) -> int:
         """When a known job's files were read."""
@@ -145,31 +153,39 @@ class JobGraph:
         return max(known.manifest.submitted_ms, edit.counter if edit else 0)
 
     def outdated(self, job: JobId) -> Outdated | None:
-        """Why a job was not made from the current frames of the jobs before it, if that is so."""
-        if self._judged != self.core.events:
-            self._judged, self._outdated = self.core.events, {}
+        """Return why a job was not made from the current frames of the jobs that it depends on, or None if it was.
+
+        Upstream jobs are evaluated first, depth first. The answers are cached until the scheduler handles its next
+        event.
+        """
+        if self._cached_at_event != self.core.events:
+            self._cached_at_event, self._outdated = self.core.events, {}
         # A chain of jobs may be too long for recursion, and edits that cross each other can close it to a cycle.
         stack = [(job, False)]
         while stack:
-            current, is_ready = stack.pop()
+            current, is_upstream_done = stack.pop()
             known = self.core.jobs.get(current)
-            if known is not None and is_ready:
+            if known is not None and is_upstream_done:
                 self._outdated[current] = next(self._reasons(known), None)
             elif known is not None and current not in self._outdated:
                 self._outdated[current] = None
-                stack += [(current, True), *((one.id, False) for one in self._upstream(known))]
+                stack += [(current, True), *((upstream.id, False) for upstream in self._upstream(known))]
         return self._outdated.get(job)
 
     def _upstream(self, job: Job) -> list[Job]:
+        """The known jobs that this one reads or comes after."""
         return list(filter(None, (self._source(job), *map(self.core.jobs.get, dependencies(self.core, job)))))
 
     def _reasons(self, job: Job) -> Iterator[Outdated]:
+        """Yield the reasons why a job is outdated, the most direct first. Its upstream jobs must already be in
+        `_outdated`."""
         kind, source = kind_of(job.manifest), self._source(job)
         if kind is Kind.BAKE:
-            return  # it is found by its content
+            return  # a bake is looked up by its content, so it cannot be outdated
         reported = findings_in(job.edits, job.submitter)
         if reported.cause is Cause.CHANGED:
             yield Outdated(Cause.CHANGED, reported.name)
+        # A resubmission that reuses the inputs of its predecessors is also outdated by whatever outdated them.
         repeats = rules_of(job.manifest).successor is Succession.SAME_INPUTS
         versions = (job.id, *self.predecessors(job.id)) if repeats else (job.id,)
         for version in versions:
@@ -189,22 +205,27 @@ class JobGraph:
                 yield Outdated(Cause.CHANGED, shot.manifest.name)
         elif source is not None and not repeats and self._is_replaced_for(job, source):
             yield Outdated(Cause.REPLACED, source.manifest.name)
-        for one in self._upstream(job):
-            if self._outdated.get(one.id):
-                yield Outdated(Cause.INHERITED, one.manifest.name)
+        for upstream in self._upstream(job):
+            if self._outdated.get(upstream.id):
+                yield Outdated(Cause.INHERITED, upstream.manifest.name)
         if reported.cause is Cause.INHERITED:
             yield Outdated(Cause.INHERITED, reported.name)
 
     def _changes(self, job: Job, until: int | None) -> Iterator[Outdated]:
-        """The changes to the jobs that `job` comes after, from the time when its files were read."""
+        """Yield a reason for each job that `job` comes after and that changed after the files of `job` were read, and
+        before `until` if that is given.
+
+        A change is a rerender, the resubmission of a finished job, or the overwriting of its files. An OUTDATED
+        edit on `job` records an earlier change, and always counts.
+        """
         if edit := job.edits.get(EditName.OUTDATED):
             yield Outdated(Cause.CHANGED, "".join(edit.words))
-        chain = (one for named in after_of(job) for one in lineage_of(self.core, named))
+        chain = (version for named in after_of(job) for version in lineage_of(self.core, named))
         for earlier in filter(None, map(self.core.jobs.get, chain)):
-            since, spared = self.opened_ms(job.id), earlier.edits.get(EditName.UNAFFECTED)
-            if spared and job.id in jobs_in(spared):
-                since = max(since, spared.counter)
-            times = [one.epoch for one in earlier.facts.rerenders.requests]
+            since, unaffected = self.opened_ms(job.id), earlier.edits.get(EditName.UNAFFECTED)
+            if unaffected and job.id in jobs_in(unaffected):
+                since = max(since, unaffected.counter)
+            times = [request.epoch for request in earlier.facts.rerenders.requests]
             if is_done(self.core, earlier.id):  # otherwise `job` was still waiting for it
                 times.append(_replaced_ms(earlier))
             if (overwritten := earlier.edits.get(EditName.OVERWRITTEN)) and overwritten.number:
@@ -216,8 +237,9 @@ class JobGraph:
         """Whether a successor of `source` may have frames that `reader` reads. One that is not known here may have any."""
         frames = reader.manifest.inputs.frames if reader.manifest.inputs else ()
         return bool(frames) and any(
-            one is None or (one.manifest.frames[0] <= frames[-1] and frames[0] <= one.manifest.frames[-1])
-            for one in map(self.core.jobs.get, lineage_of(self.core, source.id)[1:])
+            successor is None
+            or (successor.manifest.frames[0] <= frames[-1] and frames[0] <= successor.manifest.frames[-1])
+            for successor in map(self.core.jobs.get, lineage_of(self.core, source.id)[1:])
         )
 
     def _source(self, job: Job) -> Job | None:
@@ -226,14 +248,20 @@ class JobGraph:
     def _referring(self, job: JobId) -> list[Job]:
         """The jobs that name this one in their manifest or edits, oldest first."""
         jobs = self.core.jobs
-        if self._indexed != self.core.links:
-            self._indexed, self._referrers = self.core.links, {}
-            for one in sorted(jobs.values(), key=lambda one: (one.manifest.submitted_ms, one.id)):
-                source = (one.manifest.inputs.job,) if one.manifest.inputs else ()
-                named = (*_named(one, EditName.SUCCESSOR), *_named(one, EditName.PART_OF))
-                for other in dict.fromkeys((*source, *after_of(one), *named)):
-                    self._referrers.setdefault(other, []).append(one.id)
-        return [jobs[one] for one in self._referrers.get(job, ()) if one in jobs and one != job]
+        if self._indexed_at_links != self.core.links:
+            self._indexed_at_links, self._referrers = self.core.links, {}
+            for referrer in sorted(
+                jobs.values(), key=lambda referrer: (referrer.manifest.submitted_ms, referrer.id)
+            ):
+                source = (referrer.manifest.inputs.job,) if referrer.manifest.inputs else ()
+                named = (*_named(referrer, EditName.SUCCESSOR), *_named(referrer, EditName.PART_OF))
+                for other in dict.fromkeys((*source, *after_of(referrer), *named)):
+                    self._referrers.setdefault(other, []).append(referrer.id)
+        return [
+            jobs[referrer]
+            for referrer in self._referrers.get(job, ())
+            if referrer in jobs and referrer != job
+        ]
 
 
 def _named(job: Job, name: EditName) -> tuple[JobId, ...]:

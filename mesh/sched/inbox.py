@@ -1,4 +1,4 @@
-"""Which component each message goes to, and what to do when one could not be sent."""
+"""Dispatches each message from a peer to the component that handles it, and handles messages that could not be sent."""
 
 from __future__ import annotations
 
@@ -43,7 +43,10 @@ class Inbox:
         self._components = components
 
     def receive(self, sender: NodeId, message: Message) -> None:
-        """Messages that are not the scheduler's are ignored; those about unknown jobs ask for the job."""
+        """Dispatch a message from a peer. Messages of other protocols are ignored.
+
+        If a message needs a job that is unknown here, it is dropped and the job is requested from the sender.
+        """
         core = self._core
         match message:
             case JobOffer():
@@ -64,6 +67,7 @@ class Inbox:
                 self._components.convictions.hear(sender, message)
             case StealRequest():
                 self._components.requests.on_request(sender, message)
+                # A thief that asks for work of a complete job has not heard that it is complete.
                 for want in message.wants:
                     job = core.jobs.get(want.job)
                     if job is not None and job.facts.complete and core.keeps(job):
@@ -95,14 +99,15 @@ class Inbox:
                 | EvictionRequest()
                 | EvictionAllowed()
             ):
-                job = self._known(sender, message.job)
+                job = self._find_or_request_job(sender, message.job)
                 if job is not None:
                     core.touch(job)
-                    self._receive_for(job, sender, message)
+                    self._receive_for_job(job, sender, message)
             case _:
                 pass
 
-    def _receive_for(self, job: Job, sender: NodeId, message: Message) -> None:
+    def _receive_for_job(self, job: Job, sender: NodeId, message: Message) -> None:
+        """Dispatch a message about a known job."""
         match message:
             case JobEdits():
                 self._components.dissemination.on_edits(job, sender, message.edits)
@@ -116,7 +121,7 @@ class Inbox:
             case LedgerVector():
                 self._components.replication.on_vector(job, sender, message)
             case JobSummary() | AssignSeat() if sender not in job.keepers:
-                pass  # it ends work here, on the sender's word alone
+                pass  # these can stop work here and carry no proof, so only a keeper may send them
             case JobSummary() if message.rerenders != job.facts.rerenders.stamp:
                 pass  # one of the two has not heard of a rerender, so they disagree on what is done
             case JobSummary():
@@ -155,7 +160,7 @@ class Inbox:
                 raise AssertionError(f"{message} is not about a job")
 
     def send_failed(self, to: NodeId, message: Message) -> None:
-        """A message may not have arrived."""
+        """Handle a message that may not have arrived, by undoing or retrying what depended on it."""
         core = self._core
         job = core.jobs.get(getattr(message, "job", JobId(b"")))
         match message:
@@ -176,9 +181,10 @@ class Inbox:
             case CopyScene() if job is not None:
                 self._components.scenes.on_request_failed(job, to)
             case _:
-                pass  # offers, edits and lists are compared again; answers are asked for again
+                pass  # anti-entropy repairs lost offers, edits and lists, and a peer asks again for a lost answer
 
-    def _known(self, sender: NodeId, job_id: JobId) -> Job | None:
+    def _find_or_request_job(self, sender: NodeId, job_id: JobId) -> Job | None:
+        """Return the job if it is known. Otherwise request it from `sender`, at most once a second, and return None."""
         job = self._core.jobs.get(job_id)
         if job is None:
             alarm = (Alarm.ASKED, job_id)

@@ -37,6 +37,11 @@ _STORING_SECONDS = 60.0
 
 
 def job_view(core: Core, job: Job, blockers: Blockers, *, shares: bool) -> JobView:
+    """Collect everything that users see of a job. Without `shares`, each node's share is left out.
+
+    If this node does not follow the ledger, the progress comes from a keeper's summary. A delivered job counts as
+    entirely done.
+    """
     facts, follows = job.facts, core.follows(job)
     done = facts.done.size if follows else max(facts.done.size, job.replica.summary_done)
     whole_frames = facts.frames_done if follows else done // job.layout.buckets
@@ -87,7 +92,7 @@ def job_view(core: Core, job: Job, blockers: Blockers, *, shares: bool) -> JobVi
         tags=tags_of(job),
         on=nodes_of(job),
         excluded=excluded_nodes(job),
-        waits=_waits(core, job, blockers),
+        waits=_wait_view(core, job, blockers),
         limit=job.limit_text(),
         speculated=facts.speculated,
         checked=facts.verdicts.checked,
@@ -118,7 +123,8 @@ def job_view(core: Core, job: Job, blockers: Blockers, *, shares: bool) -> JobVi
     )
 
 
-def _waits(core: Core, job: Job, blockers: Blockers) -> WaitView:
+def _wait_view(core: Core, job: Job, blockers: Blockers) -> WaitView:
+    """Explain what keeps the job from making progress, apart from being paused."""
     absence = job.stored.absence
     if job.end.forgotten:
         return WaitView(forgotten=True)
@@ -130,20 +136,20 @@ def _waits(core: Core, job: Job, blockers: Blockers) -> WaitView:
     renders = core.capacity.slots or not core.peers
     nodes = [core.myself(), *core.peers.infos()] if renders else core.peers.infos()
     kept_out: dict[Obstacle, list[PeerInfo]] = {}
-    most = 0
+    largest_memory = 0
     for info in nodes:
-        found = obstacle(job, info)
-        if found is None:
+        cause = obstacle(job, info)
+        if cause is None:
             kept_out = {}
             break
-        kept_out.setdefault(found, []).append(info)
-        if found is Obstacle.MEMORY:
-            most = max(most, info.memory_bytes)
+        kept_out.setdefault(cause, []).append(info)
+        if cause is Obstacle.MEMORY:
+            largest_memory = max(largest_memory, info.memory_bytes)
     obstacles = tuple((cause, len(peers)) for cause, peers in kept_out.items())
     if job.facts.complete and absence is not None:
         return WaitView(
             obstacles=obstacles,
-            memory=most,
+            memory=largest_memory,
             away=absence.nodes,
             away_frames=absence.frames,
             away_for=core.now - absence.since,
@@ -164,11 +170,11 @@ def _waits(core: Core, job: Job, blockers: Blockers) -> WaitView:
         obstacles=obstacles,
         scene=lost,
         scene_lost=lost and core.alive(job.submitter),
-        memory=most,
+        memory=largest_memory,
         limited=limited,
         early=job.gate.is_early,
-        held=tuple(one.node for one in kept_out.get(Obstacle.HELD, ())),
-        full=tuple(one.node for one in kept_out.get(Obstacle.FULL, ()) if one.engines),
+        held=tuple(peer.node for peer in kept_out.get(Obstacle.HELD, ())),
+        full=tuple(peer.node for peer in kept_out.get(Obstacle.FULL, ()) if peer.engines),
         source=inputs.job if inputs and not is_readable(core, inputs.job) else None,
         source_lost=inputs is not None and is_restoring(core.jobs.get(inputs.job)),
         behind=blockers.before(job) if free else QueueView(),
@@ -176,6 +182,8 @@ def _waits(core: Core, job: Job, blockers: Blockers) -> WaitView:
 
 
 def _too_far(core: Core, job: Job) -> tuple[tuple[str, float], ...]:
+    """Return the sites that the scene would reach too late, each with the seconds of the transfer. Sites at which a
+    node has the scene are left out."""
     sites = {core.site_of(node): seconds for node, seconds in job.facts.too_far.items()}
     served = set(map(core.site_of, job.facts.scene_holders)) if sites else ()
     return tuple(
@@ -184,8 +192,10 @@ def _too_far(core: Core, job: Job) -> tuple[tuple[str, float], ...]:
 
 
 def activities_in(core: Core, job: Job) -> list[ActivityView]:
+    """Return the units of the job that are being rendered: this node's runs, and those that other nodes' claims
+    report."""
     size = job.manifest.divisions
-    here = [
+    own = [
         ActivityView(
             job.id,
             core.me,
@@ -197,15 +207,16 @@ def activities_in(core: Core, job: Job) -> list[ActivityView]:
         for run in job.work.runs.values()
         if run.start < run.stop
     ]
-    there = [
+    claimed = [
         ActivityView(job.id, node, activity.unit, size, activity.fraction, activity.stalled_for)
         for node, claim in job.replica.claims.items()
         for activity in claim.activities
     ]
-    return here + there
+    return own + claimed
 
 
 def _uploads(core: Core, job: Job) -> Iterator[UploadView]:
+    """Yield the results that any online node is sending over a slow link, and that the job still needs."""
     claimed = ((node, claim.uploads) for node, claim in job.replica.claims.items() if claim.uploads)
     for node, uploads in ((core.me, job.stored.uploads), *claimed):
         site = core.site_of(node)

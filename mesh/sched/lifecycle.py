@@ -1,9 +1,9 @@
-"""What is done when a job is over, or is not after all; and forgetting it once it has been over for long enough.
+"""Ends and reopens jobs, and forgets a job once it has been over for long enough.
 
-Of a forgotten job its nodes remember when it was over. So a node that was away meanwhile, and comes back with a part of it,
-is told, and does not begin anew (`sync/dissemination.py`). Since one node may be wrong, or lie, it believes that only of two,
-where there are so many, and not where it sees others at work on the job. It deletes nothing at their word, and people who say
-retry have the job rendered.
+Nodes remember when a forgotten job ended. A node that was offline and returns with an unfinished copy is notified
+of that, so that it does not render the job again (`sync/dissemination.py`). One node may be wrong or lie, so the
+returning node needs two such reports if it has two permanent peers, and ignores them if it sees other nodes working
+on the job. It deletes nothing because of these reports, and a user's retry still has the job rendered.
 
 A deleted job is forgotten at once, and leaves a tombstone (`sync/tombstones.py`).
 """
@@ -37,15 +37,15 @@ from mesh.wire.records import EndedRecord, Tombstone
 _OVER = (EndState.COMPLETE, EndState.CANCELLED)
 _MAX_DROPPED = 10_000
 _REMEMBERED_SECONDS = 90 * 86_400.0
-"""As long as a node's certificate lasts: who was off for longer has to be let in anew."""
+"""The lifetime of a node's certificate. A node that was off for longer has to be admitted again."""
 _UNDELIVERED_SECONDS = 30 * 86_400.0
 """How long a finished job is kept for a submitter that has not written its frames yet."""
-_HEARING_SECONDS = 30.0
-"""After a start or a sleep nothing is forgotten for so long, for others may know that a job goes on again."""
+_CATCH_UP_SECONDS = 30.0
+"""No job is forgotten for this long after a start or a sleep, because other nodes may know that it was reopened."""
 _NEEDED_SECONDS = 60.0
 """How often an expired job is checked while another job still reads its results, or waits for its successor."""
 _WITNESSES = 2
-"""So many must have forgotten a job, where there are more than one, for it to have been over."""
+"""How many peers must report a job as forgotten before this node believes it. Fewer suffice if fewer are online."""
 
 
 class Lifecycle:
@@ -71,16 +71,20 @@ class Lifecycle:
         self._audits = audits
 
     def update(self, job: Job) -> None:
-        """Something happened to the job: it may be over, or not any more."""
-        if job.end.forgotten and _goes_on(job):
+        """Advance the job's end state (`state/end.py`) after any change, and end or reopen the job if that state has
+        changed.
+
+        Work that may not continue here is stopped, and a deleted job is scheduled to be forgotten at once.
+        """
+        if job.end.forgotten and _is_revived(job):
             job.end.forgotten = False
             job.end.forgotten_by.clear()
         before = job.end.state
-        job.end.state = after = TRANSITIONS[before, self._find(job)]
+        job.end.state = after = TRANSITIONS[before, self._condition(job)]
         if after is EndState.CANCELLED:
-            self._let_go(job)
+            self._abandon_work(job)
         elif after is EndState.OPEN:
-            self._step_aside(job)
+            self._stop_if_ineligible(job)
         if job.deleted:
             self._core.wake((Alarm.RETAIN, job.id), self._core.now)
         if after is before:
@@ -90,11 +94,13 @@ class Lifecycle:
         elif after is EndState.OPEN:
             self._reopen(job)
 
-    def _find(self, job: Job) -> JobCondition:
+    def _condition(self, job: Job) -> JobCondition:
+        """Return the job's current condition, which is the input of the state machine."""
         if job.cancelled:
             return JobCondition.CANCELLED
         if job.complete and job.end.unix_ms is None and job.stored.absence is None:
-            # It would be noticed soon, but nothing is called done that might not be.
+            # Check now that all results are reachable. A timer would do it soon, but the job must not be
+            # reported as done before that.
             self._availability.review(job)
         if not job.complete:
             return JobCondition.MISSING
@@ -103,6 +109,8 @@ class Lifecycle:
         return JobCondition.OUT_OF_REACH if waits else JobCondition.COMPLETE
 
     def _end(self, job: Job) -> None:
+        """Handle a job that has become complete or cancelled: store when it ended, and set the timer to forget it. If
+        it is complete, also release its work and notify the nodes that worked on it."""
         core = self._core
         job.trade.over()
         if job.end.unix_ms is None or job.end.forgotten:
@@ -110,32 +118,36 @@ class Lifecycle:
             since = core.unix_ms() if job.end.unix_ms is None else job.end.unix_ms
             job.end.unix_ms = since
             core.persist(job.id, ("ended",), EndedRecord(since, job.end.forgotten))
-        core.wake((Alarm.RETAIN, job.id), core.now + self._left(job))
+        core.wake((Alarm.RETAIN, job.id), core.now + self._seconds_until_forgotten(job))
         if job.end.state is EndState.COMPLETE:
             core.notify(JobFinished(job.id, job.frames_failed))
             self._runner.prune(job)
             job.work.let_go()
-            self._tell_workers(job)
+            self._notify_workers(job)
         core.notify(JobChanged(job.id))
 
     def _reopen(self, job: Job) -> None:
         if job.end.unix_ms is not None:
             job.end.unix_ms = None
             self._core.persist(job.id, ("ended",), None)
-        self._tell_workers(job)
+        self._notify_workers(job)
 
     def retain(self, job: Job) -> None:
-        """Forgets a job that has been over for long enough, or looks again when it will have been."""
+        """Forget a job that was deleted or has been over for long enough. If it is too early, set the timer again."""
         if job.end.state in _OVER:
-            left = 0.0 if job.deleted else self._left(job)
+            left = 0.0 if job.deleted else self._seconds_until_forgotten(job)
             if left > 0:
                 self._core.wake((Alarm.RETAIN, job.id), self._core.now + left)
             else:
-                self._keep_marks(job)
+                self._mark_dependents_outdated(job)
                 self._forget(job)
 
-    def _keep_marks(self, job: Job) -> None:
-        """This node's jobs must stay outdated when the cause is forgotten. The node that deleted it may lack the right to mark them."""
+    def _mark_dependents_outdated(self, job: Job) -> None:
+        """Before `job` is forgotten, write an OUTDATED edit on this node's own outdated jobs downstream of it.
+
+        They must stay outdated when the cause is gone, and a node that deletes the cause may lack the right to mark
+        them.
+        """
         core = self._core
         for later in filter(None, map(core.jobs.get, self._graph.downstream(job.id))):
             is_unmarked = later.submitter == core.me and not (
@@ -144,21 +156,29 @@ class Lifecycle:
             if is_unmarked and (found := self._graph.outdated(later.id)):
                 self._write(later, EditName.OUTDATED, words=(found.name,))
 
-    def _left(self, job: Job) -> float:
-        """Seconds until it may be forgotten."""
+    def _seconds_until_forgotten(self, job: Job) -> float:
+        """Return the seconds until an ended job may be forgotten.
+
+        That is the rest of the retention time, or longer if this node has just started or woken, if the job's
+        delivery is still under way, or if another job still needs it.
+        """
         core = self._core
-        since = 0.0 if job.end.unix_ms is None else core.since(job.end.unix_ms)
-        hearing = core.woke_at + _HEARING_SECONDS - core.now if core.knows_others else 0.0
+        ended_for = 0.0 if job.end.unix_ms is None else core.since(job.end.unix_ms)
+        minimum = core.woke_at + _CATCH_UP_SECONDS - core.now if core.knows_others else 0.0
         if job.end.state is EndState.COMPLETE and job.delivered().summary().state in UNDER_WAY:
-            hearing = max(hearing, _UNDELIVERED_SECONDS - since)
+            minimum = max(minimum, _UNDELIVERED_SECONDS - ended_for)
         # A second bake could differ, so the shots that were rendered from this one keep it for their retakes.
         is_read = self._sources.readers(job) if job.manifest.traits.chained else self._sources.is_needed(job)
         if is_read or (job.edits.get(EditName.SUCCESSOR) and dependents(core, job.id)):
-            hearing = max(hearing, _NEEDED_SECONDS)
-        return max(core.config.retain_seconds - since, hearing)
+            minimum = max(minimum, _NEEDED_SECONDS)
+        return max(core.config.retain_seconds - ended_for, minimum)
 
     def on_forgotten(self, job: Job, by: NodeId) -> None:
-        """`by` knew that the job was over, and has forgotten it."""
+        """Handle the report of node `by` that the job has ended and is forgotten there.
+
+        The job is marked as forgotten once enough permanent peers have reported that. The report is ignored if
+        other nodes claim work of the job, or if `by` is too old to know whether work is missing.
+        """
         core = self._core
         permanent = {peer.node for peer in core.peers.infos() if not peer.pooled}
         if job.ended or by not in permanent or _others_at_work(job) or not core.is_current(job, by):
@@ -170,7 +190,7 @@ class Lifecycle:
             core.touch(job)
 
     def _forget(self, job: Job) -> None:
-        """Drops everything that this node has of a job, but for when it was over."""
+        """Drop everything that this node has of a job, except the time when it ended and any tombstone."""
         core = self._core
         self._runner.stop_all(job, keep=False)
         self._copies.drop_job(job)
@@ -184,28 +204,29 @@ class Lifecycle:
         core.out.append(Unpin(job.id))
         core.persist(job.id, (), None)
         core.notify(JobDropped(job.id))
-        over = core.unix_ms() if job.end.unix_ms is None or job.deleted else job.end.unix_ms
-        self._remember(job.id, over, tombstone_of(job))
+        ended_ms = core.unix_ms() if job.end.unix_ms is None or job.deleted else job.end.unix_ms
+        self._remember_end(job.id, ended_ms, tombstone_of(job))
 
-    def _remember(self, job_id: JobId, over: int, tombstone: Tombstone | None) -> None:
-        """Notes since when a forgotten job was over, and lets the oldest of these notes go."""
+    def _remember_end(self, job_id: JobId, ended_ms: int, tombstone: Tombstone | None) -> None:
+        """Store when a forgotten job ended, and its tombstone if it has one. Drop the oldest such records while they
+        are expired or too many."""
         core = self._core
-        core.dropped[job_id] = over
+        core.dropped[job_id] = ended_ms
         if tombstone is not None:
             core.tombstones[job_id] = tombstone
-        core.persist(job_id, ("ended",), EndedRecord(over, tombstone=tombstone))
-        most = core.config.retain_seconds + _REMEMBERED_SECONDS
+        core.persist(job_id, ("ended",), EndedRecord(ended_ms, tombstone=tombstone))
+        max_age = core.config.retain_seconds + _REMEMBERED_SECONDS
         while core.dropped:
             oldest, since = next(iter(core.dropped.items()))
-            late = since is not None and core.since(since) > most
-            if not late and len(core.dropped) <= _MAX_DROPPED:
+            is_expired = since is not None and core.since(since) > max_age
+            if not is_expired and len(core.dropped) <= _MAX_DROPPED:
                 return
             del core.dropped[oldest]
             core.tombstones.pop(oldest, None)
             core.persist(oldest, (), None)
 
-    def _let_go(self, job: Job) -> None:
-        """Of a cancelled job: nothing is rendered, owned or published any more."""
+    def _abandon_work(self, job: Job) -> None:
+        """Stop and release all work of a cancelled job, including results that are not published yet."""
         self._runner.stop_all(job, keep=False)
         self._audits.drop(job)
         if job.work:
@@ -214,13 +235,15 @@ class Lifecycle:
             job.work.let_go()
             self._core.claims_changed(job)
 
-    def _step_aside(self, job: Job) -> None:
-        """Stops rendering a job that this node may take no more part in; others will ask for the work."""
+    def _stop_if_ineligible(self, job: Job) -> None:
+        """Stop rendering a job that this node may no longer take part in. The work stays owned until other nodes
+        steal it. A full disk or a hold does not stop running units here."""
         if job.work.runs and obstacle(job, self._core.myself()) not in (None, Obstacle.FULL, Obstacle.HELD):
             self._runner.stop_all(job, keep=True)
 
-    def _tell_workers(self, job: Job) -> None:
-        """Nodes that keep no ledger learn from a keeper that the job is over, or is not after all."""
+    def _notify_workers(self, job: Job) -> None:
+        """On a keeper, send a summary to the nodes that have a claim but are not keepers, so that they learn that the
+        job has ended or reopened."""
         core = self._core
         if core.keeps(job):
             for node in job.replica.claims:
@@ -232,8 +255,9 @@ def _others_at_work(job: Job) -> bool:
     return any(claim.spans for claim in job.replica.claims.values())
 
 
-def _goes_on(job: Job) -> bool:
-    """Whether others have a part in it after all, or a user has asked for a retry or rerender since it was over."""
-    over = job.end.unix_ms
+def _is_revived(job: Job) -> bool:
+    """Return whether a job that was reported as forgotten continues: other nodes claim work of it, or a user has
+    asked for a retry or rerender since it ended."""
+    ended_ms = job.end.unix_ms
     asked = (edit.counter for edit in job.edits.all() if edit.name in REVIVING)
-    return _others_at_work(job) or (over is not None and any(counter >= over for counter in asked))
+    return _others_at_work(job) or (ended_ms is not None and any(counter >= ended_ms for counter in asked))

@@ -1,4 +1,5 @@
-"""What the scheduler tells the rest of its node, inside `Notify`: for the event log, the collector, whoever watches."""
+"""What the scheduler reports to the rest of its node in `Notify` effects: to the event log, the collector and any
+watchers."""
 
 from __future__ import annotations
 
@@ -18,14 +19,14 @@ class JobKnown:
 
 @dataclass(frozen=True, slots=True)
 class JobChanged:
-    """Edited, finished, made durable: look at the view again."""
+    """The job's view has changed, for example because it was edited, has finished or has become durable."""
 
     job: JobId
 
 
 @dataclass(frozen=True, slots=True)
 class JobEdited:
-    """Somebody wrote a register of the job."""
+    """A register of the job was written."""
 
     job: JobId
     edit: Edit
@@ -33,7 +34,7 @@ class JobEdited:
 
 @dataclass(frozen=True, slots=True)
 class EditRefused:
-    """`sender` passed on an edit that nobody with the right has signed."""
+    """`sender` forwarded an edit that is not signed by a node with the right to make it."""
 
     job: JobId
     edit: Edit
@@ -42,14 +43,14 @@ class EditRefused:
 
 @dataclass(frozen=True, slots=True)
 class TooManyJobs:
-    """More of a submitter's jobs were told of than this node remembers; it takes no part in the rest."""
+    """A submitter's jobs exceed its memory quota on this node, which takes no part in the surplus jobs."""
 
     submitter: NodeId
 
 
 @dataclass(frozen=True, slots=True)
 class JobRefused:
-    """`sender` passed on a job that its submitter has not signed as it is."""
+    """`sender` forwarded a job that does not match its submitter's signature."""
 
     job: JobId
     name: str
@@ -66,7 +67,7 @@ class JobFinished:
 
 @dataclass(frozen=True, slots=True)
 class JobDurable:
-    """The manifest and the scene are on these other nodes, as many as were asked for or exist."""
+    """These other nodes store the manifest and the scene. They are as many as required, or all that exist."""
 
     job: JobId
     nodes: tuple[NodeId, ...]
@@ -81,8 +82,8 @@ class JobDropped:
 
 @dataclass(frozen=True, slots=True)
 class JobUnreadable:
-    """What an earlier life wrote down of it makes no sense, as `reason` says. It is not known here, until others tell of
-    it."""
+    """The job's stored records cannot be used, for the given `reason`, so it is unknown here. If this happens at
+    start-up, another node may offer the job again."""
 
     job: JobId
     reason: str
@@ -90,7 +91,7 @@ class JobUnreadable:
 
 @dataclass(frozen=True, slots=True)
 class JobResult:
-    """A unit's pixels and who has them."""
+    """The result of a unit, and the nodes that hold it."""
 
     unit: Unit
     pixels: Digest
@@ -98,7 +99,7 @@ class JobResult:
     renderer: NodeId
     seconds: float
     holders: tuple[NodeId, ...]
-    """The renderer among them; newest knowledge at the time of asking."""
+    """The nodes that were believed to hold it when this record was made, normally including the renderer."""
     epoch: int = 0
     """As in `ResultFact`."""
     is_copy: bool = False
@@ -119,7 +120,7 @@ class FrameGivenUp:
 
 @dataclass(frozen=True, slots=True)
 class UnitStarted:
-    """On this node."""
+    """A unit was started on this node."""
 
     job: JobId
     unit: Unit
@@ -127,7 +128,7 @@ class UnitStarted:
 
 @dataclass(frozen=True, slots=True)
 class UnitFailed:
-    """On any node, as soon as it is known here."""
+    """A unit has failed on some node. This is reported as soon as the ledger here has the failure."""
 
     job: JobId
     unit: Unit
@@ -138,12 +139,11 @@ class UnitFailed:
 
 @dataclass(frozen=True, slots=True)
 class WorkReassigned:
-    """`node` died or fell silent; this node, or another that says so, has taken over `buckets` of its work in
-    `frames` frames."""
+    """`node` has died or gone silent, and this or another node has adopted `buckets` of its work, in `frames` frames."""
 
     job: JobId
     node: NodeId | None
-    """None where nobody can say whose it was."""
+    """None if the previous owner is unknown."""
     buckets: int
     frames: int
 
@@ -160,7 +160,7 @@ class SpeculativeStart:
 
 @dataclass(frozen=True, slots=True)
 class PixelsLost:
-    """So many results are on this node's disk no more, and no other holder that is here has them."""
+    """This many results are no longer on this node's disk, and no other online node holds them."""
 
     job: JobId
     results: int
@@ -168,8 +168,8 @@ class PixelsLost:
 
 @dataclass(frozen=True, slots=True)
 class ResultsAway:
-    """A part of so many frames is held by `nodes` alone, which are away: it will be rendered again in `seconds` unless
-    one of them comes back."""
+    """This many frames need results that only the offline `nodes` hold. Those are rendered again in `seconds` unless
+    one of the nodes returns."""
 
     job: JobId
     frames: int
@@ -179,7 +179,7 @@ class ResultsAway:
 
 @dataclass(frozen=True, slots=True)
 class ResultsGivenUp:
-    """None of `nodes` came back in time: what they alone hold of so many frames is rendered again."""
+    """None of `nodes` returned in time, so the results of this many frames that only they hold are rendered again."""
 
     job: JobId
     frames: int
@@ -188,7 +188,8 @@ class ResultsGivenUp:
 
 @dataclass(frozen=True, slots=True)
 class AuditDiffers:
-    """`auditor` rendered `unit` of `renderer` again and got other pixels; who is wrong is not known yet."""
+    """`auditor` rendered a `unit` of `renderer` again and got different pixels. It is not known yet which of them is
+    wrong."""
 
     job: JobId
     renderer: NodeId
@@ -198,7 +199,8 @@ class AuditDiffers:
 
 @dataclass(frozen=True, slots=True)
 class NodeConvicted:
-    """`witnesses` found that `node` published false pixels: what it rendered is rendered again."""
+    """`witnesses` found that `node` published an incorrect result. The node is banned, and its work is rendered
+    again."""
 
     job: JobId
     node: NodeId
@@ -208,7 +210,7 @@ class NodeConvicted:
 
 @dataclass(frozen=True, slots=True)
 class SelfConvicted:
-    """`witnesses` found that of this node."""
+    """`witnesses` found that this node published an incorrect result."""
 
     job: JobId
     unit: Unit
@@ -217,7 +219,8 @@ class SelfConvicted:
 
 @dataclass(frozen=True, slots=True)
 class NodePardoned:
-    """`node` may work again: `by` let it in, or (None) later audits found it right."""
+    """The ban on `node` is lifted: `by` has included it again, or, if `by` is None, later audits found its result
+    correct."""
 
     job: JobId
     node: NodeId
@@ -226,7 +229,7 @@ class NodePardoned:
 
 @dataclass(frozen=True, slots=True)
 class ConvictionRefused:
-    """`sender` passed on that `node` was convicted, which those it names have not signed."""
+    """`sender` forwarded a ban of `node` that the named witnesses have not signed."""
 
     job: JobId
     node: NodeId
@@ -235,7 +238,7 @@ class ConvictionRefused:
 
 @dataclass(frozen=True, slots=True)
 class EntryRefused:
-    """`sender` made up what `author` is to have written of the job."""
+    """`sender` forwarded ledger entries in the name of `author` that the author has not signed."""
 
     job: JobId
     author: NodeId
@@ -244,7 +247,7 @@ class EntryRefused:
 
 @dataclass(frozen=True, slots=True)
 class LogContradicted:
-    """`author` has signed different accounts of what it did for the job. What it writes from now on is not heard here."""
+    """`author` has signed conflicting versions of its log. This node accepts no more entries of that log."""
 
     job: JobId
     author: NodeId

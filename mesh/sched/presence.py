@@ -1,4 +1,5 @@
-"""Nodes come, change and go, this one among them: what each component does about it."""
+"""Notifies the components when a peer joins, changes or goes offline, and when this node leaves, is held or wakes
+from sleep."""
 
 from __future__ import annotations
 
@@ -19,12 +20,18 @@ class Presence:
         self._components = components
 
     def peer_up(self, peer: PeerInfo) -> None:
+        """Add a peer that has come online, and start to synchronise jobs, ledgers and claims with it.
+
+        Timers then check whether it should become a keeper, or store copies of results that have too few.
+        """
         core = self._core
         if peer.node == core.me:
             return
         core.knows_others |= not peer.pooled
         if core.out_of_reach.pop(peer.node, peer.boot) != peer.boot:
-            self._take_over(peer.node)  # it died out there
+            self._reassign_work_of(
+                peer.node
+            )  # it restarted while it was unreachable, so its earlier work is lost
         core.peers.put(peer)
         if not peer.pooled:
             core.names[peer.node] = peer.name
@@ -40,6 +47,7 @@ class Presence:
         core.wake((Alarm.COPIES,), core.now + core.config.settle_seconds)
 
     def peer_changed(self, peer: PeerInfo) -> None:
+        """Update a peer's information. A higher boot is handled as a death and a return, and a lower one is ignored."""
         core = self._core
         known = core.peers.get(peer.node)
         if known is None:
@@ -50,38 +58,43 @@ class Presence:
                 for job in core.jobs.values():
                     core.touch(job)
         elif peer.boot > known.boot:
-            # It died and came back: what it claimed in its earlier life is not in its hands any more, its disk is as it was.
+            # It has restarted: it no longer works on what it claimed, but its disk still has its results.
             self.peer_down(peer.node)
             self.peer_up(peer)
 
     def peer_down(self, node: NodeId) -> None:
+        """Handle a dead peer: have its work adopted, and stop relying on it. For a node that was already unreachable,
+        only the adoption is left to do."""
         if node in self._core.peers:
             pooled = self._core.peers.is_pooled(node)
-            self._take_over(node)
-            self._miss(node, pooled=pooled)
+            self._reassign_work_of(node)
+            self._mark_offline(node, pooled=pooled)
         elif self._core.out_of_reach.pop(node, None) is not None:
-            self._take_over(node)
+            self._reassign_work_of(node)
 
     def peer_away(self, node: NodeId) -> None:
-        """Nobody can ask it anything, and what it has in hand stays its own as long as others have other work (`Rescue`)."""
+        """Handle a peer whose site is unreachable. It can no longer be asked for anything, but keeps its claims as
+        long as the other nodes have other work (`Rescue`)."""
         peer = self._core.peers.get(node)
         if peer is not None:
             self._core.out_of_reach[node] = peer.boot
-            self._miss(node, pooled=peer.pooled)
+            self._mark_offline(node, pooled=peer.pooled)
 
-    def _take_over(self, node: NodeId) -> None:
-        """What it had in hand is to be done by others."""
+    def _reassign_work_of(self, node: NodeId) -> None:
+        """Remove the peer, have its claimed work adopted, and take back what was granted to it."""
         self._core.peers.drop(node)
         self._components.rescue.on_peer_down(node)
         self._components.victim.on_peer_down(node)
 
-    def _miss(self, node: NodeId, *, pooled: bool) -> None:
+    def _mark_offline(self, node: NodeId, *, pooled: bool) -> None:
+        """Record that a peer is offline, and cancel all exchanges with it. Timers then check whether it has to be
+        replaced as a keeper or as a holder of results."""
         core = self._core
         core.peers.drop(node)
         since = core.vanished.pop(node, core.now)
         if not pooled:  # a pool's worker is not expected back
             core.gone[node] = since
-        self._expect_nothing_of(node)
+        self._cancel_requests_with(node)
         for job in core.jobs.values():
             self._components.replication.on_peer_down(job, node)
             if node in job.keepers or node == job.submitter:
@@ -92,26 +105,28 @@ class Presence:
         core.wake((Alarm.RECOPY, node), core.now + core.config.recopy_seconds)
 
     def peer_vanished(self, node: NodeId) -> None:
-        """It stays a peer, for gossip decides that; but nobody waits for what it has in hand."""
+        """Handle a peer whose process seems to have ended. It stays in the table, because only gossip removes peers,
+        but its work is recovered without waiting for that."""
         core = self._core
         if node not in core.peers or node in core.vanished:
             return
         core.vanished[node] = core.now
         self._components.rescue.on_peer_vanished(node)
         self._components.victim.on_peer_down(node)
-        self._expect_nothing_of(node)
+        self._cancel_requests_with(node)
         for job in core.jobs.values():
             self._components.replication.on_peer_down(job, node)
             core.wake((Alarm.AWAY, job.id), core.now + core.config.settle_seconds)
 
-    def _expect_nothing_of(self, node: NodeId) -> None:
-        """It asks for nothing any more, and answers nothing."""
+    def _cancel_requests_with(self, node: NodeId) -> None:
+        """Drop the node's waiting steal requests, and stop waiting for its answers to steal and copy requests."""
         self._components.requests.on_peer_down(node)
         self._components.thief.on_peer_down(node)
         self._components.copies.on_peer_down(node)
 
     def leave(self) -> None:
-        """Hands everything back that is not rendered yet."""
+        """Stop rendering, and return the unrendered work of each job to a keeper, or else to a node that could be
+        one."""
         core = self._core
         core.leaving = True
         for job in core.jobs.values():
@@ -144,7 +159,8 @@ class Presence:
             self._components.audits.interrupt()
 
     def slept(self, asleep: float) -> None:
-        """The machine slept, and its steady clock with it; the time of day and the age of ended jobs did not."""
+        """Handle a sleep that the monotonic clock did not count. The Unix time and the age of ended jobs are
+        corrected, and the node counts as cut off until it hears from a peer."""
         core = self._core
         core.unix_offset_ms += round(asleep * 1000)
         core.woke_at = core.now
@@ -155,8 +171,11 @@ class Presence:
         self.woke(0.0)
 
     def woke(self, seconds: float) -> None:
-        """Time has passed unnoticed, `seconds` of it on this clock: others have taken over what was owned here, so
-        let go of it first."""
+        """Handle a gap in which this process did not run, of which the monotonic clock counted `seconds`.
+
+        Other nodes have probably adopted this node's work, so it first gives up its unstarted work, its steal
+        requests and its seats.
+        """
         core = self._core
         self._components.runner.slept(seconds)
         self._components.thief.forget_requests()

@@ -60,47 +60,61 @@ class ReuseAdvisor:
         self._followed_at: dict[JobId, float] = {}
 
     def follow(self, job: Job) -> None:
-        """While this node has the scene of the job, have the ledgers sent here that `advise` reads."""
+        """While this node has the job's scene, subscribe to the ledgers that `advise` reads: the job's own, and those
+        of the most similar jobs. The subscriptions are renewed after a third of their lifetime."""
         core = self._core
         if not (job.manifest.traits.reuses and job.stored.scene is SceneState.HERE):
             return
         since = core.now - core.config.watch_seconds / 3
-        self._followed_at = {one: at for one, at in self._followed_at.items() if at > since}
+        self._followed_at = {job_id: at for job_id, at in self._followed_at.items() if at > since}
         if job.id not in self._followed_at:
             self._followed_at[job.id] = core.now
-            for one in (job, *self._relatives(job)[:MAX_FOLLOWED]):
-                self._watch(one)
+            for followed in (job, *self._relatives(job)[:MAX_FOLLOWED]):
+                self._watch(followed)
 
     def advise(self, job_id: JobId, frame: int, key: bytes) -> Advice:
+        """Return the earlier results that a frame with this key may be copied from, or the reason why it must be
+        rendered.
+
+        Candidates come from this node's unpublished results, the job's ledger and the ledgers of related jobs. They
+        must be trusted and have an online holder, and local ones come first. The advice also says whether a spot
+        check is due.
+        """
         job = self._core.jobs.get(job_id)
         if job is None or not job.manifest.traits.reuses:
             return Advice()
-        own = [(one, one.reuse) for one in self._unpublished(job) if one.reuse]
+        own = [(record, record.reuse) for record in self._unpublished(job) if record.reuse]
         outcomes = job.facts.reuse.outcomes + Counter(reuse.outcome for _, reuse in own)
         if job.facts.rerenders.epoch(frame):
             return Advice(reason="the frame was to be rendered again")
         relatives = self._relatives(job)
-        matches = [(one, index) for one in (job, *relatives) for index in one.facts.reuse.by_key.of(key)]
+        matches = [
+            (source, index) for source in (job, *relatives) for index in source.facts.reuse.by_key.of(key)
+        ]
         # A copy may have another saved key than the result that it came from. They share the probed key, which comes last.
-        keys = {key, *(_keys(one.facts.results[index][1])[-1] for one, index in matches)}
-        sharing = [one for one in (job, *relatives) if any(map(one.facts.reuse.by_key.of, keys))]
-        if outcomes[ReuseOutcome.REFUTED] or any(one.facts.reuse.is_refuted for one in sharing):
+        keys = {key, *(_keys(source.facts.results[index][1])[-1] for source, index in matches)}
+        sharing = [source for source in (job, *relatives) if any(map(source.facts.reuse.by_key.of, keys))]
+        if outcomes[ReuseOutcome.REFUTED] or any(source.facts.reuse.is_refuted for source in sharing):
             return Advice(reason="a spot check of this shot has failed")
         found = [
-            _candidate(job, one, (self._core.me,))
-            for one, reuse in own
-            if key in single_keys(reuse.key) and one.epoch >= job.facts.rerenders.epoch(one.unit.frame)
+            _candidate(job, record, (self._core.me,))
+            for record, reuse in own
+            if key in single_keys(reuse.key) and record.epoch >= job.facts.rerenders.epoch(record.unit.frame)
         ]
         if not (found or matches):
             return next(self._comparisons(relatives, frame), Advice())
-        suspect = {origin for one in sharing for origin in self._suspect_origins(job, one, keys)}
-        found = [one for one in found if one.reuse.origin not in suspect]
-        trusted = ((one, at) for one, at in matches if _origin(one.facts.results[at][1]) not in suspect)
+        suspect = {origin for source in sharing for origin in self._suspect_origins(job, source, keys)}
+        found = [earlier for earlier in found if earlier.reuse.origin not in suspect]
+        trusted = (
+            (source, index)
+            for source, index in matches
+            if _origin(source.facts.results[index][1]) not in suspect
+        )
         found += starmap(self._published, islice(trusted, _MAX_EXAMINED))
         if not found:
             return Advice(reason="the earlier result was rejected, or its machine was excluded")
-        found = [one for one in found if one.pixels.holders]
-        found.sort(key=lambda one: self._core.me not in one.pixels.holders)
+        found = [earlier for earlier in found if earlier.pixels.holders]
+        found.sort(key=lambda earlier: self._core.me not in earlier.pixels.holders)
         checked = outcomes[ReuseOutcome.CONFIRMED]
         must_check = checked * SPOT_CHECK_EVERY <= checked + outcomes[ReuseOutcome.COPIED] + 1
         return Advice(tuple(found[:_MAX_CANDIDATES]), must_check, "the earlier result could not be fetched")
@@ -115,19 +129,25 @@ class ReuseAdvisor:
             shared = mine.name[:length].rstrip("0123456789")
             return theirs.traits.series == mine.traits.series, len(shared), theirs.submitted_ms
 
-        others = (one for one in self._core.jobs.values() if one.manifest.traits.reuses and one is not job)
+        others = (
+            candidate
+            for candidate in self._core.jobs.values()
+            if candidate.manifest.traits.reuses and candidate is not job
+        )
         return sorted(
             (
-                one
-                for one in others
-                if (one.submitter, one.manifest.submitter) == (job.submitter, mine.submitter)
-                and may_have(one, me)
+                candidate
+                for candidate in others
+                if (candidate.submitter, candidate.manifest.submitter) == (job.submitter, mine.submitter)
+                and may_have(candidate, me)
             ),
             key=similarity,
             reverse=True,
         )
 
     def _suspect_origins(self, job: Job, source: Job, keys: set[bytes]) -> Iterator[bytes]:
+        """Yield the origins of the results of `source` with these keys that must not be copied, because they were
+        replaced or rejected, or their author is barred from either job."""
         facts, barred = source.facts, {*self._barred(job), *self._barred(source)}
         if not (barred or facts.rerenders or facts.rejections):
             return
@@ -145,16 +165,18 @@ class ReuseAdvisor:
         return _candidate(source, source.facts.results[index][1], tuple(holders))
 
     def _comparisons(self, relatives: list[Job], frame: int) -> Iterator[Advice]:
+        """For a frame that matches no earlier result, yield the parts of the same frame in similar jobs, so that the
+        engine can report what has changed."""
         same = [
-            (one, one.facts.results[index])
-            for one in relatives[:MAX_FOLLOWED]
-            if frame in one.manifest.frames
-            for index in one.facts.results_of(one.layout.place(frame))
+            (relative, relative.facts.results[index])
+            for relative in relatives[:MAX_FOLLOWED]
+            if frame in relative.manifest.frames
+            for index in relative.facts.results_of(relative.layout.place(frame))
         ]
-        for one, (author, fact) in same:
-            holders = tuple(filter(self._core.here, dict.fromkeys((author, one.submitter))))
+        for relative, (author, fact) in same:
+            holders = tuple(filter(self._core.here, dict.fromkeys((author, relative.submitter))))
             if fact.reuse and fact.reuse.parts and holders:
-                name = f"{one.manifest.name} ({short(one.id)})"
+                name = f"{relative.manifest.name} ({short(relative.id)})"
                 yield Advice(earlier_parts=HeldBlob(fact.reuse.parts, holders), compared_with=name)
 
 
@@ -163,7 +185,11 @@ def twins_of_replaced(core: Core, job: Job) -> dict[JobId, set[int]]:
     replaced = [fact for _, fact in job.facts.results if job.facts.is_replaced(fact)]
     keys = {key for fact in replaced for key in _keys(fact)}
     origins, twins = set(map(_origin, replaced)), dict[JobId, set[int]]()
-    for other in (one for one in core.jobs.values() if one.submitter == job.submitter and not one.cancelled):
+    for other in (
+        candidate
+        for candidate in core.jobs.values()
+        if candidate.submitter == job.submitter and not candidate.cancelled
+    ):
         for index in (index for key in keys for index in other.facts.reuse.by_key.of(key)):
             fact = other.facts.results[index][1]
             if _origin(fact) in origins and other.facts.counts(index):
@@ -176,6 +202,7 @@ def _keys(result: ResultFact) -> list[bytes]:
 
 
 def _origin(result: ResultFact | StoredRecord) -> bytes:
+    """Return the start of the digest of the result that was actually rendered, which all copies of it share."""
     return (result.reuse and result.reuse.origin) or result.pixels[:ORIGIN_BYTES]
 
 

@@ -1,8 +1,10 @@
-"""Who may submit and steer a job, and who said what of whom: proofs are made and checked by the scheduler's owner.
+"""The interface through which the scheduler has signatures made and verified. The node that owns the scheduler
+implements it.
 
-A job's terms are signed by its submitter, and every edit by its author. Without these checks any member
-could cancel any job by passing on an edit that nobody wrote. Each node signs its log in a job's ledger, so that nobody
-fails a frame, loses a result or is blamed in another's name. What an auditor found is signed by itself too, for it travels further.
+A job's terms are signed by its submitter, and every edit by its author. Without these checks, any member could
+cancel any job by forwarding a forged edit. Each node signs its log in a job's ledger, so that no node can report a
+failure or a lost result, or earn blame, in another's name. An auditor also signs each finding separately, because
+findings are forwarded outside the ledger.
 """
 
 from __future__ import annotations
@@ -20,15 +22,15 @@ from mesh.wire.records import JobRecord
 
 class Rights(Protocol):
     def sign_job(self, job: JobId, policy: JobPolicy) -> bytes:
-        """The proof that a job and its terms are this node's, for this mesh."""
+        """Sign that this node submits the job to this mesh, with this policy."""
         ...
 
     def sign_edit(self, job: JobId, edit: Edit) -> Edit:
-        """This node's edit with the proof that it is."""
+        """Return this node's edit with its signature."""
         ...
 
     def sign_log(self, head: LogHead) -> bytes:
-        """The proof that a log of this node's is that."""
+        """Sign the head of one of this node's logs."""
         ...
 
     def sign_finding(self, job: JobId, submitter: NodeId, fact: AuditFact) -> AuditFact: ...
@@ -42,35 +44,38 @@ class Rights(Protocol):
         ...
 
     def may_submit(self, job: JobId, record: JobRecord) -> bool:
-        """Whether the job is the one its name says, and its submitter gave it to this mesh on these terms."""
+        """Return whether the record matches the job's ID, and its submitter has signed it for this mesh with this
+        policy."""
         ...
 
     def may_edit(self, job: JobId, submitter: NodeId, edit: Edit) -> bool:
-        """Whether the edit is by who it says, and that is somebody who may."""
+        """Return whether the edit is signed by its author, and that author may edit the job."""
         ...
 
     def may_pardon(self, job: JobId, submitter: NodeId, node: NodeId, edit: Edit) -> bool:
-        """The same of an edit that lets `node` work again wherever it was caught: nobody lets itself in by being a
-        submitter."""
+        """Like `may_edit`, for an edit that lifts the ban on `node` in all jobs. Unless an admin signed it, `node`
+        must be neither its author nor the job's submitter."""
         ...
 
     def has_written(self, author: NodeId, head: LogHead, proof: bytes) -> bool:
-        """Whether `author` has signed that a log of its own is that."""
+        """Return whether `proof` is the signature of `author` for this head of its log."""
         ...
 
     def is_member(self, proof: bytes) -> bool:
-        """Whether somebody who may do so, as far as known here, has let in whoever signed that."""
+        """Return whether the signer of `proof` was admitted by a node that, as far as is known here, may admit
+        members."""
         ...
 
     def has_found(self, job: JobId, submitter: NodeId, auditor: NodeId, fact: AuditFact) -> bool:
-        """Whether that was found by `auditor`, and an issuer once vouched for it: nobody makes up witnesses."""
+        """Return whether `auditor` signed the finding, and was once certified by an issuer. This keeps a node from
+        inventing witnesses."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class AllowAll:
-    """For simulations, whose nodes have no keys: all may do all. Logs are signed by a digest that costs next to nothing and
-    that nobody makes with another's name."""
+    """Rights for simulations, whose nodes have no keys: every node may do everything. A log's signature is a cheap
+    digest, which no simulated node computes in another's name."""
 
     me: NodeId
 
@@ -87,7 +92,7 @@ class AllowAll:
         return edit
 
     def sign_log(self, head: LogHead) -> bytes:
-        return _stand_in(self.me, head)
+        return _mock_signature(self.me, head)
 
     def sign_finding(self, _job: JobId, _submitter: NodeId, fact: AuditFact) -> AuditFact:
         return fact
@@ -102,7 +107,7 @@ class AllowAll:
         return True
 
     def has_written(self, author: NodeId, head: LogHead, proof: bytes) -> bool:
-        return proof == _stand_in(author, head)
+        return proof == _mock_signature(author, head)
 
     def is_member(self, _proof: bytes) -> bool:
         return True
@@ -111,6 +116,6 @@ class AllowAll:
         return True
 
 
-def _stand_in(author: NodeId, head: LogHead) -> bytes:
-    said = b"%b%b%d/%d/%b" % (author, head.job, head.boot, head.height, head.digest)
-    return blake2b(said, digest_size=8).digest()
+def _mock_signature(author: NodeId, head: LogHead) -> bytes:
+    message = b"%b%b%d/%d/%b" % (author, head.job, head.boot, head.height, head.digest)
+    return blake2b(message, digest_size=8).digest()

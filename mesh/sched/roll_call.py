@@ -1,7 +1,7 @@
-"""Lists of what is known, compared with other nodes: they mend what was missed of jobs, edits and convictions.
+"""Anti-entropy for jobs, edits and bans: nodes compare lists of what they know, and repair what either has missed.
 
-With a random node every few seconds, and with every newcomer (anti-entropy, Demers et al. 1987).
-A pool's workers compare only with permanent members, or they would pass forgotten jobs on to each other for ever.
+A node compares with a random peer every few seconds, and with every peer that comes online (Demers et al. 1987). A
+pool's workers compare only with permanent members, or they would pass forgotten jobs on to each other for ever.
 """
 
 from __future__ import annotations
@@ -26,7 +26,8 @@ class RollCall:
         self._convictions = convictions
 
     def compare(self) -> None:
-        """With one random peer."""
+        """Start a comparison with one random peer. If there are many jobs and the peer supports it, send only a
+        checksum of the list."""
         core = self._core
         permanent = (peer for peer in core.peers.infos() if not peer.pooled)
         for node in (Peers(permanent) if core.pooled else core.peers).sample(core.rng, 1):
@@ -34,42 +35,50 @@ class RollCall:
             if len(core.jobs) > _FEW_BRIEFS and peer and peer.features & Feature.DORMANT_JOBS:
                 core.send(node, JobsChecksum(self._checksum()))
             else:
-                core.send(node, self._known(node, answer=True))
+                core.send(node, self._list_for(node, answer=True))
 
     def on_checksum(self, sender: NodeId, checksum: int) -> None:
+        """Send the full list if the peer's checksum differs. Otherwise this node has caught up with that peer."""
         core = self._core
         if checksum != self._checksum():
-            core.send(sender, self._known(sender, answer=True))
+            core.send(sender, self._list_for(sender, answer=True))
         elif core.first_listed is None:
             core.first_listed = []
 
     def _checksum(self) -> int:
-        jobs = self._jobs(extensions=True)
+        jobs = self._listed_jobs(extensions=True)
         briefs = sum(int.from_bytes(job.id[:7]) ^ job.edits.brief() for job in jobs)
         return (briefs + self._convictions.brief(extensions=True)) % (1 << 56)
 
     def greet(self, node: NodeId) -> None:
-        """A node has come: it may know jobs, or need to."""
+        """Send the list to a peer that has come online, because either node may lack jobs. In a large mesh no answer
+        is requested, and an empty list is not sent."""
         core = self._core
         if core.pooled and core.peers.is_pooled(node):
             return
-        few = len(core.peers) <= core.config.small_mesh
-        if few or core.jobs:
-            core.send(node, self._known(node, answer=few))
+        is_small_mesh = len(core.peers) <= core.config.small_mesh
+        if is_small_mesh or core.jobs:
+            core.send(node, self._list_for(node, answer=is_small_mesh))
 
     def on_known(self, sender: NodeId, known: JobsKnown) -> None:
-        """Sends what `sender` lacks, and asks for what this node does. Where it knows more than it could tell, it is told what there
-        is here instead, and asks: else it would be sent thousands of jobs each time."""
+        """Compare a peer's list with this node's: send the jobs, edits and bans that it lacks, and request the
+        unknown jobs.
+
+        If the peer asked for an answer and may have something new, this node sends its own list too. A list of the
+        maximum length may be truncated, so no job is offered for being absent from it, or the peer would be sent
+        thousands each time. That peer requests what it lacks when it gets this node's list.
+        """
         core = self._core
-        knows_more = len(known.jobs) >= _MAX_BRIEFS
+        may_be_truncated = len(known.jobs) >= _MAX_BRIEFS
         theirs = {brief.job: brief.edits for brief in known.jobs}
         extensions = core.reads_extensions(sender)
-        for job in self._jobs(extensions=extensions):
+        for job in self._listed_jobs(extensions=extensions):
             if job.id not in theirs:
-                if not knows_more:
+                if not may_be_truncated:
                     self._dissemination.offer(sender, job)
             elif theirs[job.id] != job.edits.brief(extensions=extensions):
                 core.send(sender, JobEdits(job.id, job.edits.all()))
+        # A job that was deleted here is answered with its tombstone, and is not requested.
         unknown = [
             job_id
             for job_id in theirs
@@ -79,28 +88,29 @@ class RollCall:
             core.first_listed = unknown
         for job_id in unknown:
             self._dissemination.ask_for(sender, job_id)
-        other_convictions = known.convictions != self._convictions.brief(extensions=extensions)
-        if other_convictions:
+        bans_differ = known.convictions != self._convictions.brief(extensions=extensions)
+        if bans_differ:
             self._convictions.answer(sender)
         if known.answer and (
             unknown
-            or knows_more
-            or other_convictions
+            or may_be_truncated
+            or bans_differ
             or any(
                 brief.job in core.jobs
                 and core.jobs[brief.job].edits.brief(extensions=extensions) != brief.edits
                 for brief in known.jobs
             )
         ):
-            core.send(sender, self._known(sender, answer=False))
+            core.send(sender, self._list_for(sender, answer=False))
 
-    def _known(self, to: NodeId, answer: bool) -> JobsKnown:
-        """The list for one node. It leaves out what that node cannot read, or their lists would never agree."""
+    def _list_for(self, to: NodeId, answer: bool) -> JobsKnown:
+        """Build the list for the node `to`. It leaves out what that node cannot read, or their lists would never
+        agree."""
         extensions = self._core.reads_extensions(to)
-        jobs = self._jobs(extensions=extensions)[-_MAX_BRIEFS:]
+        jobs = self._listed_jobs(extensions=extensions)[-_MAX_BRIEFS:]
         briefs = tuple(JobBrief(job.id, job.edits.brief(extensions=extensions)) for job in jobs)
         return JobsKnown(briefs, answer, self._convictions.brief(extensions=extensions))
 
-    def _jobs(self, *, extensions: bool) -> list[Job]:
+    def _listed_jobs(self, *, extensions: bool) -> list[Job]:
         jobs = self._core.jobs.values()
         return [job for job in jobs if not job.end.forgotten and (extensions or not job.features)]

@@ -1,7 +1,8 @@
-"""The scheduler of one node: one machine made of small components, each in its own file.
+"""The scheduler of one node: a state machine without I/O, made of small components.
 
-`handle` hands an event to those whom it concerns, and then settles what follows. See the map in `__init__.py`,
-docs/design/scheduler.md for the protocol, `mesh/wire/sched.py` for its messages and `events.py` for its own events.
+`handle` dispatches an event to the components that it concerns, and then settles the consequences. See
+`__init__.py` for the map, docs/design/scheduler.md for the protocol, `mesh/wire/sched.py` for the messages and
+`events.py` for the events.
 """
 
 from __future__ import annotations
@@ -94,12 +95,13 @@ SchedEvent = (
 )
 
 _TRIAL_SECONDS = 2.0
-_QUIET_ALARMS = 4
-"""That each job, and the node itself, may have set while nothing happens."""
+_MAX_IDLE_TIMERS = 4
+"""How many timers an idle scheduler may have set for each job, and for the node itself."""
 
 
 class Scheduler:
-    """`rng` is the only source of chance; `boot` must be larger than in every earlier life of `me`."""
+    """`rng` is the only source of randomness. `boot` must be higher than in every earlier process run of the node
+    `me`."""
 
     def __init__(
         self,
@@ -110,20 +112,24 @@ class Scheduler:
         peers: Peers | None = None,
         rights: Rights | None = None,
     ) -> None:
-        """`peers`: a table kept by somebody else, for simulations of very many nodes; without it, PeerUp
-        and its kin fill one. `rights`: who may submit and edit; without it, everybody."""
+        """Simulations of very many nodes pass a table of `peers` that they maintain themselves. Otherwise `PeerUp`
+        and the related events fill one.
+
+        `rights` decides which nodes may submit and edit jobs. Without it, all may.
+        """
         self._rights = rights or AllowAll(me)
         self._on_trial = False
-        """Made to see whether it fails."""
-        self._wire(Core(me, boot, config, rng, peers))
-        self._before = 0.0
-        """The time of the last event before the one at hand."""
+        """Whether this is a throwaway scheduler that only tests whether some records crash it."""
+        self._build_components(Core(me, boot, config, rng, peers))
+        self._previous_event_at = 0.0
+        """The time of the previous event."""
         self.views = Views(self._core)
 
-    def _wire(self, core: Core) -> None:
+    def _build_components(self, core: Core) -> None:
+        """Create all components and dispatchers on `core`, replacing any earlier ones."""
         self._core = core
         self._components = components = Components(core, self._rights)
-        components.recovery.sift = None if self._on_trial else self._sift
+        components.recovery.sift = None if self._on_trial else self._usable_records
         self._inbox = Inbox(core, components)
         self._alarms = Alarms(core, components)
         self._presence = Presence(core, components)
@@ -132,20 +138,26 @@ class Scheduler:
         self._settling = Settling(core, components)
 
     def handle(self, event: SchedEvent | Together, now: float) -> list[Effect]:
-        """What to do about `event`. Raises only for mistakes in our own code."""
+        """Process an event, or a batch of events, and return the effects that the caller must carry out.
+
+        An exception always means a bug in the scheduler. The caller can then recover with `begin_anew`.
+        """
         core = self._core
-        self._before, core.now = core.now, max(core.now, now)
+        self._previous_event_at, core.now = core.now, max(core.now, now)
         core.events += 1
-        for one in event.events if isinstance(event, Together) else (event,):
-            self._dispatch(one)
+        for single_event in event.events if isinstance(event, Together) else (event,):
+            self._dispatch(single_event)
         self._settling.settle()
         self._components.recorder.write_logs()
         effects, core.out = core.out, []
         return effects
 
     def begin_anew(self, now: float) -> list[Effect]:
-        """After `handle` has raised: a new scheduler takes over with what is on disk or certain (`recovery/sifting.py`).
-        The engine goes on with what it has, and effects from before the mistake are carried out."""
+        """Restart the scheduler from its stored records after `handle` has raised (`recovery/sifting.py`).
+
+        The engine continues with its units, and the effects from before the error are still returned. If the
+        restart fails too, the logs and jobs that cause the failure are left out.
+        """
         old, components = self._core, self._components
         old.now = max(old.now, now)
         components.recorder.write_logs()
@@ -155,20 +167,20 @@ class Scheduler:
         ]
         records += [record for job in old.jobs.values() for record in written(job, components.copies)]
         try:
-            self._begin(old, records)
-        except Exception as error:  # noqa: BLE001  # whatever it is, the cause is in the records
-            found = bearable(old.me, records, self._fails)
-            old.left_out |= found.left_out
-            old.dropped |= dict.fromkeys(found.aside)
-            self._begin(old, found.records)
-            for job in found.aside:
+            self._restart_from(old, records)
+        except Exception as error:  # noqa: BLE001  # whatever the error is, its cause is in the records
+            usable = bearable(old.me, records, self._crashes_on)
+            old.left_out |= usable.left_out
+            old.dropped |= dict.fromkeys(usable.aside)
+            self._restart_from(old, usable.records)
+            for job in usable.aside:
                 self._core.notify(JobUnreadable(job, f"{type(error).__name__}: {error}"))
         effects, self._core.out = [*old.out, *self._core.out], []
         return effects
 
-    def _begin(self, old: Core, records: Iterable[ev.RestoredRecord]) -> None:
-        """With what is on disk, and what `old` was certain of."""
-        self._wire(old.successor())
+    def _restart_from(self, old: Core, records: Iterable[ev.RestoredRecord]) -> None:
+        """Replace all state with a new start from `records`, plus the state of `old` that can still be trusted."""
+        self._build_components(old.successor())
         self.views.attach(self._core)
         core, components = self._core, self._components
         components.recovery.collect(tuple(records))
@@ -181,40 +193,46 @@ class Scheduler:
         core.wake((Alarm.COPIES,), core.now + core.config.settle_seconds)
         self._settling.settle()
         components.recorder.write_logs()
+        # Loading the records repeats notifications that the rest of the node has already had.
         core.out = [
             effect
             for effect in core.out
             if not isinstance(effect, Notify) or isinstance(effect.event, JobUnreadable)
         ]
 
-    def _sift(self, records: list[ev.RestoredRecord]) -> list[ev.RestoredRecord]:
-        """What of a job's records this scheduler does not fail at; nothing where it is the submitter's words."""
-        found = bearable(self._core.me, records, self._fails)
-        self._core.left_out |= found.left_out
-        return found.records
+    def _usable_records(self, records: list[ev.RestoredRecord]) -> list[ev.RestoredRecord]:
+        """Return a job's records without the logs that crash the scheduler, or no records if the submitter's own
+        records do."""
+        usable = bearable(self._core.me, records, self._crashes_on)
+        self._core.left_out |= usable.left_out
+        return usable.records
 
-    def _fails(self, records: Sequence[ev.RestoredRecord]) -> bool:
-        """Whether a scheduler that begins with these raises, at once or within the next seconds."""
+    def _crashes_on(self, records: Sequence[ev.RestoredRecord]) -> bool:
+        """Return whether a throwaway scheduler that starts from these records raises, at once or within
+        `_TRIAL_SECONDS`."""
         trial = Scheduler(
             self._core.me, self._core.boot, self._core.config, random.Random(0), rights=self._rights
         )
         try:
             trial._on_trial = True
-            trial._begin(self._core.successor(), records)
-            trial._play(_TRIAL_SECONDS)
-        except Exception:  # noqa: BLE001  # that is the question
+            trial._restart_from(self._core.successor(), records)
+            trial._run_timers(_TRIAL_SECONDS)
+        except Exception:  # noqa: BLE001  # any error is what the trial is meant to detect
             return True
         return False
 
-    def _play(self, seconds: float) -> None:
-        """Has the timers fire that are due until then, with nobody to answer."""
-        due = self._core.out
+    def _run_timers(self, seconds: float) -> None:
+        """Fire all timers that are due in the next `seconds` of virtual time. All other effects are discarded."""
+        effects = self._core.out
         until = self._core.now + seconds
-        while due:
+        while effects:
             timers = sorted(
-                (one for one in due if isinstance(one, SetTimer) and one.at <= until), key=lambda one: one.at
+                (timer for timer in effects if isinstance(timer, SetTimer) and timer.at <= until),
+                key=lambda timer: timer.at,
             )
-            due = [effect for one in timers for effect in self.handle(TimerFired(one.token), one.at)]
+            effects = [
+                effect for timer in timers for effect in self.handle(TimerFired(timer.token), timer.at)
+            ]
 
     @property
     def steals(self) -> Steals:
@@ -222,7 +240,7 @@ class Scheduler:
 
     @property
     def convictions(self) -> ConvictionBook:
-        """What is held against nodes: to be asked only."""
+        """The bans that this node knows of. Callers must only read them."""
         return self._components.convictions
 
     def reuse_advice(self, job: JobId, frame: int, key: bytes) -> Advice:
@@ -234,14 +252,14 @@ class Scheduler:
         return self._components.eviction.finished_scenes()
 
     def check(self) -> None:
-        """The invariants; raises AssertionError. For tests and simulations: it is not cheap."""
+        """Assert the invariants of all jobs. This is expensive, and meant for tests and simulations."""
         for job in self._core.jobs.values():
             job.work.check()
             job.facts.check()
 
     def check_quiet(self) -> None:
-        """That nothing is under way any more; raises AssertionError. For simulations, some time after all
-        jobs were done: what is left then would stay for ever."""
+        """Assert that no work, copy, claim or surplus timer is left. Simulations call this some time after all jobs
+        are done, when anything that remains is a leak."""
         for job in self._core.jobs.values():
             assert not job.work, "something is still held"
             assert not (job.work.runs or job.work.grants or job.tree.children or job.stored.unpublished), (
@@ -255,21 +273,23 @@ class Scheduler:
             )
             assert known == len(job.replica.claims), "a node that is gone still has a claim"
         assert not self._components.copies.busy, "copies are still being made"
-        most = _QUIET_ALARMS * (1 + len(self._core.jobs))
-        assert self._core.alarms_set() <= most, "alarms pile up"
+        max_timers = _MAX_IDLE_TIMERS * (1 + len(self._core.jobs))
+        assert self._core.alarms_set() <= max_timers, "alarms pile up"
 
     # --- events -------------------------------------------------------------------------------------
 
     def _dispatch(self, event: SchedEvent) -> None:
+        """Pass one event to the components that it concerns. `handle` settles the consequences afterwards."""
         core = self._core
         match event:
             case TimerFired(token):
                 alarm = core.due(token)
                 if alarm is not None:
-                    self._notice_gap(token)
+                    self._detect_suspension(token)
                     self._alarms.ring(alarm)
             case MessageReceived(sender, message):
                 core.heard = core.heard or core.now >= core.unread_until
+                # A message proves that a peer which seemed to have vanished is alive.
                 if core.vanished.pop(sender, None) is not None:
                     self._components.availability.on_back()
                 self._inbox.receive(sender, message)
@@ -341,14 +361,16 @@ class Scheduler:
             case _:
                 assert_never(event)
 
-    def _notice_gap(self, token: object) -> None:
-        """A timer that fires late tells for how long this process did not run."""
+    def _detect_suspension(self, token: object) -> None:
+        """Detect from a timer that fires very late that this process was suspended, and handle that like a wake-up."""
         due = token[-1] if isinstance(token, tuple) else self._core.now
-        late = self._core.now - max(due, self._before)
+        late = self._core.now - max(due, self._previous_event_at)
         if late > self._core.config.late_seconds:
             self._presence.woke(late)
 
     def _start(self) -> None:
+        """Load the restored records, and set the first timers for checking the disk, the holders, the keepers and the
+        peers' job lists."""
         core = self._core
         core.woke_at = core.now
         self._components.recovery.finish()
@@ -359,6 +381,6 @@ class Scheduler:
             core.wake((Alarm.AWAY, job.id), core.now + core.config.recopy_seconds)
             if job.submitter == core.me and not core.keeps(job):
                 self._components.dissemination.appoint(job)
-            elif not job.keepers:  # it was interrupted while the job began
+            elif not job.keepers:  # the previous process run ended before keepers were appointed
                 core.wake((Alarm.APPOINT, job.id), core.now + core.config.settle_seconds)
         core.wake((Alarm.ROLL,), core.now + core.config.roll_call_seconds * core.rng.uniform(0.2, 1.0))

@@ -14,6 +14,8 @@ from mesh.sched.state.job import Job
 
 
 def scout_status(core: Core, job: Job) -> ScoutStatus | None:
+    """Return the progress of the scout frames, or None if the job has none or has ended. Once they are finished,
+    extrapolate the whole job's time and size from them."""
     if job.gate.scouts is None or job.ended:
         return None
     ledger, total = FrameLedger(job.facts, job.layout), len(job.manifest.frames)
@@ -28,14 +30,14 @@ def scout_status(core: Core, job: Job) -> ScoutStatus | None:
         usable = usable_machines(job.manifest, frames=left, samples=0)
         machines = max(1, min(able, usable, job.controls.max_nodes or able))
         # The first phase is loading the scene, which each machine does once.
-        loading, each = (
-            max(one.phases[0] for one in rendered),
-            sum(sum(one.phases[1:]) for one in rendered) / done,
+        loading, frame_seconds = (
+            max(frame.phases[0] for frame in rendered),
+            sum(sum(frame.phases[1:]) for frame in rendered) / done,
         )
         status = replace(
             status,
-            seconds_left=loading + each * math.ceil(left / machines),
+            seconds_left=loading + frame_seconds * math.ceil(left / machines),
             machines=machines,
-            total_bytes=total * sum(part.size for one in rendered for part in one.results) // done,
+            total_bytes=total * sum(part.size for frame in rendered for part in frame.results) // done,
         )
     return replace(status, summary=scout_summary(status))

@@ -1,4 +1,5 @@
-"""What may follow from any event, always in the same order: each step builds on those before it."""
+"""Runs after every event, and does all that may follow from it. The order is fixed, because each step builds on the
+earlier ones."""
 
 from __future__ import annotations
 
@@ -17,8 +18,11 @@ class Settling:
         self._components = components
 
     def settle(self) -> None:
+        """Update every touched job, start audits and units, serve thieves, ask for work, and schedule the sending of
+        changes."""
         core = self._core
         settled: dict[JobId, None] = {}
+        # Updating one job can touch others, so repeat until none is left.
         while core.touched:
             touched = list(core.touched)
             core.touched.clear()
@@ -49,6 +53,8 @@ class Settling:
             components.replication.plan_pulse(job, is_active=components.rescue.plan_patrol(job))
 
     def _settle_job(self, job: Job) -> None:
+        """Let each component update its state for a job that the event has touched. The steps that start or assign
+        work are skipped if the job has ended."""
         core = self._core
         self._components.uploads.update(job)
         self._components.recorder.add_up_sums(job)
@@ -82,7 +88,8 @@ class Settling:
         self._components.part_copies.spread(job)
 
     def _settle_still(self, job: Job, facts: SumFacts) -> None:
-        """Nodes that render a progressive still or hold its sums follow its ledger, to learn which sums they can free."""
+        """Check the limits of a progressive still, and merge its sums. Nodes that render it or hold its sums follow
+        its ledger, to learn which sums they can free."""
         components = self._components
         takes_part = job.stored.scene is SceneState.HERE or job.stored.copies or components.copies.busy
         if takes_part and not job.ended:
@@ -92,7 +99,11 @@ class Settling:
 
 
 def _shares_overdue_unit(job: Job) -> bool:
-    """If so, this node must see the other nodes' claims. Without a helper it must not, because all nodes may be overdue at once."""
+    """Return whether this node renders an overdue unit of a job that has speculative work.
+
+    It then needs to see the other nodes' claims. Without speculation it must not subscribe, because all nodes may
+    be overdue at once.
+    """
     if not (job.facts.speculations or job.trade.speculative):
         return False
     return any(run.is_overdue or job.original_renderer(run) for run in job.work.begun())

@@ -52,7 +52,8 @@ class SourceTracker:
         """The state of the ledgers when a job was last checked for invalid inputs or a broken lineage."""
 
     def update(self, job: Job) -> None:
-        """Handle any change of a job, which may be a source, have one, or both."""
+        """Handle any change of a job, which may be a source, have one, or both. The module's docstring lists the
+        duties."""
         core = self._core
         for reader in self._readers.get(job.id, ()):
             core.touched[reader] = None
@@ -115,7 +116,10 @@ class SourceTracker:
             self._recorder.inherit(job, (*job.inherited, *_implied_requests(job.facts)))
 
     def _keep_inherited(self, job: Job) -> None:
-        """Record which results are obsolete. No newer result will show that, and the source may be forgotten first."""
+        """Write a cancelled job's inherited rerenders as its own edits, for the results that they make obsolete.
+
+        No newer result will show that those are obsolete, and the source may be forgotten first.
+        """
         inherited = Rerenders(job.inherited)
         state = (inherited.stamp, len(job.facts.results))
         if self._checked.get(job.id) == state:
@@ -129,12 +133,16 @@ class SourceTracker:
             self._write(job, EditName.RERENDER, rerender_subject(text), words=(text,))
 
     def _cancel_if_unread(self, source: Job) -> None:
+        """Cancel an unlisted source that this node submitted, once no unfinished job reads it."""
         is_ours = source.submitter == self._core.me and source.edits.number(EditName.UNLISTED) == 1
         if is_ours and not source.ended and not self.is_needed(source):
             self._write(source, EditName.CANCELLED, number=1)
 
     def _restart_if_broken(self, job: Job) -> None:
-        """Wait until the job is complete. No node owns a frame then, so a single node adopts them all."""
+        """Rerender all frames of a chained job if its results come from runs that disagree.
+
+        This waits until the job is complete. No node owns a frame then, so a single node adopts them all.
+        """
         if not job.ended:
             self._replication.watch(job)
         state = (len(job.facts.results),)
@@ -145,7 +153,8 @@ class SourceTracker:
                 self._write(job, EditName.RERENDER, rerender_subject(text), words=(text,))
 
     def _is_abandoned(self, job: Job, inputs: Inputs) -> bool:
-        """A source that was cancelled before the job was submitted still has the frames that it had then."""
+        """Return whether the job's source was forgotten, or was cancelled after the job was submitted. A source that
+        was cancelled earlier still has the frames that it had then."""
         source = self._core.jobs.get(inputs.job)
         if source is None:
             return inputs.job in self._core.dropped
@@ -154,7 +163,11 @@ class SourceTracker:
         )
 
     def _redo_invalid(self, job: Job, inputs: Inputs, source: Job) -> None:
-        """Catch what epochs miss: an audit that rejects a source frame, and two rerenders that cross each other."""
+        """Rerender the units that were made from invalid results of the source.
+
+        This catches what epochs miss: an audit that rejects a source frame, and two rerenders that cross each
+        other.
+        """
         theirs, ours = source.facts, job.facts
         state = (source.logs.count, source.edits.brief(), theirs.rejections, len(ours.results))
         if not (theirs.rerenders or theirs.rejections) or self._checked.get(job.id) == state:
@@ -163,7 +176,9 @@ class SourceTracker:
         units = []
         for index, (_, fact) in enumerate(ours.results):
             frames = inputs.frames_of(fact.unit.frame) if ours.counts(index) else ()
-            if any(is_named(one, fact.pieces) for one in invalid_results(theirs, source.layout, frames)):
+            if any(
+                is_named(invalid, fact.pieces) for invalid in invalid_results(theirs, source.layout, frames)
+            ):
                 units.append(fact.unit.frame)
         if units:
             text = format_frames(units)

@@ -1,4 +1,4 @@
-"""What a look at a job shows: plain records, made by `views.py` and read by the control API and the live view."""
+"""Plain records that describe a job. `views.py` builds them, and the control API and the status view read them."""
 
 from __future__ import annotations
 
@@ -34,13 +34,13 @@ class UploadView:
 
 @dataclass(frozen=True, slots=True)
 class ActivityView:
-    """A unit being rendered, as last heard."""
+    """A unit that is being rendered, according to the latest report."""
 
     job: JobId
     node: NodeId
     unit: Unit
     buckets: int
-    """Of the whole frame."""
+    """The number of buckets in the whole frame."""
     fraction: float
     stalled_for: float = 0.0
     """As in `Activity`."""
@@ -77,22 +77,22 @@ class MissingView:
 
 @dataclass(frozen=True, slots=True)
 class AttemptView:
-    """One try at a unit, as the ledger tells."""
+    """One attempt at a unit, as the ledger records it."""
 
     node: NodeId
     unit: Unit
     seconds: float
-    """0 where it failed."""
+    """0 if it failed."""
     failure: str | None = None
     log: Digest | None = None
     forgiven: bool = False
-    """It failed before somebody said retry."""
+    """It failed before the latest retry or rerender."""
     is_copy: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class FrameView:
-    """Frames that stand alike."""
+    """Consecutive frames that are in the same state."""
 
     frames: FrameSet
     done: bool
@@ -103,89 +103,90 @@ class FrameView:
 
 @dataclass(frozen=True, slots=True)
 class QueueView:
-    """Whom a job waits for that nobody is at work on."""
+    """What a job is queued behind while no node works on it."""
 
     jobs: tuple[JobId, ...] = ()
-    """What the nodes are at that may render it, the jobs with most nodes first."""
+    """The jobs that occupy the nodes which could render it, sorted by their number of nodes, highest first."""
     nodes: tuple[NodeId, ...] = ()
-    """Those nodes, as far as is heard here."""
+    """Those nodes, as far as they are known here."""
     idle: tuple[tuple[Obstacle, int], ...] = ()
-    """How many idle nodes are kept out by what."""
+    """How many idle nodes each obstacle keeps out."""
     over_quota: bool = False
-    """Others may not, for its user has as many nodes as one may have."""
+    """Other nodes may not render it, because its user already has the maximum number of nodes."""
 
 
 class Obstacle(Enum):
-    """The first thing, in this order, that keeps a node from rendering a job."""
+    """A reason that keeps a node from rendering a job. `state/constraints.py` reports the first that applies."""
 
     FEATURES = "features"
     """Its release lacks a feature that the job needs."""
     ENGINE = "engine"
-    """It has not the job's engine, or renders nothing at all."""
+    """It lacks the job's engine, or does not render at all."""
     BUILD = "build"
-    """It has another build of the job's engine: one of the two was installed later."""
+    """It has a different build of the job's engine."""
     NEEDS = "needs"
-    """It has not what the job needs beside that, such as a device."""
+    """It has a suitable build, but lacks something else that the job needs, such as a device."""
     QUARANTINED = "quarantined"
-    """It comes and goes, as gossip has it."""
+    """Gossip reports that it keeps going offline and returning."""
     FULL = "full"
-    """Its disk takes nothing."""
+    """Its disk is full."""
     NODES = "nodes"
     """The job names other nodes."""
     TAGS = "tags"
     """It lacks a tag that the job asks for."""
     SITE = "site"
-    """It is at another site than those that may have the job's scene."""
+    """It is not at a site that may have the job's scene."""
     RESERVED = "reserved"
     """It works only for jobs that ask for it, by name or by one of its tags."""
     MEMORY = "memory"
-    """It has less than the job asks for, or than its scene turned out to take."""
+    """It has less memory than the job asks for, or than the scene turned out to need."""
     CARD = "card"
     """The job has run out of memory on its graphics card."""
     DISK = "disk"
-    """It has no room for the files of its scene."""
+    """It has too little free space for the scene's files."""
     EXCLUDED = "excluded"
-    """Somebody excluded it by hand."""
+    """A user has excluded it."""
     BLOCKED = "blocked"
     """Too many of the job's units failed on it."""
     DISTRUSTED = "distrusted"
-    """It was caught with false pixels."""
+    """It is banned for publishing an incorrect result."""
     HELD = "held"
     """It could render the job, but is drained, outside its hours or in use."""
 
 
 @dataclass(frozen=True, slots=True)
 class WaitView:
-    """What keeps a job from going on, beside being paused; empty where nothing does."""
+    """What keeps a job from making progress, apart from being paused. All fields are empty if nothing does."""
 
     after: tuple[JobId, ...] = ()
     """Jobs that must be done first."""
     obstacles: tuple[tuple[Obstacle, int], ...] = ()
-    """Where no node that is here may take part: how many are kept out by what."""
+    """If no online node may take part, how many nodes each obstacle keeps out."""
     scene: bool = False
-    """Nobody that is here has its scene."""
+    """No online node has its scene."""
     scene_lost: bool = False
-    """Not even its submitter, who is here."""
+    """The submitter is online, and does not have the scene either."""
     memory: int = 0
-    """Bytes that the largest of those have which are kept out for their memory."""
+    """The bytes of memory of the largest node that is kept out for lack of memory."""
     limited: bool = False
     """Nothing is left of the frames that may be rendered for now."""
     early: bool = False
     """Its start time has not come. `limited` is then set too."""
     forgotten: bool = False
-    """It was over while this node was away, and the others have forgotten it."""
+    """It ended while this node was offline, and the other nodes have forgotten it."""
     behind: QueueView = QueueView()
     full: tuple[NodeId, ...] = ()
     """Those of the `obstacles` that only lack disk space."""
     away: tuple[NodeId, ...] = ()
-    """Nodes that are not here and hold alone what is needed of `away_frames` frames."""
+    """The offline nodes that are the only holders of results that `away_frames` frames need."""
     away_frames: int = 0
     away_for: float = 0.0
-    """Seconds since the first of them went."""
+    """The seconds since the first of them went offline."""
     away_seconds: float | None = None
-    """Until that is rendered again; None for not before one of them is back, or people say retry."""
+    """The seconds until those results are rendered again, or None if the job waits for a holder or for a user's
+    retry."""
     elsewhere: bool = False
-    """It is another node's job, and nobody was heard since this one started or slept."""
+    """It is another node's job, and this node has heard from no peer since it started or woke."""
     held: tuple[NodeId, ...] = ()
     """The nodes that `obstacles` counts as HELD."""
     source: JobId | None = None
@@ -195,7 +196,7 @@ class WaitView:
 
     @property
     def on_others(self) -> bool:
-        """Whether it waits for nodes that are away, and people may say not to."""
+        """Whether it waits for offline nodes, in which case a user can have it continue without them."""
         return bool(self.away_frames) or self.elsewhere
 
 
@@ -234,16 +235,16 @@ class JobView:
     elapsed: float
     """Seconds from the submission to the end, or to now."""
     eta: float | None
-    """Seconds, at the pace of the nodes that render now."""
+    """The estimated seconds until the end, at the speed of the nodes that are rendering now."""
     durable_on: tuple[NodeId, ...]
     durable: bool
-    """As the submitter knows it; elsewhere, as the ledger tells."""
+    """Whether enough other nodes store the scene. The submitter knows that directly, and other nodes from the ledger."""
     shares: tuple[ShareView, ...]
     activities: tuple[ActivityView, ...]
     failures: tuple[FailureView, ...]
-    """Newest last, the last twenty."""
+    """The last twenty failures, oldest first."""
     complete_view: bool
-    """Whether this node follows the ledger; otherwise counts are what a keeper said lately."""
+    """Whether this node follows the ledger. If it does not, the counts come from a keeper's latest summary."""
     scene_here: bool
     priority: int
     blocked: tuple[NodeId, ...]
@@ -258,15 +259,15 @@ class JobView:
     speculated: int
     """Buckets that were also started on an idle node while a slow one rendered them."""
     checked: int
-    """Buckets rendered again to see whether they are true."""
+    """The number of buckets that audits have rendered again."""
     distrusted: tuple[NodeId, ...]
-    """Nodes that published false pixels of this job or another."""
+    """Nodes that published incorrect results, of this job or another."""
     usage: float
-    """Nodes at work on it, averaged over ten seconds."""
+    """The number of nodes that work on it, averaged over ten seconds."""
     after: tuple[JobId, ...]
-    """Jobs that must be done first, whether or not they are."""
+    """The jobs that must be done first, including those that already are."""
     memory: int
-    """Bytes that a node must have, as it was asked for, or as it turned out."""
+    """The bytes of memory that a node needs: what the job asks for, or what the scene turned out to need."""
     too_far: tuple[tuple[str, float], ...] = ()
     """Sites that are left out, and the seconds that the scene would take to get there."""
     ended_ms: int = 0

@@ -1,4 +1,4 @@
-"""What can be asked of the scheduler without changing anything: for the control API and the live view."""
+"""Read-only queries of the scheduler's state, for the control API and the status view."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ class Views:
         return listed is not None and all(job in core.jobs or job in core.dropped for job in listed)
 
     def open_scenes(self) -> set[Digest]:
-        """Those of jobs that have not ended."""
+        """The scene roots of the jobs that have not ended."""
         return {job.scene_root for job in self._core.jobs.values() if not job.ended}
 
     def need_for(self, scene: Digest) -> Need:
@@ -79,11 +79,11 @@ class Views:
         return {job.id for job in own if next(job.facts.waiting_for_files(), None)}
 
     def takes(self, manifest: Manifest) -> bool:
-        """Whether this node may submit it, beside all that it has submitted."""
+        """Whether this node's memory quota allows it to submit this job as well."""
         return self._core.allowance.has_room(self._core.me, manifest)
 
     def peers(self) -> tuple[NodeId, ...]:
-        """Who may be given work."""
+        """The online peers."""
         return tuple(self._core.peers.nodes())
 
     def worker_name(self, node: NodeId) -> str:
@@ -96,7 +96,7 @@ class Views:
         return {node: worker.pool for node, worker in self._core.jobs[job_id].logs.workers.items()}
 
     def name(self, node: NodeId) -> str:
-        """What a node was last called; empty where it was never seen."""
+        """A node's latest name, or an empty string if it was never seen."""
         return self._core.names.get(node, "")
 
     def job(self, job_id: JobId, *, shares: bool = True) -> JobView | None:
@@ -108,7 +108,7 @@ class Views:
         return view if job.sums is None else with_figures(view, job, job.sums)
 
     def manifest(self, job_id: JobId) -> Manifest | None:
-        """What was submitted: one look, where a whole view counts everything."""
+        """The manifest as it was submitted. This is much cheaper than building the job's view."""
         job = self._core.jobs.get(job_id)
         return None if job is None else job.manifest
 
@@ -143,24 +143,25 @@ class Views:
         return obstacle(self._core.jobs[job_id], replace(self.myself(), engines=engines))
 
     def withheld(self, node: NodeId, digests: tuple[Digest, ...]) -> tuple[Digest, ...]:
-        """Those of `digests` that are roots of scenes which all their jobs keep to sites where `node` is not. Without the root
-        nobody learns the names of a scene's other blocks."""
+        """Return the scene roots among `digests` that must not be sent to `node`, because no job with that scene
+        allows it to have them.
+
+        A job may be restricted to certain sites, for example. Its submitter is always allowed. Without the root, a
+        node cannot learn the names of the scene's other blocks.
+        """
         peer, asked = self._core.peers.get(node), set(digests)
-        every = self._core.jobs.values()
+        jobs = self._core.jobs.values()
         roots = [
-            (job, root)
-            for job in every
-            for root in (job.manifest.scene_root, job.scene_root)
-            if root in asked
+            (job, root) for job in jobs for root in (job.manifest.scene_root, job.scene_root) if root in asked
         ]
-        kept = dict.fromkeys(root for _, root in roots)
+        withheld = dict.fromkeys(root for _, root in roots)
         for job, root in roots:
             if node == job.submitter or (not job.policy.site if peer is None else may_have(job, peer)):
-                kept.pop(root, None)
-        return tuple(kept)
+                withheld.pop(root, None)
+        return tuple(withheld)
 
     def cancelled(self, job_id: JobId) -> bool:
-        """Whether nobody wants anything of a job any more, finished or not; one that was forgotten, too."""
+        """Whether a job is cancelled, even if it had finished. An unknown or forgotten job counts as cancelled."""
         job = self._core.jobs.get(job_id)
         return job is None or job.cancelled
 
@@ -169,7 +170,7 @@ class Views:
         return job is None or job.ended
 
     def after(self, job_id: JobId) -> tuple[JobId, ...]:
-        """What a job comes after; nothing where it is not known."""
+        """The jobs that must be done before this one. An unknown job has none."""
         job = self._core.jobs.get(job_id)
         return () if job is None else dependencies(self._core, job)
 
@@ -199,17 +200,17 @@ class Views:
         """What this node remembers of deleted jobs."""
         return self._core.tombstones
 
-    def frames(self, job_id: JobId, after: int, most: int) -> tuple[tuple[FrameView, ...], int]:
-        """As `frame_views` has it, with what is being rendered now as `under_way`."""
+    def frames(self, job_id: JobId, after: int, limit: int) -> tuple[tuple[FrameView, ...], int]:
+        """Return a page of `frame_views`, in which each frame that is being rendered has its own view."""
         job = self._core.jobs.get(job_id)
         if job is None:
             return (), after
         return frame_views(
-            job, (activity.unit.frame for activity in activities_in(self._core, job)), after, most
+            job, (activity.unit.frame for activity in activities_in(self._core, job)), after, limit
         )
 
     def ended_frames(self, job_id: JobId) -> tuple[FrameSet, FrameSet]:
-        """Those that are done, and those that have failed."""
+        """Return the frames that are done, and those that have failed. All frames of a delivered job are done."""
         job = self._core.jobs.get(job_id)
         if job is None:
             return FrameSet(()), FrameSet(())
@@ -217,32 +218,36 @@ class Views:
             return FrameSet.of(job.manifest.frames), FrameSet(())
         return job.layout.whole(job.facts.done), job.layout.touched(job.facts.failed_for_good)
 
-    def results(self, job_id: JobId, after: int, most: int = 1000) -> tuple[int, tuple[JobResult, ...]]:
-        """Results in the order in which this node learned of them, and the next cursor. Only the last page is empty."""
+    def results(self, job_id: JobId, after: int, limit: int = 1000) -> tuple[int, tuple[JobResult, ...]]:
+        """Return the next cursor, and up to `limit` valid results from the cursor `after` on, in the order in which
+        this node learned of them.
+
+        Sums of samples are left out. Only the last page is empty.
+        """
         job = self._core.jobs.get(job_id)
         if job is None:
             return after, ()
         facts, end = job.facts, max(after, len(job.facts.results))
         pixels = (index for index in range(after, end) if not job.layout.is_sum(facts.results[index][1].unit))
-        counted = list(islice(filter(facts.counts, pixels), most + 1))
-        return counted[most] if len(counted) > most else end, tuple(map(facts.result, counted[:most]))
+        counted = list(islice(filter(facts.counts, pixels), limit + 1))
+        return counted[limit] if len(counted) > limit else end, tuple(map(facts.result, counted[:limit]))
 
     def edits(self, job_id: JobId) -> tuple[Edit, ...]:
-        """What people did to the job, as far as this node remembers."""
+        """The job's current edits, preceded by the overwritten ones that this node remembers."""
         job = self._core.jobs.get(job_id)
         return () if job is None else (*job.edits.replaced, *job.edits.all())
 
     def false_results(self, job_id: JobId) -> tuple[Digest, ...]:
-        """Pixels that are in the ledger and not to be believed."""
+        """Return the digests in the job's ledger for which every result is rejected as incorrect."""
         job = self._core.jobs.get(job_id)
         if job is None or not job.facts.rejections:
             return ()
         facts = job.facts
-        true = {fact.pixels for author, fact in facts.results if facts.is_true(author, fact)}
-        return tuple(dict.fromkeys(fact.pixels for _, fact in facts.results if fact.pixels not in true))
+        trusted = {fact.pixels for author, fact in facts.results if facts.is_true(author, fact)}
+        return tuple(dict.fromkeys(fact.pixels for _, fact in facts.results if fact.pixels not in trusted))
 
     def lost_results(self, job_id: JobId) -> tuple[Digest, ...]:
-        """Pixels that are in the ledger and true, and that nobody has at the moment, as far as anybody knows."""
+        """Return the digests of the trusted results that are lost, or are held only by offline nodes."""
         job = self._core.jobs.get(job_id)
         if job is None:
             return ()
@@ -250,7 +255,7 @@ class Views:
         return tuple(dict.fromkeys((*job.facts.lost(), *away)))
 
     def result_of(self, job_id: JobId, pixels: Digest) -> JobResult | None:
-        """The job's result with these pixels, and who holds them."""
+        """The job's newest result with this digest, with its holders."""
         job = self._core.jobs.get(job_id)
         return None if job is None else job.facts.result_of(pixels)
 
@@ -274,7 +279,8 @@ class Views:
         return single_copies(self._core, self._core.jobs[job_id])
 
     def newest_end_of(self, job_id: JobId, frame: int) -> JobResult | None:
-        """The newest result with the last bucket of one of the job's frames: where a renderer writes files, they are in it."""
+        """Return the newest valid result that includes a frame's last bucket. If the renderer writes files, they are
+        in that result."""
         job = self._core.jobs.get(job_id)
         if job is None:
             return None
@@ -285,7 +291,8 @@ class Views:
         return None
 
     def attempts(self, job_id: JobId, frame: int | None) -> tuple[AttemptView, ...]:
-        """All tries at one frame, failed ones first; or, with None, every failed try of the job."""
+        """Return all attempts at one frame, the failed ones first. With `frame` None, return every failed attempt of
+        the job."""
         job = self._core.jobs.get(job_id)
         if job is None:
             return ()
@@ -313,7 +320,7 @@ class Views:
         return tuple(dict.fromkeys((*authors, job.submitter))) if authors else ()
 
     def activities(self) -> tuple[ActivityView, ...]:
-        """Everything being rendered, here and elsewhere, as far as known."""
+        """Every unit that this or another node is known to be rendering."""
         return tuple(
             activity for job in self._core.awake.values() for activity in activities_in(self._core, job)
         )
@@ -358,7 +365,7 @@ class Views:
         return self._core.foreign_deliveries
 
     def ledger_sum(self, job_id: JobId) -> tuple[int, int]:
-        """(entries, checksum): equal where two nodes have the same ledger."""
+        """Return the ledger's number of entries and its checksum. Both are equal on nodes that have the same ledger."""
         job = self._core.jobs.get(job_id)
         return (0, 0) if job is None else (job.logs.count, job.logs.checksum)
 
@@ -382,7 +389,7 @@ class Views:
     def could_render(self, manifest: Manifest, policy: JobPolicy) -> list[PeerInfo]:
         """The other nodes that could take part in such a job now."""
         job = unsubmitted(manifest, policy, self._core.me)
-        return [one for one in self._core.peers.infos() if one.slots and obstacle(job, one) is None]
+        return [peer for peer in self._core.peers.infos() if peer.slots and obstacle(job, peer) is None]
 
     def live_share(
         self, manifest: Manifest, policy: JobPolicy, lent: Collection[NodeId], rivals: Sequence[LiveNotice]
@@ -412,5 +419,5 @@ class Views:
         return any(job.work.stored for job in self._core.jobs.values())
 
     def fetches(self) -> bool:
-        """Whether the scene of any job is on its way here."""
+        """Whether this node is fetching the scene of any job."""
         return any(job.stored.scene is SceneState.FETCHING for job in self._core.jobs.values())

@@ -1,4 +1,5 @@
-"""What people on this node want: a new job, or something of one that there is."""
+"""Handles the requests of this node's users and services: submitting a job, and controlling or reporting on an
+existing one."""
 
 from __future__ import annotations
 
@@ -27,7 +28,7 @@ Wish = (
     | ev.ReportWarning
     | ev.ResultsDelivered
 )
-"""About a job that there is."""
+"""A request about an existing job."""
 
 
 class Wishes:
@@ -36,6 +37,8 @@ class Wishes:
         self._components = components
 
     def submit(self, event: ev.SubmitJob) -> None:
+        """Open a new job, store it, take ownership of all its positions, appoint its keepers and announce it. A job
+        that is already known is ignored."""
         core = self._core
         if event.job in core.jobs:
             return
@@ -50,11 +53,14 @@ class Wishes:
         self._components.scenes.make_durable(job)
 
     def hear(self, event: Wish) -> None:
+        """Carry out a request, unless its job is unknown."""
         job = self._core.jobs.get(event.job)
         if job is not None:
-            self._fulfil(job, event)
+            self._carry_out(job, event)
 
-    def _fulfil(self, job: Job, event: Wish) -> None:
+    def _carry_out(self, job: Job, event: Wish) -> None:
+        """Carry out a request about a known job. After an edit that may create work, the thief looks for work again
+        at once."""
         if isinstance(event, ev.Watch):
             self._components.replication.watch(job)
         elif isinstance(event, ev.GoOnWithout):
@@ -91,7 +97,10 @@ class Wishes:
             self._components.thief.look_again()
 
     def _replace_scene(self, job: Job, event: ev.ReplaceScene) -> None:
-        """Nodes of 0.1.0 would render the waiting frames without the new files, so exclude them before the retry."""
+        """Switch the job to a new scene tree, and retry its failed frames.
+
+        Nodes of 0.1.0 would render the waiting frames without the new files, so they are excluded before the retry.
+        """
         write = self._components.dissemination.write
         self._core.out.append(Pin(job.id, event.root))
         has_more = event.adds_files or job.has_added_files
@@ -103,7 +112,8 @@ class Wishes:
         self._components.thief.look_again()
 
     def _warn(self, job: Job, text: str) -> None:
-        printable = "".join(one if one.isprintable() else " " for one in text[:1000])
+        """Add a warning to the ledger, made printable and cut to length, unless the ledger already has it."""
+        printable = "".join(character if character.isprintable() else " " for character in text[:1000])
         warning = cut_to_bytes(printable, 1000)
         if warning not in job.facts.warnings:
             self._components.recorder.append(job, Entry(warning=warning))
