@@ -51,9 +51,7 @@ def _frame_state(job: Job, place: int, failed: IntervalSet) -> _State:
     facts = job.facts
     start, stop = job.layout.bounds(place)
     indices = facts.results_of(place)
-    if len(indices) == 1 and facts.done.covers(
-        start, stop
-    ):  # the common case: one result for the whole frame
+    if len(indices) == 1 and facts.done.covers(start, stop):  # the common case
         return True, False, 1.0, (facts.results[indices[0]][0],)
     done = sum(b - a for a, b in facts.done.within(start, stop))
     nodes = dict.fromkeys(facts.results[index][0] for index in indices if facts.counts(index))
