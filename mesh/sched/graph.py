@@ -179,8 +179,7 @@ class JobGraph:
     def _reasons(self, job: Job) -> Iterator[Outdated]:
         """Yield the reasons why a job is outdated, the most direct first. Its upstream jobs must already be in
         `_outdated`."""
-        kind, source = kind_of(job.manifest), self._source(job)
-        if kind is Kind.BAKE:
+        if kind_of(job.manifest) is Kind.BAKE:
             return  # a bake is looked up by its content, so it cannot be outdated
         reported = findings_in(job.edits, job.submitter)
         if reported.cause is Cause.CHANGED:
@@ -192,6 +191,19 @@ class JobGraph:
             yield from self._changes(
                 self.core.jobs[version], None if version == job.id else self.opened_ms(job.id)
             )
+        yield from self._source_changes(job, reuses_inputs=repeats)
+        for upstream in self._upstream(job):
+            if self._outdated.get(upstream.id):
+                yield Outdated(Cause.INHERITED, upstream.manifest.name)
+        if reported.cause is Cause.INHERITED:
+            yield Outdated(Cause.INHERITED, reported.name)
+
+    def _source_changes(self, job: Job, *, reuses_inputs: bool) -> Iterator[Outdated]:
+        """Yield the reasons that come from the job whose frames `job` shows or reads.
+
+        That job's files may have been overwritten, or it may have been resubmitted. A movie has the reason of its segments.
+        """
+        kind, source = kind_of(job.manifest), self._source(job)
         if shown := self.shown(job.id):
             shot = self.core.jobs[shown]
             if shot.edits.written_since((EditName.OVERWRITTEN,), self.opened_ms(job.id)):
@@ -203,13 +215,8 @@ class JobGraph:
             # Without its segments, the movie does not follow a rerender.
             if max(shot.facts.rerenders.newest, _replaced_ms(shot)) > (ended_ms(job) or 0):
                 yield Outdated(Cause.CHANGED, shot.manifest.name)
-        elif source is not None and not repeats and self._is_replaced_for(job, source):
+        elif source is not None and not reuses_inputs and self._is_replaced_for(job, source):
             yield Outdated(Cause.REPLACED, source.manifest.name)
-        for upstream in self._upstream(job):
-            if self._outdated.get(upstream.id):
-                yield Outdated(Cause.INHERITED, upstream.manifest.name)
-        if reported.cause is Cause.INHERITED:
-            yield Outdated(Cause.INHERITED, reported.name)
 
     def _changes(self, job: Job, until: int | None) -> Iterator[Outdated]:
         """Yield a reason for each job that `job` comes after and that changed after the files of `job` were read, and

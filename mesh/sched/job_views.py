@@ -133,18 +133,7 @@ def _wait_view(core: Core, job: Job, blockers: Blockers) -> WaitView:
     absent = job.facts.complete and absence is not None
     if core.leaves_to_others(job) and not absent:
         return WaitView(elsewhere=True)
-    renders = core.capacity.slots or not core.peers
-    nodes = [core.myself(), *core.peers.infos()] if renders else core.peers.infos()
-    kept_out: dict[Obstacle, list[PeerInfo]] = {}
-    largest_memory = 0
-    for info in nodes:
-        cause = obstacle(job, info)
-        if cause is None:
-            kept_out = {}
-            break
-        kept_out.setdefault(cause, []).append(info)
-        if cause is Obstacle.MEMORY:
-            largest_memory = max(largest_memory, info.memory_bytes)
+    kept_out, largest_memory = _nodes_kept_out(core, job)
     obstacles = tuple((cause, len(peers)) for cause, peers in kept_out.items())
     if job.facts.complete and absence is not None:
         return WaitView(
@@ -155,13 +144,7 @@ def _wait_view(core: Core, job: Job, blockers: Blockers) -> WaitView:
             away_for=core.now - absence.since,
             away_seconds=None if absence.due is None else max(0.0, absence.due - core.now),
         )
-    holders = job.facts.scene_holders
-    lost = job.stored.scene is not SceneState.HERE and core.follows(job) and not any(map(core.alive, holders))
-    if core.follows(job) and (parts := lost_parts(core, job)):
-        lost |= bool(job.layout.positions(job.stored.parts.scene.frames_of(parts)).common(job.facts.missing))
-    edit = job.edits.get(EditName.SCENE)
-    if edit is not None and core.alive(edit.author) and core.since(edit.counter) < _STORING_SECONDS:
-        lost = False
+    lost = _is_scene_unavailable(core, job)
     after, limited = waits_for(core, job), not job.open_work()
     inputs = job.manifest.inputs
     free = not (job.paused or after or kept_out or lost or limited or inputs)
@@ -179,6 +162,44 @@ def _wait_view(core: Core, job: Job, blockers: Blockers) -> WaitView:
         source_lost=inputs is not None and is_restoring(core.jobs.get(inputs.job)),
         behind=blockers.before(job) if free else QueueView(),
     )
+
+
+def _nodes_kept_out(core: Core, job: Job) -> tuple[dict[Obstacle, list[PeerInfo]], int]:
+    """Group the online nodes by what keeps them from the job. There are no groups if any node may render it.
+
+    Also return the largest memory size among the nodes that were found to have too little.
+    """
+    counts_itself = core.capacity.slots or not core.peers
+    nodes = [core.myself(), *core.peers.infos()] if counts_itself else core.peers.infos()
+    kept_out: dict[Obstacle, list[PeerInfo]] = {}
+    largest_memory = 0
+    for info in nodes:
+        cause = obstacle(job, info)
+        if cause is None:
+            return {}, largest_memory
+        kept_out.setdefault(cause, []).append(info)
+        if cause is Obstacle.MEMORY:
+            largest_memory = max(largest_memory, info.memory_bytes)
+    return kept_out, largest_memory
+
+
+def _is_scene_unavailable(core: Core, job: Job) -> bool:
+    """Return whether no online node has the scene, or a part of it that a missing frame needs.
+
+    Only a node that follows the ledger knows the holders. A tree that has just been replaced gets some time to be stored.
+    """
+    if not core.follows(job):
+        return False
+    edit = job.edits.get(EditName.SCENE)
+    if edit is not None and core.alive(edit.author) and core.since(edit.counter) < _STORING_SECONDS:
+        return False
+    if job.stored.scene is not SceneState.HERE and not any(map(core.alive, job.facts.scene_holders)):
+        return True
+    parts = lost_parts(core, job)
+    if not parts:
+        return False
+    affected = job.layout.positions(job.stored.parts.scene.frames_of(parts))
+    return bool(affected.common(job.facts.missing))
 
 
 def _too_far(core: Core, job: Job) -> tuple[tuple[str, float], ...]:

@@ -115,8 +115,7 @@ class ReuseAdvisor:
             return Advice(reason="the earlier result was rejected, or its machine was excluded")
         found = [earlier for earlier in found if earlier.pixels.holders]
         found.sort(key=lambda earlier: self._core.me not in earlier.pixels.holders)
-        checked = outcomes[ReuseOutcome.CONFIRMED]
-        must_check = checked * SPOT_CHECK_EVERY <= checked + outcomes[ReuseOutcome.COPIED] + 1
+        must_check = _is_spot_check_due(outcomes)
         return Advice(tuple(found[:_MAX_CANDIDATES]), must_check, "the earlier result could not be fetched")
 
     def _relatives(self, job: Job) -> list[Job]:
@@ -195,6 +194,12 @@ def twins_of_replaced(core: Core, job: Job) -> dict[JobId, set[int]]:
             if _origin(fact) in origins and other.facts.counts(index):
                 twins.setdefault(other.id, set()).add(fact.unit.frame)
     return twins
+
+
+def _is_spot_check_due(outcomes: Counter[ReuseOutcome]) -> bool:
+    """Return whether to render the next unchanged frame anyway. That is the first, and about one in `SPOT_CHECK_EVERY`."""
+    checked = outcomes[ReuseOutcome.CONFIRMED]
+    return checked * SPOT_CHECK_EVERY <= checked + outcomes[ReuseOutcome.COPIED] + 1
 
 
 def _keys(result: ResultFact) -> list[bytes]:

@@ -92,16 +92,17 @@ class RollCall:
         if bans_differ:
             self._convictions.answer(sender)
         if known.answer and (
-            unknown
-            or may_be_truncated
-            or bans_differ
-            or any(
-                brief.job in core.jobs
-                and core.jobs[brief.job].edits.brief(extensions=extensions) != brief.edits
-                for brief in known.jobs
-            )
+            unknown or may_be_truncated or bans_differ or self._edits_differ(known, extensions=extensions)
         ):
             core.send(sender, self._list_for(sender, answer=False))
+
+    def _edits_differ(self, known: JobsKnown, *, extensions: bool) -> bool:
+        """Return whether any job in a peer's list has different edits here."""
+        jobs = self._core.jobs
+        return any(
+            brief.job in jobs and jobs[brief.job].edits.brief(extensions=extensions) != brief.edits
+            for brief in known.jobs
+        )
 
     def _list_for(self, to: NodeId, answer: bool) -> JobsKnown:
         """Build the list for the node `to`. It leaves out what that node cannot read, or their lists would never

@@ -36,6 +36,7 @@ from mesh.wire.ledger import (
     FailureFact,
     HolderFact,
     ResultFact,
+    SceneFact,
     SpeculationFact,
     ThumbnailFact,
     is_named,
@@ -168,20 +169,9 @@ class Facts:
         elif entry.speculation is not None:
             self._learn_speculation(author, entry.speculation)
         elif entry.scene is not None:
-            self.phases[author] = self.phases.get(author, NodePhases()).plus(entry.scene)
-            self.too_far.pop(author, None)
-            if entry.scene.too_far:
-                self.too_far[author] = entry.scene.too_far
-            if entry.scene.held:
-                parts = entry.scene.parts
-                self.scene_holders[author] = ALL_PARTS if parts is None else unpack_parts(parts)
-            else:
-                self.scene_holders.pop(author, None)
+            self._learn_scene(author, entry.scene)
         elif entry.has_room is not None and boot >= self._free_space_boots.get(author, boot):
-            self._free_space_boots[author] = boot
-            self.without_room.pop(author, None)
-            if not entry.has_room:
-                self.without_room[author] = None
+            self._learn_free_space(author, boot, has_room=entry.has_room)
         elif entry.thumbnail is not None:
             self.thumbnails.append((author, entry.thumbnail))
         elif self.takes_absent_file(entry.absent_file):
@@ -436,6 +426,24 @@ class Facts:
         self.missing.add(last, stop)
         if self.done.covers(start, last):
             self.awaiting_last_step[place] = None
+
+    def _learn_scene(self, author: NodeId, fact: SceneFact) -> None:
+        """Record how long a node has spent on the scene, whether it is too far away, and which parts it holds."""
+        self.phases[author] = self.phases.get(author, NodePhases()).plus(fact)
+        self.too_far.pop(author, None)
+        if fact.too_far:
+            self.too_far[author] = fact.too_far
+        if fact.held:
+            self.scene_holders[author] = ALL_PARTS if fact.parts is None else unpack_parts(fact.parts)
+        else:
+            self.scene_holders.pop(author, None)
+
+    def _learn_free_space(self, author: NodeId, boot: Boot, *, has_room: bool) -> None:
+        """Record whether a node has disk space for more results. `learn` then ignores reports from its earlier boots."""
+        self._free_space_boots[author] = boot
+        self.without_room.pop(author, None)
+        if not has_room:
+            self.without_room[author] = None
 
     def _learn_speculation(self, author: NodeId, fact: SpeculationFact) -> None:
         try:
