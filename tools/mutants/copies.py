@@ -221,7 +221,7 @@ MUTANTS = (
     Mutant(
         "stand-in-overlooked",
         "sched/ledger/facts",
-        "if not to_be_had[place].covers(start, stop):",
+        "if not reachable[place].covers(start, stop):",
         "if True:",
         _REACH,
     ),
@@ -256,7 +256,7 @@ MUTANTS = (
     Mutant(
         "word-of-before-an-absence",
         "sched/ledger/holders",
-        " or self.missed(node, pixels) != word.after",
+        " or self.missed(node, pixels) != latest.after",
         "",
         _SCRUB,
     ),

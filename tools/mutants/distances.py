@@ -29,7 +29,7 @@ MUTANTS = (
     ),
     Mutant("far-steals-cost-nothing", "sched/state/costs", "if site == other else", "if True else", _COSTS),
     Mutant(
-        "steals-faster-than-the-link", "sched/state/costs", "max(known, node.rtt or 0.0)", "known", _COSTS
+        "steals-faster-than-the-link", "sched/state/costs", "max(seconds, node.rtt or 0.0)", "seconds", _COSTS
     ),
     Mutant(
         "far-node-left-alone-with-the-last-frame",

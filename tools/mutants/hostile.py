@@ -18,8 +18,8 @@ MUTANTS = (
     Mutant(
         "registers-hold-anything",
         "sched/ledger/edits",
-        "and makes_sense(edit) and may(edit)",
-        "and may(edit)",
+        "and makes_sense(edit) and is_authorized(edit)",
+        "and is_authorized(edit)",
         _WORDS,
     ),
     Mutant(
@@ -37,7 +37,11 @@ MUTANTS = (
         _WORDS,
     ),
     Mutant(
-        "held-though-away", "sched/ledger/holders", "pixels) != word.after", "pixels) > word.after", _WORDS
+        "held-though-away",
+        "sched/ledger/holders",
+        "pixels) != latest.after",
+        "pixels) > latest.after",
+        _WORDS,
     ),
     Mutant("differences-without-end", "sched/ledger/verdicts", "found <= MOST_DIFFERENCES", "True", _WORDS),
     Mutant(
@@ -52,7 +56,7 @@ MUTANTS = (
         "claim.age",
         _WORDS,
     ),
-    Mutant("next-to-no-time", "sched/ledger/effort", "if usual > 0:", "if share.buckets:", _WORDS),
+    Mutant("next-to-no-time", "sched/ledger/effort", "if expected > 0:", "if share.buckets:", _WORDS),
     Mutant(
         "made-up-claim-stands",
         "sched/sync/claims",

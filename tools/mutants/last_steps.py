@@ -48,7 +48,11 @@ MUTANTS = (
         _TOLD,
     ),
     Mutant(
-        "frame-of-false-pieces", "sched/ledger/facts", " or not self._made_of_false(fact)", " or True", _KNOWN
+        "frame-of-false-pieces",
+        "sched/ledger/facts",
+        " or not self._has_rejected_piece(fact)",
+        " or True",
+        _KNOWN,
     ),
     Mutant(
         "piece-of-nobody-here",

@@ -24,7 +24,7 @@ MUTANTS = (
     Mutant(
         "rerender-keeps-running-unit",
         "sched/consequences",
-        "now.epoch(frame) != before.epoch(frame)",
+        "current.epoch(frame) != before.epoch(frame)",
         "False",
         f"{_STORY}[farm-rerender-running]",
     ),
@@ -38,8 +38,8 @@ MUTANTS = (
     Mutant(
         "tombstone-lost-at-restart",
         "sched/lifecycle",
-        "EndedRecord(over, tombstone=tombstone)",
-        "EndedRecord(over)",
+        "EndedRecord(ended_ms, tombstone=tombstone)",
+        "EndedRecord(ended_ms)",
         f"{_STORY}[farm-delete]",
     ),
     Mutant(

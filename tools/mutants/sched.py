@@ -40,7 +40,7 @@ MUTANTS = (
     Mutant(
         "site-out-of-reach-taken-for-dead",
         "sched/presence",
-        "            self._core.out_of_reach[node] = peer.boot\n            self._miss(node, pooled=peer.pooled)\n",
+        "            self._core.out_of_reach[node] = peer.boot\n            self._mark_offline(node, pooled=peer.pooled)\n",
         "            self.peer_down(node)\n",
         _AWAY,
     ),
@@ -99,7 +99,7 @@ MUTANTS = (
     Mutant(
         "cancel-lets-run-on",
         "sched/lifecycle",
-        "            self._let_go(job)\n",
+        "            self._abandon_work(job)\n",
         "            pass\n",
         _LIFE,
     ),
@@ -147,7 +147,9 @@ MUTANTS = (
         _STEERING,
     ),
     Mutant("limit-ignored", "sched/running/runner", "job.startable()", "job.work.owned", _CONSTRAINTS),
-    Mutant("barred-node-renders-on", "sched/lifecycle", "self._step_aside(job)", "pass", _CONSTRAINTS),
+    Mutant(
+        "barred-node-renders-on", "sched/lifecycle", "self._stop_if_ineligible(job)", "pass", _CONSTRAINTS
+    ),
     Mutant(
         "quota-ignored",
         "sched/fairness/quotas",
@@ -336,8 +338,8 @@ MUTANTS = (
     Mutant(
         "older-edit-wins",
         "sched/ledger/edits",
-        "_age(mine) >= _age(edit)",
-        "_age(mine) == _age(edit)",
+        "_precedence(current) >= _precedence(edit)",
+        "_precedence(current) == _precedence(edit)",
         _PARTS,
     ),
     Mutant(
@@ -350,8 +352,8 @@ MUTANTS = (
     Mutant(
         "failure-beats-result",
         "sched/ledger/facts",
-        "self.done.outside(*vain)",
-        "[vain]",
+        "self.done.outside(*exhausted)",
+        "[exhausted]",
         _FACTS,
     ),
     Mutant(
@@ -416,7 +418,7 @@ MUTANTS = (
     Mutant(
         "forgotten-with-its-end",
         "sched/lifecycle",
-        'core.persist(job_id, ("ended",), EndedRecord(over, tombstone=tombstone))',
+        'core.persist(job_id, ("ended",), EndedRecord(ended_ms, tombstone=tombstone))',
         "pass",
         _FORGOTTEN,
     ),
@@ -424,8 +426,8 @@ MUTANTS = (
     Mutant(
         "forgotten-before-hearing-others",
         "sched/lifecycle",
-        "max(core.config.retain_seconds - since, hearing)",
-        "core.config.retain_seconds - since",
+        "max(core.config.retain_seconds - ended_for, minimum)",
+        "core.config.retain_seconds - ended_for",
         _FORGOTTEN,
     ),
     Mutant(

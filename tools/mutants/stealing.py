@@ -66,8 +66,8 @@ MUTANTS = (
     Mutant(
         "circle-loses-work",
         "sched/state/work",
-        "self._move(back, UnitState.GRANTED, UnitState.OWNED)\n        taken",
-        "back.clear()\n        taken",
+        "self._move(returned, UnitState.GRANTED, UnitState.OWNED)\n        taken",
+        "returned.clear()\n        taken",
         _STEALING,
     ),
     Mutant("tail-taken-twice", "sched/state/work", "        run.stop -= count\n", "", _GRANTING),

@@ -21,7 +21,7 @@ MUTANTS = (
     Mutant(
         "false-pixels-still-count",
         "sched/ledger/facts",
-        "                self._add_up_all()\n        elif entry.speculation",
+        "                self._recount_all_frames()\n        elif entry.speculation",
         "                pass\n        elif entry.speculation",
         _VERDICTS,
     ),
@@ -148,8 +148,8 @@ MUTANTS = (
     Mutant(
         "log-cut-short",
         "sched/ledger/logs",
-        "return Digest(digests[-_SIZE:])",
-        "return Digest(digests[:_SIZE])",
+        "return Digest(digests[-_DIGEST_BYTES:])",
+        "return Digest(digests[:_DIGEST_BYTES])",
         _LOGS,
     ),
     Mutant(
