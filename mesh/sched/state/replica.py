@@ -76,7 +76,8 @@ class Replica:
         self.watchers, self.watching_until = before.watchers, before.watching_until
 
     def set_dormant(self, now: float, *, is_dormant: bool) -> None:
-        """The claims of a job that wakes get a whole lease, because nobody has renewed them."""
+        """Set whether the job is dormant. When it wakes, its claims get a full lease, because they were not renewed
+        meanwhile."""
         self.is_dormant = is_dormant
         if not is_dormant:
             self.awake_since = now

@@ -34,7 +34,7 @@ class Copy:
     size: int
     others: tuple[NodeId, ...] = ()
     is_evictable: bool = False
-    """It is no longer pinned, and may be gone. The ledger learns of that only if somebody needs it."""
+    """It is no longer pinned, and may be gone. The ledger records that only when a node needs the result."""
     is_delivered: bool = False
     """This node is the job's submitter, and has synced and hashed the result's files."""
 
