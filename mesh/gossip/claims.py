@@ -1,6 +1,8 @@
-"""Signing and checking: only X speaks of X, and every accuser stands by the accusation.
+"""Signs and verifies member records and accusations.
 
-Nothing here knows how signatures are made; `Keys` is given by identity, or by the simulator.
+A *claim* is what a node states about itself, and a *record* is a claim with its signature. Only a node
+itself can sign its record, and every accusation is signed by its accuser. The cryptography is behind
+`Keys`, which `mesh/identity` or the simulator supplies.
 """
 
 from __future__ import annotations
@@ -20,11 +22,11 @@ from mesh.wire.gossip import HANDLE_SIZE, MAX_CLAIM, Accusation, Claim, Handle, 
 
 
 class Keys(Protocol):
-    """A node's own signature, and everybody's."""
+    """Signs with this node's key, and verifies the signatures of any node."""
 
     @property
     def public_key(self) -> bytes:
-        """32 bytes; the NodeId is their SHA-256."""
+        """This node's public key, of 32 bytes. The NodeId is its SHA-256."""
         ...
 
     def sign(self, data: bytes) -> bytes: ...
@@ -35,29 +37,32 @@ class Keys(Protocol):
 
     @property
     def warrant(self) -> bytes:
-        """An issuer's word that `public_key` is a member's."""
+        """An issuer's signature which certifies that `public_key` belongs to a member."""
         ...
 
     def vouches(self, public_key: bytes, warrant: bytes, /) -> bool:
-        """Whether an issuer of this mesh gave `warrant` to `public_key` and it still counts. Who has none does
-        not exist for us: a member could make any number of keys, but no warrants for them."""
+        """Whether an issuer of this mesh gave `warrant` to `public_key`, and it is still valid.
+
+        Nodes without a valid warrant are ignored. A member could generate any number of keys, but no
+        warrants for them.
+        """
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class Known:
-    """A record whose signature holds, opened. Equal records may share one instance."""
+    """A member's verified record, together with its decoded claim. Equal records may share one instance."""
 
     node: NodeId
     handle: Handle
     claim: Claim
     record: Record
     entry: bytes
-    """What a `Sync` digest says of it: 8 bytes of the handle, 4 of a checksum of the whole record."""
+    """The member's entry in a `Sync` digest: 8 bytes of the handle, then a 4-byte checksum of the claim."""
 
     @property
     def version(self) -> tuple[Boot, int]:
-        """Orders the claims of one node."""
+        """The boot number and incarnation. Of two records of one node, the higher version wins."""
         return (self.claim.boot, self.claim.incarnation)
 
     @property
@@ -66,17 +71,22 @@ class Known:
 
     @property
     def pooled(self) -> bool:
+        """Whether the member is a pool's worker."""
         return is_pooled(self.record.warrant)
 
     def sees(self, other: Known) -> bool:
-        """A pool's workers and nodes of releases without pools cannot connect, so they do not know of each other."""
+        """Whether the two members may have each other in their member tables.
+
+        A pool's worker cannot connect to a node whose release has no pools, so the two are hidden from
+        each other.
+        """
         if not (self.pooled or other.pooled):
             return True
         return bool(self.claim.meta.features & other.claim.meta.features & Feature.WORKER_POOLS)
 
 
 Opener = Callable[[Record], Known | None]
-"""Checks and opens a record; None where it is false."""
+"""Verifies and decodes a record. Returns None if it is invalid."""
 
 
 def node_of(public_key: bytes) -> NodeId:
@@ -84,7 +94,11 @@ def node_of(public_key: bytes) -> NodeId:
 
 
 def sign_claim(claim: Claim, keys: Keys) -> Record:
-    """The record of one's own claim, slimmed until it fits a datagram."""
+    """Signs this node's claim, and returns it as a record.
+
+    If the claim is too large for a datagram, its progress reports are dropped first, and then its release
+    and live sessions.
+    """
     data = encode_record(claim)
     if len(data) > MAX_CLAIM:
         claim = replace(claim, meta=replace(claim.meta, doing=(), transfer=None, relay_traffic=0))
@@ -95,7 +109,8 @@ def sign_claim(claim: Claim, keys: Keys) -> Record:
 
 
 def open_record(record: Record, keys: Keys) -> Known | None:
-    """The claim in `record`, or None where it is not well formed, not signed by its owner, or not a member's."""
+    """Verifies and decodes a record. Returns None if it has no valid warrant, is not signed by its owner, or
+    is malformed."""
     node = node_of(record.public_key)
     if not keys.vouches(record.public_key, record.warrant):
         return None
@@ -111,13 +126,14 @@ def open_record(record: Record, keys: Keys) -> Known | None:
 
 
 def sign_accusation(target: Known, accuser: Handle, keys: Keys) -> Accusation:
+    """Signs an accusation against the boot and incarnation in the record `target`."""
     boot, incarnation = target.version
     data = accusation_bytes(target.handle, boot, incarnation, accuser)
     return Accusation(target.handle, boot, incarnation, accuser, keys.sign(data))
 
 
 def accusation_holds(accusation: Accusation, accuser: Known, keys: Keys) -> bool:
-    """Whether `accuser` signed `accusation` and may still accuse."""
+    """Whether `accuser` signed `accusation`, and its warrant is still valid."""
     data = accusation_bytes(accusation.target, accusation.boot, accusation.incarnation, accusation.accuser)
     record = accuser.record
     return keys.vouches(record.public_key, record.warrant) and keys.verify(
@@ -126,5 +142,6 @@ def accusation_holds(accusation: Accusation, accuser: Known, keys: Keys) -> bool
 
 
 def accusation_bytes(target: Handle, boot: Boot, incarnation: int, accuser: Handle) -> bytes:
+    """The bytes that the signature of an accusation covers."""
     parts = [target.ljust(HANDLE_SIZE, b"\0"), accuser.ljust(HANDLE_SIZE, b"\0")]
     return b"accuse" + b"".join(parts) + boot.to_bytes(8, "big", signed=True) + incarnation.to_bytes(8, "big")

@@ -1,4 +1,4 @@
-"""Every number of the membership protocol, with its unit, and the two timing profiles.
+"""The tunable parameters of the membership protocol, and the timing profiles for LAN and WAN.
 
 The names follow SWIM (Das et al., DSN 2002), Lifeguard (arXiv 1707.00788) and HashiCorp memberlist.
 """
@@ -12,14 +12,14 @@ from mesh.lazy.dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class LinkTiming:
-    """How patient to be with one member. A link is a WAN link where the two sites differ."""
+    """The timeouts that apply to a member: the LAN profile within a site, the WAN profile between sites."""
 
     timeout: float
-    """Seconds for the direct answer to a probe, before helpers are asked."""
+    """Seconds to wait for a direct Ack before helpers are asked to probe indirectly."""
     period: float
-    """Seconds for any answer to a probe, before it counts as failed; also the unit of suspicion."""
+    """Seconds to wait for any Ack before the probe fails. Suspicion timeouts are multiples of it."""
     suspicion_mult: float
-    """The least suspicion is this x max(1, log10 N) x `period`."""
+    """The minimum suspicion timeout is this x max(1, log10 N) x `period`."""
 
 
 LAN = LinkTiming(timeout=0.5, period=1.0, suspicion_mult=3.0)
@@ -31,95 +31,104 @@ class GossipConfig:
     lan: LinkTiming = LAN
     wan: LinkTiming = WAN
     probe_interval: float = 1.0
-    """Seconds between two probes of a healthy node."""
+    """Seconds between two probes, while this node's local health score is 0."""
     helpers: int = 3
-    """Nodes asked to probe a silent one on our behalf."""
+    """How many members are asked to probe indirectly when a direct ping is not answered."""
     fallback: bool = True
-    """Ask a silent node again, also over the reliable connection: lossy or blocked UDP is no death."""
+    """Ping a silent member again, over both UDP and TLS, because UDP may be lossy or blocked."""
     second_chance: bool = True
-    """Accuse a member that nobody suspects yet only when a second probe in a row has failed: in a lossy
-    mesh most suspicions are false, and each costs everybody an accusation and an objection."""
+    """Accuse a member that is not yet suspect only after two failed probes in a row. On a lossy network
+    most suspicions are false, and each makes every node spread an accusation and a refutation."""
     nacks: bool = True
-    """Helpers answer a Nack where the probed node is silent; where none comes, we suspect our own senses."""
+    """Helpers send a Nack if the target is silent. Missing Nacks raise the prober's local health score."""
     max_health: int = 8
-    """Worst local health score; timeouts and intervals are multiplied by 1 + score. 0 turns it off."""
+    """The worst local health score. Timeouts and intervals are multiplied by 1 + score, so 0 turns this
+    off."""
     confirmations: int = 2
-    """Independent accusations beside the first that bring suspicion down to its least."""
+    """How many accusers, beyond the first, bring the suspicion timeout down to its minimum."""
     suspicion_max_mult: float = 6.0
-    """The longest suspicion is this x the least."""
+    """The maximum suspicion timeout is this x the minimum."""
     quorum: int = 2
-    """Distinct accusers that it takes to declare a node dead; fewer only where fewer could accuse."""
+    """How many distinct accusers it takes to declare a member dead. Fewer do if fewer could accuse."""
     buddy: bool = True
-    """Show a suspect, in every probe of it, what it is accused of, so that it can object (Lifeguard)."""
+    """Attach the accusations to every probe of a suspect, so that it can refute them (Lifeguard's buddy
+    system)."""
     appeal: bool = True
-    """Before a member is declared dead, ask a few others for an objection that we may have missed."""
+    """Before declaring a member dead, ask a few others for a refutation that this node may have missed."""
     isolation: float = 15.0
-    """Seconds of hearing nobody at all during which we blame ourselves, not others."""
+    """Seconds for which a node that receives no datagram at all blames its own network for failed probes."""
     late: float = 0.25
-    """Seconds a timer may be late before we take ourselves for starved and wait again."""
+    """Seconds by which a timer may be late. Beyond that, the node assumes that it was stalled, and waits
+    again."""
     gossip_interval: float = 0.1
-    """Seconds between two rounds of rumours, while there are any."""
+    """Seconds between two gossip rounds, while any rumours are queued."""
     fanout: int = 3
-    """Nodes told per round."""
+    """How many members receive rumours in each round."""
     neighbours: bool = True
-    """One target of each round is a neighbour in the order of handles: random ones alone leave out a few
-    nodes of a large lossy mesh (Voulgaris and van Steen, Middleware 2007)."""
+    """Make one target of each gossip round, and of every second probe, a neighbour in the order of
+    handles. Random targets alone miss a few nodes of a large, lossy mesh (Voulgaris and van Steen,
+    Middleware 2007)."""
     retransmit_mult: float = 3.4
-    """A rumour is told this x log10(N + 1) times by each node."""
+    """Each node sends a rumour this x log10(N + 1) times. See `retransmit_limit` for small sites."""
     packet: int = 1170
-    """Bytes of messages in one datagram, sealing and framing apart."""
+    """Maximum bytes of messages in one datagram, not counting encryption and framing."""
     piggyback: int = 400
-    """Bytes of rumours on a probe or its answer."""
+    """Maximum bytes of rumours that are piggybacked on a probe or its answer."""
     gossip_rate: float = 4000.0
-    """Bytes of rumours per second, at most, averaged over a second or so."""
+    """Maximum bytes of rumours per second, averaged over about a second."""
     sync_interval: float = 30.0
-    """Seconds between push-pulls, up to 32 nodes; longer with their logarithm."""
+    """Seconds between push-pulls, for up to 32 nodes. Beyond that it grows with the logarithm of their
+    number."""
     eager_interval: float = 0.7
-    """Seconds to the next push-pull after one that introduced new members."""
+    """Seconds until the next push-pull, after one that brought new members."""
     publish_interval: float = 1.0
-    """Least seconds between two rumours of our own metadata, in a mesh of up to `publish_nodes`."""
+    """Minimum seconds between two updates of this node's metadata, in a mesh of up to `publish_nodes`
+    nodes."""
     publish_nodes: int = 10
-    """Beyond so many nodes the interval grows with their number, so that the sum of all rumours does not."""
+    """Beyond this many nodes the interval grows in proportion, so that the total rate of updates stays
+    constant."""
     knock_interval: float = 5.0
-    """Seconds between two probes of some dead member, so that healed partitions are noticed."""
+    """Seconds between two pings to a random dead member, which detect that a partition has healed."""
     knock_nodes: int = 50
-    """Beyond so many nodes each knocks more rarely."""
+    """Beyond this many nodes in the site, each pings dead members proportionally less often."""
     seek_interval: float = 2.0
-    """Seconds to the first repetition of an unanswered address; doubles up to `seek_limit`."""
+    """Seconds until an address that did not answer is tried again. The wait doubles up to `seek_limit`."""
     seek_limit: float = 30.0
     relay_rate: float = 900.0
-    """Bytes of news per second, at most, from one relay to one group beside its own: two relays at each end make less than
-    5 KB/s of a link."""
+    """Maximum bytes of bulletins per second from one relay to one neighbouring group. With two relays at
+    each end, a link carries less than 5 KB/s."""
     relay_interval: float = 0.5
-    """Seconds between two batches of news to a group."""
+    """Seconds between two bulletins to a group."""
     retell: float = 15.0
-    """Seconds of news that are told once more where relays have changed."""
+    """When the relays change, the updates of this many past seconds are forwarded again."""
     silence: float = 15.0
-    """Seconds without a word from a group after which a relay says that it does not reach it."""
+    """Seconds without a message from a group, after which a relay reports it as unreachable."""
     relay_settling: float = 2.0
-    """Seconds from a change among relays, or of what they say, until conclusions are drawn: who takes an office has said by
-    then what it does not reach."""
+    """Seconds from a change in the relays or their reports until sites are marked reachable or
+    unreachable. By then a new relay has published which groups it cannot reach."""
     leave_linger: float = 1.0
-    """Seconds between the goodbye and its end."""
+    """Seconds for which a leaving node keeps running, so that its goodbye can spread."""
     reap_dead: float = 3600.0
     """Seconds for which a dead member is remembered."""
     reap_left: float = 600.0
+    """Seconds for which a member that has left is remembered."""
     reap_pooled: float = 60.0
     """Seconds for which a pool's worker is remembered after it has left, died or become unreachable."""
     reap_site: float = 30 * 24 * 3600.0
-    """Seconds for which a site that is out of reach is remembered; as long as a machine may be away and simply return. A
-    site of one node may as well be a crashed one, and is remembered as the dead are."""
+    """Seconds for which an unreachable site is remembered. This is as long as a machine may be away and
+    still return. A site of one node may simply have crashed, so `reap_dead` applies to it instead."""
     quarantine_window: float = 60.0
-    """Seconds over which troubles are counted, and of calm after which a member is released."""
+    """Seconds over which suspicions are counted. A member is released after this long without one."""
     quarantine_episodes: int = 2
-    """Separate suspicions by a quorum within the window that lead to quarantine."""
+    """How many separate suspicions within the window, each with a quorum, lead to quarantine."""
     quarantine_accusers: int = 3
-    """Distinct accusers within the window that it takes, or half the mesh where that is fewer."""
+    """How many distinct accusers those suspicions need in total. See `accusers_for_quarantine` for small
+    sites."""
     max_members: int = 20_000
     max_rumours: int = 4096
 
     def reap_lost(self, nodes: int) -> float:
-        """Seconds for which a site of so many nodes is remembered while it is out of reach."""
+        """Seconds for which an unreachable site with this many nodes is remembered."""
         return self.reap_dead if nodes == 1 else self.reap_site
 
     def for_link(self, mine: str, theirs: str) -> LinkTiming:
@@ -142,4 +151,5 @@ PLAIN_SWIM = replace(
     neighbours=False,
     quarantine_episodes=1_000_000,
 )
-"""SWIM without Lifeguard and without our additions: the control of benchmarks, never a setting."""
+"""SWIM without Lifeguard and without our additions. Benchmarks use it as a baseline; users cannot select
+it."""

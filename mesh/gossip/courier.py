@@ -1,9 +1,11 @@
-"""A relay's second duty: carrying news of members from its group to those beside it, and theirs into its own.
+"""Forwards membership updates between groups in `Bulletin` messages. Only active relays do this.
 
-What a link carries does not grow with the nodes behind it: each group has a budget, and is told of a member whatever is
-newest when its turn comes. Of what happens within a group, each of its active relays tells one half, by the handle of the member,
-so that it crosses a link once. What comes from outside is handed on by whoever it came to (`routes.py` says to whom); within the
-site it is a rumour like any other.
+The traffic on a link does not grow with the number of nodes behind it. Each destination group has a byte
+budget and a queue of members, and receives a member's newest record when that member's turn comes.
+
+The active relays of a group divide its members among them by handle, so that an update crosses a link only
+once. An update from outside is forwarded by the relay that received it (`routes.py` says to which groups).
+Within a site it spreads as an ordinary rumour.
 """
 
 from __future__ import annotations
@@ -34,40 +36,46 @@ from mesh.wire.gossip import (
     handle_of,
 )
 
-_DEPTH = 4096.0
-"""Bytes that may go out at once; more than any one member's news."""
-_End = frozenset[tuple[Handle, Boot]]
-"""The active relays of a group, each in its present life."""
+_BURST_BYTES = 4096.0
+"""The capacity of a group's token bucket, in bytes. It exceeds the size of any one member's update."""
+_LinkEnd = frozenset[tuple[Handle, Boot]]
+"""One end of a link: the handle and boot number of each active relay of a group."""
 
 
 @dataclass(slots=True)
-class _Satchel:
-    """What a group is still to be told."""
+class _GroupQueue:
+    """The members whose updates wait to be sent to one group, and the token bucket that limits the rate."""
 
     refilled: float
+    """When `allowance` was last refilled."""
     urgent: dict[Handle, News] = field(default_factory=dict)
-    usual: dict[Handle, News] = field(default_factory=dict)
-    allowance: float = _DEPTH
-    tries: int = 0
-    """How often one of its relays could not be reached; the next is told then."""
-    to_compare: bool = False
-    compare_at: float = 0.0
-    """Tables are not compared before: so that takes no more of the link than its news may, however often relays change."""
+    routine: dict[Handle, News] = field(default_factory=dict)
+    allowance: float = _BURST_BYTES
+    """Bytes that may be sent now."""
+    failures: int = 0
+    """How many bulletins could not be delivered. Each failure moves on to the group's next relay."""
+    sync_due: bool = False
+    """Whether a push-pull with the group is due."""
+    next_sync_at: float = 0.0
+    """The earliest time for the next push-pull. It keeps digests within `relay_rate`, however often
+    relays change."""
 
     @property
-    def waits(self) -> bool:
-        return bool(self.urgent or self.usual or self.to_compare)
+    def has_pending(self) -> bool:
+        return bool(self.urgent or self.routine or self.sync_due)
 
     def put(self, handle: Handle, news: News) -> None:
-        """Keeps its place in the row, however often there is something new of it."""
+        """Queues a member. One that is already queued keeps its place, unless it now becomes urgent."""
         if News.URGENT in news or handle in self.urgent:
-            news |= self.usual.pop(handle, News(0))
+            news |= self.routine.pop(handle, News(0))
             self.urgent[handle] = self.urgent.get(handle, News(0)) | news
         else:
-            self.usual[handle] = self.usual.get(handle, News(0)) | news
+            self.routine[handle] = self.routine.get(handle, News(0)) | news
 
 
 class Courier:
+    """Queues membership updates for each neighbouring group, and sends them in rate-limited bulletins."""
+
     def __init__(
         self,
         config: GossipConfig,
@@ -89,135 +97,168 @@ class Courier:
         self._syncer = syncer
         self._outbox = outbox
         self._size_of = size_of
-        self._satchels: dict[str, _Satchel] = {}
-        self._lately: dict[Handle, float] = {}
-        """Of whom there was news within the last seconds, and when; oldest first."""
+        self._queues: dict[str, _GroupQueue] = {}
+        self._recent: dict[Handle, float] = {}
+        """The members with an update in the last `retell` seconds, and its time; oldest first."""
         self._relays: tuple[object, ...] = ()
-        self._ends: dict[str, tuple[_End, _End]] = {}
-        """Ours and theirs, of the link to each group that we tell."""
+        """The active relays of each group that this node is a relay for, as of the last change."""
+        self._link_ends: dict[str, tuple[_LinkEnd, _LinkEnd]] = {}
+        """For each group that this node forwards to: our end of the link, and theirs."""
 
     def turned(self, now: float) -> None:
-        """Relays may be others than before, and news may have gone with whoever failed. So the ends of a link that has a new one
-        compare who is there, and claims that were new of late are told once more."""
-        mine = self._elections.offices()
-        watched = {group: office for office in mine for group in self._routes.watched_by(office)}
-        self._satchels = {group: satchel for group, satchel in self._satchels.items() if group in watched}
-        relays = tuple(self._elections.relays(office).active for office in mine)
+        """Reacts to a change in the relays or their reports. Updates may have been lost with a relay that
+        failed.
+
+        If the relays of our own groups have changed, recent records are queued again. Each link with a new
+        or restarted relay at either end gets a push-pull.
+        """
+        own_groups = self._elections.offices()
+        watched = {
+            group: own_group for own_group in own_groups for group in self._routes.watched_by(own_group)
+        }
+        self._queues = {group: queue for group, queue in self._queues.items() if group in watched}
+        relays = tuple(self._elections.relays(own_group).active for own_group in own_groups)
         if relays != self._relays:
             self._relays = relays
-            self._share_out(dict.fromkeys(self._lately, News.CLAIM), None, now)
-        before = self._ends
-        self._ends = {group: (self._lives(office), self._lives(group)) for group, office in watched.items()}
-        for group, ends in self._ends.items():
-            if before.get(group) != ends:
-                self._satchel(group, now).to_compare = True
+            self._enqueue_for_groups(dict.fromkeys(self._recent, News.CLAIM), None, now)
+        old_ends = self._link_ends
+        self._link_ends = {
+            group: (self._link_end(own_group), self._link_end(group)) for group, own_group in watched.items()
+        }
+        for group, ends in self._link_ends.items():
+            if old_ends.get(group) != ends:
+                self._queue_for(group, now).sync_due = True
 
-    def _lives(self, group: str) -> _End:
+    def _link_end(self, group: str) -> _LinkEnd:
+        """The handle and boot number of each active relay of `group`."""
         return frozenset(
-            (each, self._table[each].claim.boot) for each in self._elections.relays(group).active
+            (relay, self._table[relay].claim.boot) for relay in self._elections.relays(group).active
         )
 
     def hand_on(self, news: dict[Handle, News], via: str | None, now: float) -> None:
-        """Something is new of some members; word of it came from the site `via`, where that is not ours."""
-        for handle in news:
-            self._lately.pop(handle, None)
-            self._lately[handle] = now
-        while self._lately and next(iter(self._lately.values())) < now - self._config.retell:
-            del self._lately[next(iter(self._lately))]
-        self._share_out(news, via, now)
+        """Queues updates of members for other groups, and remembers them in case the relays change soon.
 
-    def _share_out(self, news: dict[Handle, News], via: str | None, now: float) -> None:
+        `via` is the site from which the updates arrived, or None if they came from our own site.
+        """
+        for handle in news:
+            self._recent.pop(handle, None)
+            self._recent[handle] = now
+        while self._recent and next(iter(self._recent.values())) < now - self._config.retell:
+            del self._recent[next(iter(self._recent))]
+        self._enqueue_for_groups(news, via, now)
+
+    def _enqueue_for_groups(self, news: dict[Handle, News], via: str | None, now: float) -> None:
+        """Queues each update for the groups that this relay must forward it to.
+
+        This is done for each group that this node is a relay for. An update of one of the group's own
+        members goes to the neighbours for which this relay is responsible. An update of any other member
+        is forwarded only if it has just arrived from outside the group, from the site `via`.
+        """
         for group in self._elections.offices():
             parent = parent_of(group)
             if parent is None:
                 continue
+            # The sibling group that the updates came from. If they came from beyond the parent, they enter
+            # the siblings here, and are routed as this group's own.
             source = None if via is None or is_in(group, via) else child_of(parent, via) or group
-            for handle, each in news.items():
+            for handle, update in news.items():
                 known = self._table.get(handle)
                 if known is None:
                     continue
                 if is_in(group, known.site):
-                    told = [
-                        to for to in self._routes.told_by(group, group) if self._carries(group, to, handle)
+                    destinations = [
+                        to
+                        for to in self._routes.told_by(group, group)
+                        if self._is_responsible(group, to, handle)
                     ]
                 elif source is not None:
-                    told = list(self._routes.told_by(group, source))
+                    destinations = list(self._routes.told_by(group, source))
                 else:
                     continue
-                for to in told:
-                    self._put(to, handle, each, now)
+                for to in destinations:
+                    self._put(to, handle, update, now)
 
-    def _carries(self, group: str, to: str, handle: Handle) -> bool:
-        """Whether it is for us, of all active relays of our group, to tell `to` of one of its members."""
+    def _is_responsible(self, group: str, to: str, handle: Handle) -> bool:
+        """Whether this node is the relay of `group` that forwards updates of the member `handle` to the group
+        `to`.
+
+        The members are divided among the active relays that reach `to`, or among all of them if none does.
+        """
         active = self._elections.relays(group).active
         able = [relay for relay in active if not self._routes.unreached(relay, to)] or active
         return able[handle[0] % len(able)] == self._table.me
 
     def _put(self, to: str, handle: Handle, news: News, now: float) -> None:
-        self._satchel(to, now).put(handle, news)
+        self._queue_for(to, now).put(handle, news)
 
-    def _satchel(self, to: str, now: float) -> _Satchel:
-        """To put something into: it is seen to soon."""
+    def _queue_for(self, to: str, now: float) -> _GroupQueue:
+        """Returns the queue for the group `to`, and makes sure that a timer will send what the caller adds."""
         if not self._timers.is_set(Clock.RELAY):
             self._outbox.timer(Clock.RELAY, now + self._config.relay_interval / 2)
-        return self._satchels.setdefault(to, _Satchel(now))
+        return self._queues.setdefault(to, _GroupQueue(now))
 
     def tick(self, now: float) -> None:
-        """Tells each group as much as its budget allows."""
-        for group, satchel in self._satchels.items():
+        """Sends each group a bulletin with as many queued updates as its budget allows, and opens the
+        push-pulls that are due."""
+        for group, queue in self._queues.items():
             elected = self._elections.relays(group)
             relays = [*elected.active, *elected.reserve]
+            # Nothing is kept for an unreachable group. A push-pull catches it up when it answers again.
             if not relays or self._routes.unreached(self._table.me, group):
-                satchel.urgent.clear()
-                satchel.usual.clear()
-                satchel.to_compare = False
+                queue.urgent.clear()
+                queue.routine.clear()
+                queue.sync_due = False
                 continue
-            relay = self._table[relays[satchel.tries % len(relays)]].node
-            if satchel.to_compare and now >= satchel.compare_at:
-                satchel.to_compare = False
-                satchel.compare_at = now + ENTRY_SIZE * len(self._table) / self._config.relay_rate
+            relay = self._table[relays[queue.failures % len(relays)]].node
+            if queue.sync_due and now >= queue.next_sync_at:
+                queue.sync_due = False
+                queue.next_sync_at = now + ENTRY_SIZE * len(self._table) / self._config.relay_rate
                 self._syncer.open_with(relay)
-            bulletin = self._fill(satchel, now)
+            bulletin = self._take_bulletin(queue, now)
             if bulletin.records or bulletin.accusations:
                 self._outbox.send(relay, bulletin)
-        if any(satchel.waits for satchel in self._satchels.values()):
+        if any(queue.has_pending for queue in self._queues.values()):
             self._outbox.timer(Clock.RELAY, now + self._config.relay_interval)
 
-    def _fill(self, satchel: _Satchel, now: float) -> Bulletin:
-        """The urgent first. What is told of a member is whatever is newest by now."""
-        gained = (now - satchel.refilled) * self._config.relay_rate
-        satchel.allowance, satchel.refilled = min(_DEPTH, satchel.allowance + gained), now
+    def _take_bulletin(self, queue: _GroupQueue, now: float) -> Bulletin:
+        """Takes as many members from the queue as the token bucket allows, urgent ones first, and builds
+        their bulletin.
+
+        Records and accusations are looked up only now, so the bulletin has the newest ones.
+        """
+        gained = (now - queue.refilled) * self._config.relay_rate
+        queue.allowance, queue.refilled = min(_BURST_BYTES, queue.allowance + gained), now
         records: list[Record] = []
         accusations: list[Accusation] = []
-        for row in (satchel.urgent, satchel.usual):
-            for handle in list(row):
+        for pending in (queue.urgent, queue.routine):
+            for handle in list(pending):
                 known = self._table.get(handle)
-                claim = [known.record] if known is not None and News.CLAIM in row[handle] else []
-                charges = self._suspicions.accusations_of(handle)
-                size = sum(map(self._size_of, (*claim, *charges)))
-                if size > satchel.allowance or len(records) == SYNC_RECORDS:
+                new_records = [known.record] if known is not None and News.CLAIM in pending[handle] else []
+                new_accusations = self._suspicions.accusations_of(handle)
+                size = sum(map(self._size_of, (*new_records, *new_accusations)))
+                if size > queue.allowance or len(records) == SYNC_RECORDS:
                     return Bulletin(tuple(records), tuple(accusations[:SYNC_ACCUSATIONS]))
-                satchel.allowance -= size
-                records += claim
-                accusations += charges
-                del row[handle]
+                queue.allowance -= size
+                records += new_records
+                accusations += new_accusations
+                del pending[handle]
         return Bulletin(tuple(records), tuple(accusations[:SYNC_ACCUSATIONS]))
 
     def failed(self, to: NodeId, bulletin: Bulletin, now: float) -> None:
-        """A relay did not get what it was told: another one of its group will."""
+        """Queues the members of an undelivered bulletin again, for the next relay of the same group."""
         known = self._table.get(handle_of(to))
         if known is None or known.site == self._table.own.site:
             return
         _, group = parting(self._table.own.site, known.site)
-        if group in self._satchels:
-            self._satchels[group].tries += 1
+        if group in self._queues:
+            self._queues[group].failures += 1
             for record in bulletin.records:
                 self._put(group, handle_of(node_of(record.public_key)), News.CLAIM, now)
             for accusation in bulletin.accusations:
                 self._put(group, accusation.target, News.URGENT, now)
 
     def check(self) -> None:
-        """Raises AssertionError where news would wait for ever."""
-        waiting = any(satchel.waits for satchel in self._satchels.values())
+        """Raises AssertionError if queued updates have no timer to send them, or a member is queued twice."""
+        waiting = any(queue.has_pending for queue in self._queues.values())
         assert not waiting or self._timers.is_set(Clock.RELAY), "news that nobody is told"
-        assert all(not satchel.urgent.keys() & satchel.usual.keys() for satchel in self._satchels.values())
+        assert all(not queue.urgent.keys() & queue.routine.keys() for queue in self._queues.values())

@@ -1,4 +1,5 @@
-"""The failure detector: whom to probe next, what silence leads to, and what is told of suspicions."""
+"""The failure detector: chooses the members to probe, accuses those that fail, and reports how suspicions
+end."""
 
 from __future__ import annotations
 
@@ -28,6 +29,8 @@ from mesh.wire.gossip import Accusation, Handle, Record
 
 
 class Detector:
+    """Connects `Prober`, which runs single probes, with `Suspicions`, which counts accusations."""
+
     def __init__(
         self,
         config: GossipConfig,
@@ -50,9 +53,12 @@ class Detector:
         self._at_neighbour = False
 
     def tick(self, _token: GossipTimer, firing: Firing, now: float) -> None:
-        """Probes the next member of the ring, or every other time our neighbour in the order of handles. So everyone
-        is probed by its own neighbour every other second. Chance alone looks too late: one crash in a hundred would
-        go unprobed for more than four seconds."""
+        """Starts the next periodic probe.
+
+        The target alternates between the next member in round-robin order and our successor in the order
+        of handles. Every member is therefore probed by its predecessor every other second. With random
+        targets alone, one crash in a hundred would go unprobed for more than four seconds.
+        """
         self._outbox.timer(Clock.PROBE, now + self._awareness.scale(self._config.probe_interval))
         if firing is Firing.LATE:
             self._awareness.add(1)
@@ -62,20 +68,29 @@ class Detector:
             self._prober.probe(target, self.buddy(target.handle), now)
 
     def watch_relays(self, elected: Elected, now: float) -> None:
-        """The relays of a site and their reserve probe the active ones in every round: all its news waits for one that is dead."""
+        """Probes the site's other active relays, if this node is an active or reserve relay.
+
+        This happens in every probe interval, because a dead relay holds up the site's updates until it is
+        replaced.
+        """
         if self._table.me in (*elected.active, *elected.reserve):
             for handle in elected.active:
                 if handle != self._table.me and not self._prober.awaits(handle):
                     self._prober.probe(self._table[handle], self.buddy(handle), now)
 
     def buddy(self, handle: Handle) -> list[Message]:
-        """Lifeguard's buddy system: what is held against a member, to tell it first."""
+        """The accusations to show a suspect or dead member, so that it can refute them (Lifeguard's buddy
+        system)."""
         if not self._config.buddy or self._table.state(handle) in (None, NodeState.ALIVE):
             return []
         return list(self._suspicions.accusations_of(handle))
 
     def verdict(self, token: GossipTimer, firing: Firing, now: float) -> None:
-        """The time for answers to a probe is over."""
+        """Handles a probe that got no Ack in time: probes the target a second time, or accuses it.
+
+        Nothing happens if the probe was extended, if our own network seems to be at fault, or if this node
+        is leaving.
+        """
         handle, verdict = self._prober.verdict(number_of(token), firing, now)
         target = self._table.get(handle)
         if (
@@ -84,6 +99,7 @@ class Detector:
             or verdict in (ProbeVerdict.PENDING, ProbeVerdict.OUR_FAULT)
         ):
             return
+        # A member that is already suspect gets no second chance.
         if verdict is ProbeVerdict.FAILED_ONCE and self._table.state(handle) is NodeState.ALIVE:
             self._prober.probe(target, [], now, second=True)
         elif self._table.is_live(handle):
@@ -92,15 +108,24 @@ class Detector:
                 self._probe_more_workers(now)
 
     def _probe_more_workers(self, now: float) -> None:
-        """Workers are killed in batches, which a few survivors would take too long to find at one probe a second."""
+        """Probes up to three more pool workers after one has failed.
+
+        Workers are killed in batches. At one probe a second, a few survivors would take too long to find
+        them all.
+        """
         table = self._table
-        for worker in table.draw(3, lambda one: one in table.workers and table.state(one) is NodeState.ALIVE):
+        for worker in table.draw(
+            3, lambda handle: handle in table.workers and table.state(handle) is NodeState.ALIVE
+        ):
             if not self._prober.awaits(worker.handle):
                 self._prober.probe(worker, [], now)
 
     def accused(self, accusation: Accusation, now: float) -> None:
-        """Somebody accuses somebody, perhaps us. The accused's neighbours look for themselves at once, so that
-        confirmations or a denial need not wait for the probes of chance."""
+        """Handles a received accusation. One against this node's current incarnation is refuted.
+
+        If it makes one of our neighbours suspect, we probe that member at once. A confirmation or
+        refutation then need not wait for a periodic probe.
+        """
         if accusation.target == self._table.me:
             if (accusation.boot, accusation.incarnation) == self._myself.known.version:
                 self._myself.refute(now)
@@ -116,28 +141,32 @@ class Detector:
             self._prober.probe(target, self.buddy(target.handle), now)
 
     def refutation(self, accusation: Accusation) -> Record | None:
-        """What whoever repeats `accusation` should be shown: the newer claim of its target, if there is one."""
+        """The target's newer record, if it refutes `accusation`. The caller sends it to the node that still
+        spreads the accusation."""
         target = self._suspicions.outdated(accusation) if self._config.appeal else None
         return None if target is None else target.record
 
     def suspicion_over(self, token: GossipTimer, firing: Firing, now: float) -> None:
+        """Handles a suspicion timeout. The decision is postponed if a refutation may be waiting unread."""
         handle = Handle(token.key if isinstance(token.key, bytes) else b"")
-        # Who suspects all that it still hears from is behind with its mail, in which their objections lie.
-        lately = now - self._awareness.scale(self._config.probe_interval)
-        behind = self._suspicions.is_lonely(handle) and self._prober.has_heard(lately)
-        if firing is Firing.LATE or behind:
+        # A node that suspects all other members although datagrams still arrive is probably behind with
+        # reading them, and the refutations are in that backlog.
+        recently = now - self._awareness.scale(self._config.probe_interval)
+        has_backlog = self._suspicions.is_lonely(handle) and self._prober.has_heard(recently)
+        if firing is Firing.LATE or has_backlog:
             self._suspicions.postpone(handle, now)
             return
         self._outcome(handle, self._suspicions.expired(handle, now), now)
 
     def excuse(self, now: float) -> None:
-        """The machine slept, or had no network: what was silence to us may have been our own."""
+        """Cancels all probes and extends all suspicions, after this machine slept or had no network."""
         self._prober.abandon()
         for handle in self._table.in_state(NodeState.SUSPECT):
             self._suspicions.postpone(handle, now)
 
     def withdraw(self, site: str, now: float) -> None:
-        """The site is out of reach, so that no objection can come: nobody there is suspected any more."""
+        """Clears all suspects of a site that has become unreachable, because their refutations could not
+        arrive."""
         for handle in self._table.in_state(NodeState.SUSPECT):
             if self._table[handle].site == site:
                 self._suspicions.dismiss(handle)
@@ -146,26 +175,30 @@ class Detector:
                     self._outbox.notify(MemberCleared(self._table[handle].node))
 
     def _outcome(self, handle: Handle, outcome: Outcome, now: float) -> None:
-        """Tells what became of a suspicion."""
+        """Notifies the rest of the node of a change in a member's suspicion.
+
+        A quarantined member is not reported as suspected or cleared. A new accusation may also put the
+        member into quarantine.
+        """
         if outcome is Outcome.NOTHING:
             return
         known, notify = self._table[handle], self._outbox.notify
-        quiet = handle in self._suspicions.quarantine
+        is_quarantined = handle in self._suspicions.quarantine
         if outcome is Outcome.DECLARED_DEAD:
             self._syncer.changed()
             self._prober.forget(handle)
             notify(MemberDown(known.node, known.claim.boot, DownReason.DEAD))
             return
         if outcome is Outcome.CLEARED:
-            if not quiet:
+            if not is_quarantined:
                 notify(MemberCleared(known.node))
             return
-        if outcome is Outcome.SUSPECTED and not quiet:
+        if outcome is Outcome.SUSPECTED and not is_quarantined:
             notify(MemberSuspected(known.node))
         if self._suspicions.troubled(handle, now):
             notify(MemberQuarantined(known.node))
 
 
 def number_of(token: GossipTimer) -> int:
-    """The probe that a timer is about."""
+    """The number of the probe that a timer belongs to."""
     return token.key if isinstance(token.key, int) else 0

@@ -1,11 +1,12 @@
-"""Who speaks for a group: its relays, elected by every node alone, from the member table and nothing else.
+"""Elects the relays of each group. Every node computes the result from its own member table.
 
-There is no vote and no term. All nodes apply one rule to what members say of themselves, so they agree as soon as their
-tables do. Two relays are active and one is in reserve, or as many as there are: those of a site are the fittest of its nodes,
-those of a higher group the fittest among the active relays of the groups right below it.
+There are no votes and no terms. All nodes apply the same rule to the fitness that members publish, so they
+agree as soon as their tables do. A group has two active relays and one reserve, if it has that many
+candidates. The candidates of a site are its nodes. Those of a higher group are the active relays of its
+child groups.
 
-Who holds an office says that it is fitter for it (`mesh/sites/fitness.py`). So it keeps the office until somebody is clearly
-fitter, and when one relay dies, the reserve takes its place and nobody else moves.
+A current relay advertises a fitness bonus (`mesh/sites/fitness.py`), so only a clearly fitter node
+replaces it. When a relay dies, the reserve takes its place and the other relay stays.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from mesh.model.status import NodeState
 from mesh.wire.gossip import Handle
 
 ACTIVE = 2
+"""The number of active relays of a group."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,62 +32,74 @@ class Elected:
 
     active: tuple[Handle, ...] = ()
     reserve: tuple[Handle, ...] = ()
-    """Takes over where an active one fails."""
+    """Takes over if an active relay fails."""
 
 
 def elect(candidates: Iterable[Known]) -> Elected:
-    """The fittest, and among equals those of the lowest handles. Where nobody wants to be a relay somebody has to be,
-    since a group without relays would hear of nobody else."""
+    """Picks the fittest candidates as relays. The lower handle wins a tie.
+
+    Nodes that decline to be relays are picked only if all do, because a group without relays would be cut
+    off.
+    """
     candidates = list(candidates)
-    willing = [each for each in candidates if each.claim.meta.fitness != NEVER] or candidates
-    fittest = nsmallest(ACTIVE + 1, willing, key=lambda each: (-each.claim.meta.fitness, each.handle))
-    handles = tuple(each.handle for each in fittest)
+    willing = [member for member in candidates if member.claim.meta.fitness != NEVER] or candidates
+    fittest = nsmallest(ACTIVE + 1, willing, key=lambda member: (-member.claim.meta.fitness, member.handle))
+    handles = tuple(member.handle for member in fittest)
     return Elected(handles[:ACTIVE], handles[ACTIVE:])
 
 
 @dataclass(frozen=True, slots=True)
-class _Site:
-    """Who was elected at a site, and all that anybody concludes from that."""
+class _SiteResult:
+    """The cached election result of one site."""
 
     turns: int
-    """The table's count of changes that this rests on."""
+    """The site's change counter in the member table when this was computed."""
     elected: Elected
-    says: tuple[object, ...]
-    """What its relays publish as such, and whether they are out of reach."""
+    fingerprint: tuple[object, ...]
+    """Whether the site is unreachable, and the handle, boot number, fitness and unreachable groups of
+    each relay."""
 
 
 class Elections:
-    """The relays of every group, worked out when they are asked for, and again once something has changed."""
+    """The relays of every group. They are computed on demand, and cached until the member table changes."""
 
-    def __init__(self, table: Table, wavers: Callable[[Handle], bool]) -> None:
+    def __init__(self, table: Table, is_flapping: Callable[[Handle], bool]) -> None:
         self._table = table
-        self._wavers = wavers
-        self._turns = -1
+        self._is_flapping = is_flapping
+        self._table_revision = -1
         self._changes = 0
-        self._sites: dict[str, _Site] = {}
-        self._below: dict[str, tuple[str, ...]] = {}
-        self._of_groups: dict[str, Elected] = {}
+        self._sites: dict[str, _SiteResult] = {}
+        self._children: dict[str, tuple[str, ...]] = {}
+        self._relays_of: dict[str, Elected] = {}
 
     @property
     def changes(self) -> int:
-        """Grows when there are other relays, or when they say something else."""
-        self._look()
+        """A counter that rises when a site's relays, their reports or its reachability change."""
+        self._refresh()
         return self._changes
 
     def relays(self, group: str) -> Elected:
-        """The relays of a group; none where nobody is alive in it."""
-        self._look()
-        elected = self._of_groups.get(group)
+        """The relays of a group, or none if it has no live member.
+
+        A group above the sites elects them from the active relays of its children, and prefers those of
+        reachable sites.
+        """
+        self._refresh()
+        elected = self._relays_of.get(group)
         if elected is None:
-            below = [self._table[relay] for child in self.below(group) for relay in self.relays(child).active]
-            elected = elect([each for each in below if each.site not in self._table.out_of_reach] or below)
-            self._of_groups[group] = elected
+            candidates = [
+                self._table[relay] for child in self.below(group) for relay in self.relays(child).active
+            ]
+            elected = elect(
+                [member for member in candidates if member.site not in self._table.out_of_reach] or candidates
+            )
+            self._relays_of[group] = elected
         return elected
 
     def below(self, group: str) -> tuple[str, ...]:
-        """The groups right below `group` in which anybody is alive, in order."""
-        self._look()
-        return self._below.get(group, ())
+        """The child groups of `group` that have live members, sorted by name."""
+        self._refresh()
+        return self._children.get(group, ())
 
     def offices(self) -> tuple[str, ...]:
         """The groups for which this node is an active relay, the lowest first."""
@@ -96,47 +110,56 @@ class Elections:
             held.append(group)
         return tuple(held)
 
-    def _look(self) -> None:
-        """Begins anew where the table has changed in a way that matters: most members are no relays."""
-        if self._turns == self._table.all_turns:
+    def _refresh(self) -> None:
+        """Brings the cached results up to date with the member table.
+
+        The group tree and the relays of higher groups are reset only if some site's result has changed.
+        That is rare, because most members are not relays.
+        """
+        if self._table_revision == self._table.all_turns:
             return
-        self._turns = self._table.all_turns
-        before, self._sites = self._sites, {site: self._of_site(site) for site in self._table.sites}
+        self._table_revision = self._table.all_turns
+        before, self._sites = self._sites, {site: self._elect_site(site) for site in self._table.sites}
         if [*before] == [*self._sites] and all(
-            before[site].says == now.says for site, now in self._sites.items()
+            before[site].fingerprint == result.fingerprint for site, result in self._sites.items()
         ):
             return
         self._changes += 1
-        below: dict[str, set[str]] = {}
+        children_of: dict[str, set[str]] = {}
         for site in self._sites:
             for child, parent in pairwise(groups_of(site)):
-                below.setdefault(parent, set()).add(child)
-        self._below = {group: tuple(sorted(children)) for group, children in below.items()}
-        self._of_groups = {site_group(site): found.elected for site, found in self._sites.items()}
+                children_of.setdefault(parent, set()).add(child)
+        self._children = {group: tuple(sorted(children)) for group, children in children_of.items()}
+        self._relays_of = {site_group(site): result.elected for site, result in self._sites.items()}
 
-    def _of_site(self, site: str) -> _Site:
-        turns, before = self._table.turns(site), self._sites.get(site)
-        if before is not None and before.turns == turns:
-            return before
+    def _elect_site(self, site: str) -> _SiteResult:
+        """Elects the relays of one site, or returns the cached result if the site has not changed."""
+        turns, cached = self._table.turns(site), self._sites.get(site)
+        if cached is not None and cached.turns == turns:
+            return cached
         elected = elect(self._candidates(site))
-        relays = [self._table[each] for each in (*elected.active, *elected.reserve)]
-        says = [
-            (each.handle, each.claim.boot, each.claim.meta.fitness, each.claim.meta.cut_off)
-            for each in relays
+        relays = [self._table[relay] for relay in (*elected.active, *elected.reserve)]
+        fingerprint = [
+            (relay.handle, relay.claim.boot, relay.claim.meta.fitness, relay.claim.meta.cut_off)
+            for relay in relays
         ]
-        return _Site(turns, elected, (site in self._table.out_of_reach, *says))
+        return _SiteResult(turns, elected, (site in self._table.out_of_reach, *fingerprint))
 
     def _candidates(self, site: str) -> list[Known]:
-        """Whoever is well; those in doubt only where there is nobody else. A relay that is suspected is replaced at once,
-        since that costs little, and has its office back as soon as it objects."""
-        live = [self._table[handle] for handle in self._table.inhabitants(site)]
-        return [each for each in live if self._is_sound(each.handle)] or live
+        """The site's healthy members, or all its live members if none is healthy.
 
-    def _is_sound(self, handle: Handle) -> bool:
-        return self._table.state(handle) is NodeState.ALIVE and not self._wavers(handle)
+        A relay that becomes suspect is thus replaced at once, which costs little. It is a candidate again
+        as soon as it refutes the accusation.
+        """
+        live = [self._table[handle] for handle in self._table.inhabitants(site)]
+        return [member for member in live if self._is_healthy(member.handle)] or live
+
+    def _is_healthy(self, handle: Handle) -> bool:
+        """Whether a member is neither suspect nor quarantined for suspicions of its current boot."""
+        return self._table.state(handle) is NodeState.ALIVE and not self._is_flapping(handle)
 
     def check(self) -> None:
-        """Raises AssertionError where our own groups have no relays."""
+        """Raises AssertionError if one of our own groups lacks active relays."""
         for group in groups_of(self._table.own.site):
             elected = self.relays(group)
             assert elected.active, "a group of ours without a relay"

@@ -1,4 +1,7 @@
-"""What the membership machine is told beside the common events, what it tells, and how others see it."""
+"""The types at the boundary of the membership machine: its events, notifications, views and timer tokens.
+
+The events that all machines share, such as `DatagramReceived`, are in `mesh/wire/effects.py`.
+"""
 
 from __future__ import annotations
 
@@ -16,15 +19,16 @@ from mesh.wire.gossip import Meta
 
 @dataclass(frozen=True, slots=True)
 class Start:
-    """Begin. Comes once, before anything else."""
+    """Starts the periodic timers. It comes once, before any other event."""
 
 
 @dataclass(frozen=True, slots=True)
 class Heard:
-    """Somebody may listen at one of `addresses`: a beacon, a seed, a remembered peer, an address by hand.
+    """A member may listen at one of `addresses`. They come from a beacon, a seed, a remembered peer or the
+    user.
 
-    `keep` asks again for as long as nobody known lives there: for seeds and addresses by hand, which
-    nothing repeats; beacons repeat themselves.
+    With `keep`, an address is retried for as long as no known member is there. Seeds and the user's
+    addresses need that, because they are reported only once. Beacons repeat by themselves.
     """
 
     addresses: tuple[Address, ...]
@@ -34,14 +38,14 @@ class Heard:
 
 @dataclass(frozen=True, slots=True)
 class StopSeeking:
-    """Stop asking at addresses that `Heard` has named with `keep`."""
+    """Stop retrying addresses that `Heard` has named with `keep`."""
 
     addresses: tuple[Address, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class Met:
-    """`node`, a member, answered a connection that was dialled to `address`: what `Greet` asked for."""
+    """The answer to `Greet`: the member `node` accepted a connection at `address`."""
 
     node: NodeId
     address: Address
@@ -49,37 +53,39 @@ class Met:
 
 @dataclass(frozen=True, slots=True)
 class UpdateMeta:
+    """This node's metadata has changed, and is to be published."""
+
     meta: Meta
 
 
 @dataclass(frozen=True, slots=True)
 class Vouched:
-    """Our warrant is a new one: tell our record again."""
+    """This node has a new warrant, so its record must be published again."""
 
 
 @dataclass(frozen=True, slots=True)
 class Leave:
-    """Say goodbye; `LeftMesh` follows once it has been told around, after about a second."""
+    """Leave the mesh gracefully. `LeftMesh` follows after about a second, in which the goodbye spreads."""
 
 
 @dataclass(frozen=True, slots=True)
 class Moved:
-    """This machine's network is another than before: others reach us at `address` from now on, and whoever was
-    silent may answer."""
+    """This machine's network has changed. Its address is now `address`, and members that were silent may be
+    reachable."""
 
     address: Address
 
 
 @dataclass(frozen=True, slots=True)
 class Removed:
-    """These nodes are out of the mesh for good; their warrants count no more."""
+    """These nodes have been removed from the mesh for good, and their warrants are void."""
 
     nodes: tuple[NodeId, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class Woke:
-    """The machine slept or its clock jumped: nothing that was awaited can be blamed on others."""
+    """The machine slept or its clock jumped, so missing answers must not be blamed on other members."""
 
 
 # --- notifications out --------------------------------------------------------------------------------
@@ -87,20 +93,20 @@ class Woke:
 
 class DownReason(Enum):
     DEAD = "dead"
-    """Several nodes could not reach it and it did not object."""
+    """A quorum of members could not reach it, and it did not refute their accusations."""
     LEFT = "left"
-    """It said goodbye."""
+    """It left gracefully."""
     REPLACED = "replaced"
-    """It was started anew; a MemberUp of the new life follows."""
+    """It has restarted. A `MemberUp` for the new boot follows."""
     REMOVED = "removed"
-    """An admin put it out of the mesh."""
+    """An admin removed it from the mesh, or it is a pool's worker whose warrant has ended."""
     LOST = "lost"
-    """Its site has been out of reach for so long that it is forgotten."""
+    """Its site has been unreachable for so long that it is forgotten."""
 
 
 @dataclass(frozen=True, slots=True)
 class MemberUp:
-    """A life of a node is here: first heard of, or back from the dead."""
+    """A member is alive that was unknown, dead or gone, or it has restarted."""
 
     node: NodeId
     boot: Boot
@@ -108,14 +114,14 @@ class MemberUp:
 
 @dataclass(frozen=True, slots=True)
 class MemberChanged:
-    """Its address, name or metadata changed."""
+    """A member's address, name or metadata has changed."""
 
     node: NodeId
 
 
 @dataclass(frozen=True, slots=True)
 class MemberMoved:
-    """It is reached at another address; a MemberChanged comes as well."""
+    """A member has a new address. A `MemberChanged` follows."""
 
     node: NodeId
 
@@ -127,7 +133,7 @@ class MemberSuspected:
 
 @dataclass(frozen=True, slots=True)
 class MemberCleared:
-    """The suspicion is over: it objected, or too few shared it."""
+    """A member is no longer suspect: it refuted, too few accused it, or its site became unreachable."""
 
     node: NodeId
 
@@ -141,48 +147,53 @@ class MemberDown:
 
 @dataclass(frozen=True, slots=True)
 class SiteLost:
-    """None of our relays reaches this site. Its members are not dead, and go on by themselves."""
+    """No updates from this site can reach ours. Its members are not considered dead, and continue on their
+    own."""
 
     site: str
 
 
 @dataclass(frozen=True, slots=True)
 class SiteBack:
-    """It is in reach again."""
+    """An unreachable site is reachable again."""
 
     site: str
 
 
 @dataclass(frozen=True, slots=True)
 class MemberQuarantined:
-    """It comes and goes: give it no new work, let it finish what it has."""
+    """A member is flapping between alive and suspect. Give it no new work, but let it finish what it has."""
 
     node: NodeId
 
 
 @dataclass(frozen=True, slots=True)
 class MemberReleased:
-    """Calm for long enough; it may have work again."""
+    """A quarantined member has been stable for long enough, and may get work again."""
 
     node: NodeId
 
 
 @dataclass(frozen=True, slots=True)
 class Greet:
-    """Datagrams to `address` stay unanswered: dial it, and tell by `Met` which member is there. Between sites there may be
-    TCP only."""
+    """Asks the node to dial `address`, and to report with `Met` which member is there.
+
+    It is used when datagrams get no answer, because only TCP may pass between sites, and when a member
+    answers from an address that it does not advertise.
+    """
 
     address: Address
 
 
 @dataclass(frozen=True, slots=True)
 class LeftMesh:
-    """Our own goodbye has been said."""
+    """This node's goodbye has had time to spread. The machine ignores all further events."""
 
 
 @dataclass(frozen=True, slots=True)
 class IdentityClash:
-    """Another process speaks with our key (a cloned machine, or a copied folder), from `address`."""
+    """Another process, at `address`, uses this node's key. It runs on a cloned machine or a copied data
+    folder."""
 
     address: Address
 
@@ -203,13 +214,13 @@ class Member:
     quarantined: bool
     meta: Meta
     rtt: float | None
-    """Smoothed round-trip time in seconds, where it was ever measured."""
+    """The smoothed round-trip time in seconds, or None if it was never measured."""
     seen: float | None
-    """Seconds since its newest sign of life; None where it is only known by hearsay."""
+    """Seconds since its last message or new record arrived, or None if there has been neither."""
     warrant: bytes = b""
-    """An issuer's word that it is a member."""
+    """An issuer's signature which certifies that it is a member."""
     out_of_reach: bool = False
-    """Its whole site is: it may be well, and may be not."""
+    """Its whole site is unreachable, so its real state is unknown."""
     public_key: bytes = b""
     absent: bool = False
     """Gossip does not know it. The other fields come from what the farm has stored."""
@@ -220,7 +231,8 @@ class Member:
 
     @property
     def is_expected(self) -> bool:
-        """Whether it should answer: it has not stopped in order, and is neither a cloud machine nor a pool's worker."""
+        """Whether it should answer: it has not left gracefully, and is neither a cloud machine nor a pool's
+        worker."""
         return self.state is not NodeState.LEFT and not (self.pooled or self.meta.temporary)
 
     @property
@@ -231,38 +243,57 @@ class Member:
 
 @dataclass(frozen=True, slots=True)
 class Relays:
-    """Who speaks for a group of nodes, the fittest first."""
+    """The relays of a group, the fittest first."""
 
     active: tuple[NodeId, ...]
     reserve: tuple[NodeId, ...]
-    """Takes over where an active one fails."""
+    """Takes over if an active relay fails."""
 
 
 # --- timers -------------------------------------------------------------------------------------------
 
 
 class Clock(Enum):
+    """The kinds of timer. `Membership` maps each to its handler."""
+
     PROBE = "probe"
+    """Start the next periodic probe."""
     DIRECT = "direct"
+    """No direct Ack has come, so ask helpers."""
     RETRY = "retry"
+    """Ping the target of a probe one last time."""
     VERDICT = "verdict"
+    """A probe has run out of time."""
     HELPER = "helper"
+    """A probe on behalf of another member has run out of time."""
     SUSPICION = "suspicion"
+    """A suspicion has timed out."""
     GOSSIP = "gossip"
+    """Send the next round of rumours."""
     SYNC = "sync"
+    """Open the next push-pull."""
     KNOCK = "knock"
+    """Ping a dead member."""
     SEEK = "seek"
+    """Retry seed addresses."""
     REAP = "reap"
+    """Forget members that are long gone, and end quarantines."""
     WATCH = "watch"
+    """Check the links to neighbouring groups."""
     SETTLE = "settle"
+    """Work out which sites are unreachable."""
     RELAY = "relay"
+    """Send bulletins."""
     PUBLISH = "publish"
+    """Publish this node's next record."""
     LEFT = "left"
+    """The goodbye has had time to spread."""
 
 
 @dataclass(frozen=True, slots=True)
 class GossipTimer:
-    """Token of every timer of `mesh/gossip`; `key` tells probes and members apart."""
+    """The token of every timer in `mesh/gossip`. `key` is the probe number or member handle, if the timer has
+    one."""
 
     clock: Clock
     key: int | bytes = 0

@@ -6,16 +6,20 @@ import math
 
 
 def suspicion_bounds(mult: float, nodes: int, period: float, max_mult: float) -> tuple[float, float]:
-    """Least and longest suspicion in a mesh of `nodes`; `mult` and `max_mult` are Lifeguard's alpha and beta
-    (section 4.2)."""
-    least = mult * max(1.0, math.log10(max(1, nodes))) * period
-    return least, least * max_mult
+    """The minimum and maximum suspicion timeout in a site of `nodes` members.
+
+    `mult` and `max_mult` are Lifeguard's alpha and beta (section 4.2).
+    """
+    minimum = mult * max(1.0, math.log10(max(1, nodes))) * period
+    return minimum, minimum * max_mult
 
 
 def suspicion_timeout(least: float, longest: float, confirmed: int, wanted: int) -> float:
-    """How long suspicion lasts from its start after `confirmed` of `wanted` independent confirmations.
+    """How long a suspicion lasts, from its start, once `confirmed` of `wanted` independent confirmations have
+    come.
 
-    Falls from `longest` to `least` with the logarithm of their number; least at once where none can come.
+    The timeout falls from `longest` to `least` with the logarithm of the confirmations. If none can come,
+    it is `least` from the start.
     """
     if wanted <= 0 or confirmed >= wanted:
         return least
@@ -23,44 +27,48 @@ def suspicion_timeout(least: float, longest: float, confirmed: int, wanted: int)
     return max(least, longest - (longest - least) * share)
 
 
-def wanted_confirmations(most: int, electorate: int) -> int:
-    """Confirmations to wait for where `electorate` members could accuse, the first accuser among them."""
-    return max(0, min(most, electorate - 1))
+def wanted_confirmations(configured: int, electorate: int) -> int:
+    """How many confirmations to wait for, if `electorate` members could accuse, including the first accuser."""
+    return max(0, min(configured, electorate - 1))
 
 
-def quorum_of(most: int, electorate: int) -> int:
-    """Distinct accusers that make a death; fewer only where fewer could accuse at all."""
-    return max(1, min(most, electorate))
+def quorum_of(configured: int, electorate: int) -> int:
+    """How many distinct accusers it takes to declare a member dead, if only `electorate` members could
+    accuse."""
+    return max(1, min(configured, electorate))
 
 
 def retransmit_limit(mult: float, nodes: int) -> int:
-    """How often each node tells a rumour (SWIM, section 4.1: lambda log n); ten times in small meshes, but no more than three
-    times to each of the others."""
+    """How often each node sends a rumour: lambda log n (SWIM, section 4.1).
+
+    Small sites raise that to ten times, or to three times for each other member if that is less.
+    """
     return max(min(10, 3 * (nodes - 1)), math.ceil(mult * math.log10(nodes + 1)))
 
 
 def sync_interval(base: float, nodes: int) -> float:
-    """Seconds between push-pulls: `base` up to 32 nodes, then once more for each doubling."""
+    """Seconds between push-pulls: `base` for up to 32 nodes, plus another `base` for each doubling."""
     return base * max(1, math.ceil(math.log2(max(1, nodes))) - 4)
 
 
 def shared_interval(base: float, nodes: int, up_to: int) -> float:
-    """Seconds between two deeds of one node: `base` for up to `up_to` nodes and longer in proportion beyond, so
-    that what all of them do together does not grow."""
+    """The interval of a periodic action: `base` for up to `up_to` nodes, and proportionally longer beyond.
+    The total rate of all nodes then stays constant."""
     return base * max(1.0, nodes / up_to)
 
 
-def accusers_for_quarantine(most: int, others: int) -> int:
-    """Distinct accusers that make a quarantine: `most`, or half of the `others` in a small mesh, but two
-    at the least: one accuser may be the one that is ill."""
-    return max(2, min(most, others // 2))
+def accusers_for_quarantine(configured: int, others: int) -> int:
+    """How many distinct accusers a quarantine needs: `configured`, or half of the `others` in a small site.
+    It is never fewer than two, because a single accuser may itself be the faulty node."""
+    return max(2, min(configured, others // 2))
 
 
 def smoothed(old: float | None, sample: float) -> float:
-    """Round-trip time after one more sample (RFC 6298's gain of 1/8)."""
+    """The smoothed round-trip time after one more sample, with RFC 6298's gain of 1/8."""
     return sample if old is None else old + (sample - old) / 8
 
 
 def direct_timeout(timeout: float, period: float, rtt: float | None) -> float:
-    """Patience for a direct answer: the profile's, or three known round trips, within the period."""
+    """Seconds to wait for a direct Ack: `timeout`, or three round trips if that is longer. The latter is
+    capped at 80% of the probe's `period`, which leaves time for indirect probes."""
     return timeout if rtt is None else min(max(timeout, 3 * rtt), 0.8 * period)

@@ -1,9 +1,12 @@
-"""The keyring machine: brings a new mesh key to everyone before anyone needs it, and the old one to its end.
+"""The key rotation machine: spreads a new mesh key before any node uses it, and then retires the old key.
 
-A new key, signed by an issuer, goes from node to node over their connections; whoever learns it opens what is sealed
-under it at once, seals under it after `use_after` seconds, when nearly everybody has it, and forgets the one before
-after `forget_after`, with which whoever was removed could else hear on. Whoever is heard sealing under an old key is sent
-the new one; and so are those that slept through all of this, when they compare their members with somebody. Of two keys made at once under one number everyone keeps the same one. Knows no ciphers, disks or clocks.
+A new key is signed by an issuer, and travels from node to node over TLS. A node that learns it accepts
+datagrams under it at once. It sends with it after `use_after` seconds, when nearly all nodes have it.
+After another `forget_after` seconds it forgets the previous key, which a removed member still has.
+
+A node that is seen using an old key is sent the new one. A node that slept through the whole rotation gets
+it with its next push-pull. If two keys are made at once with the same number, all nodes keep the same one.
+This module does no encryption and no I/O.
 """
 
 from __future__ import annotations
@@ -22,14 +25,14 @@ from mesh.wire.gossip import MeshKeyNews
 @dataclass(frozen=True, slots=True)
 class KeyringConfig:
     use_after: float = 30.0
-    """Seconds from learning a key until sealing under it."""
+    """Seconds from learning a key until sending with it."""
     forget_after: float = 60.0
-    """Seconds for which the key before is still opened once the new one is in use."""
+    """Seconds for which the previous key is still accepted once the new one is in use."""
     fanout: int = 4
-    """Nodes that a new key is passed on to, at once and once more after `repeat_after` seconds."""
+    """How many nodes a new key is forwarded to: at once, and again after `repeat_after` seconds."""
     repeat_after: float = 10.0
     remind_after: float = 10.0
-    """Least seconds between two reminders to one node."""
+    """Minimum seconds between two reminders of the newest key to the same node."""
 
 
 # --- events in ----------------------------------------------------------------------------------------
@@ -44,21 +47,21 @@ class RotateKey:
 
 @dataclass(frozen=True, slots=True)
 class OlderKeys:
-    """Keys of these numbers were kept beside the newest in an earlier life."""
+    """The previous run stored the keys with these numbers beside the newest. They are still to be retired."""
 
     numbers: tuple[int, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class OldSeal:
-    """`node` was heard sealing under an old key."""
+    """A datagram from `node` was encrypted with an old key."""
 
     node: NodeId
 
 
 @dataclass(frozen=True, slots=True)
 class MembersCompared:
-    """`node` compares its members with ours, over a connection."""
+    """`node` is doing a push-pull with this node."""
 
     node: NodeId
 
@@ -68,21 +71,21 @@ class MembersCompared:
 
 @dataclass(frozen=True, slots=True)
 class KeyLearned:
-    """Keep it, and open what is sealed under it."""
+    """Store this key, and accept datagrams that are encrypted with it."""
 
     news: MeshKeyNews
 
 
 @dataclass(frozen=True, slots=True)
 class KeyInUse:
-    """Seal under this key."""
+    """Encrypt datagrams with this key from now on."""
 
     number: int
 
 
 @dataclass(frozen=True, slots=True)
 class KeyForgotten:
-    """Open nothing under this key any more."""
+    """Stop accepting datagrams that are encrypted with this key."""
 
     number: int
 
@@ -100,7 +103,7 @@ class KeyTimer:
 
 
 def precedence(news: MeshKeyNews) -> tuple[int, bytes]:
-    """Orders keys: the higher number, and of two with one number the one whose hash is greater."""
+    """The sort key of mesh keys. The higher number wins, and the greater hash breaks a tie."""
     return news.number, hashlib.sha256(news.secret).digest()
 
 
@@ -114,7 +117,7 @@ class Keyring:
         is_genuine: Callable[[MeshKeyNews], bool],
         rng: random.Random,
     ) -> None:
-        """`newest` is the key in use; `is_genuine` says whether an issuer of this mesh signed a key."""
+        """`newest` is the key in use. `is_genuine` checks whether an issuer of this mesh signed a key."""
         self._config = config
         self._newest = newest
         self._in_use = newest.number
@@ -130,11 +133,14 @@ class Keyring:
 
     @property
     def in_use(self) -> int:
-        """The number of the key that is sealed under."""
+        """The number of the key that outgoing datagrams are encrypted with."""
         return self._in_use
 
     def handle(self, event: object, now: float) -> list[Effect]:
-        """One step; see `mesh/wire/effects.py` for the contract."""
+        """Handles one event of key rotation, and returns its effects (see `mesh/wire/effects.py`).
+
+        A genuine newer key is adopted. A node that sends or uses an older key is sent the newest.
+        """
         match event:
             case RotateKey(news=news):
                 return self._learn(news, now)
@@ -144,8 +150,8 @@ class Keyring:
                 return self._learn(news, now) if news != self._newest and self._is_genuine(news) else []
             case MembersCompared(node=node):
                 return [Send(node, self._newest)]
-            case TimerFired(KeyTimer(deed, number)):
-                return self._due(deed, number)
+            case TimerFired(KeyTimer(step, number)):
+                return self._on_timer(step, number)
             case OlderKeys(numbers=numbers):
                 at = now + self._config.forget_after
                 return [SetTimer(KeyTimer(KeyStep.FORGET, number), at) for number in numbers]
@@ -155,51 +161,62 @@ class Keyring:
                 return []
 
     def begin_anew(self, now: float) -> list[Effect]:
-        """After `handle` has raised: whatever was to follow from the newest key follows."""
+        """Recovers after `handle` has raised, by scheduling the switch to the newest key again."""
         self._reminded.clear()
         return [SetTimer(KeyTimer(KeyStep.USE, self._newest.number), now + self._config.use_after)]
 
     def check(self) -> None:
-        """Raises AssertionError where an invariant is broken."""
+        """Raises AssertionError if an invariant is broken."""
         assert self._in_use <= self._newest.number, "a key is in use that nobody has"
         assert len(self._reminded) <= len(self._alive()) + 1, "reminders are remembered for ever"
 
     def _learn(self, news: MeshKeyNews, now: float) -> list[Effect]:
+        """Adopts `news` if it outranks the newest key, and forwards it to a few nodes.
+
+        Timers are set to forward it once more, to start using it, and to forget the previous key.
+        """
         if precedence(news) <= precedence(self._newest):
             return []
-        before, self._newest = self._newest.number, news
+        previous, self._newest = self._newest.number, news
         config = self._config
-        effects: list[Effect] = [Notify(KeyLearned(news)), *self._pass_on()]
+        effects: list[Effect] = [Notify(KeyLearned(news)), *self._forward()]
         timers = [
             (KeyStep.USE, news.number, config.use_after),
             (KeyStep.REPEAT, news.number, config.repeat_after),
         ]
-        if before != news.number:
-            timers.append((KeyStep.FORGET, before, config.use_after + config.forget_after))
-        return effects + [SetTimer(KeyTimer(deed, number), now + wait) for deed, number, wait in timers]
+        if previous != news.number:
+            timers.append((KeyStep.FORGET, previous, config.use_after + config.forget_after))
+        return effects + [SetTimer(KeyTimer(step, number), now + wait) for step, number, wait in timers]
 
-    def _due(self, deed: KeyStep, number: int) -> list[Effect]:
-        if deed is KeyStep.FORGET:
+    def _on_timer(self, step: KeyStep, number: int) -> list[Effect]:
+        """Carries out a scheduled step for the key `number`.
+
+        The key in use is never forgotten. A key that has been superseded is neither forwarded nor put to
+        use.
+        """
+        if step is KeyStep.FORGET:
             return [Notify(KeyForgotten(number))] if number != self._in_use else []
         if number != self._newest.number:
             return []
-        if deed is KeyStep.REPEAT:
-            return self._pass_on()
+        if step is KeyStep.REPEAT:
+            return self._forward()
         if self._in_use == number:
             return []
         self._in_use = number
         return [Notify(KeyInUse(number))]
 
-    def _pass_on(self) -> list[Effect]:
+    def _forward(self) -> list[Effect]:
+        """Sends the newest key to `fanout` random live members."""
         others = [node for node in self._alive() if node != self._me]
         chosen = self._rng.sample(others, min(self._config.fanout, len(others)))
         return [Send(node, self._newest) for node in chosen]
 
     def _remind(self, node: NodeId, now: float) -> list[Effect]:
+        """Sends the newest key to a node that has an older one, at most once in `remind_after` seconds."""
         since = now - self._config.remind_after
         if self._reminded.get(node, since) > since:
             return []
         present = set(self._alive())
-        self._reminded = {each: at for each, at in self._reminded.items() if at > since and each in present}
+        self._reminded = {peer: at for peer, at in self._reminded.items() if at > since and peer in present}
         self._reminded[node] = now
         return [Send(node, self._newest)]

@@ -1,8 +1,10 @@
-"""What a relay does to know which groups it reaches, and what every node concludes from what its relays say.
+"""Monitors the links between groups, and decides which sites are unreachable.
 
-Relays watch the groups beside their own over connections: whoever has been silent for some seconds is asked something, and a
-group none of whose members answers for a while goes into the claim of the relay (`Meta.cut_off`). A site of which no relay of
-ours has news is out of reach. Its members are not dead: nobody suspects or forgets them, and both sides go on.
+A relay pings each neighbouring group over TLS once it has been silent for a few seconds. If no member of
+the group answers for `silence` seconds, the relay lists the group in its own record (`Meta.cut_off`).
+
+From those lists, every node works out which sites no update can arrive from. The members of such a site
+are not suspected or declared dead, and both sides continue to work.
 """
 
 from __future__ import annotations
@@ -26,10 +28,12 @@ from mesh.model.sites import groups_of, is_in, mark_of, parting
 from mesh.wire.gossip import MOST_CUT_OFF, Handle, Ping, handle_of
 
 WATCH = 1
-"""The probe number of a Ping between relays; its answer is a word like any other."""
+"""The probe number of a Ping between relays. Its Ack counts like any other message from the group."""
 
 
 class Lookout:
+    """Tracks which neighbouring groups answer this relay, and which sites are unreachable."""
+
     def __init__(
         self,
         config: GossipConfig,
@@ -55,131 +59,157 @@ class Lookout:
         self._prober = prober
         self._syncer = syncer
         self._rng = rng
-        self._heard: dict[str, float] = {}
-        """When each group that we watch last said a word; to begin with, when we began to watch."""
-        self._silent: dict[str, None] = {}
-        """Those that we do not reach."""
-        self._given_up: set[str] = set()
-        """Those that our groups do not reach, whether we watch them or not. When we begin to, they are silent until they speak."""
-        self._asked: dict[Handle, float] = {}
+        self._last_heard: dict[str, float] = {}
+        """When each watched group last sent a message, or else when we began to watch it."""
+        self._unreachable: dict[str, None] = {}
+        """The watched groups that this relay cannot reach."""
+        self._known_unreachable: set[str] = set()
+        """The groups that our own groups cannot reach, whether or not this node watches them. If it begins to
+        watch one, that group counts as unreachable until it answers."""
+        self._pinged_at: dict[Handle, float] = {}
+        """When each unanswered ping was sent, to measure round-trip times."""
 
     def turned(self, now: float) -> None:
-        """Relays may be others than before, or say something else."""
-        watched = [group for mine in self._elections.offices() for group in self._routes.watched_by(mine)]
+        """Reacts to a change in the relays or their reports.
+
+        It updates the set of groups that this node watches, publishes which of them are unreachable, and
+        schedules `settle`.
+        """
+        watched = [
+            group for own_group in self._elections.offices() for group in self._routes.watched_by(own_group)
+        ]
         for group in watched:
-            if group in self._given_up and group not in self._heard:
-                self._heard[group], self._silent[group] = now - self._config.silence, None
-        self._heard = {group: self._heard.get(group, now) for group in watched}
-        self._silent = {group: None for group in self._silent if group in self._heard}
+            # A new relay inherits its predecessors' finding, so that a lost site does not seem to be back.
+            if group in self._known_unreachable and group not in self._last_heard:
+                self._last_heard[group], self._unreachable[group] = now - self._config.silence, None
+        self._last_heard = {group: self._last_heard.get(group, now) for group in watched}
+        self._unreachable = {group: None for group in self._unreachable if group in self._last_heard}
         if not watched:
-            self._asked.clear()
+            self._pinged_at.clear()
         if watched and not self._timers.is_set(Clock.WATCH):
             self._outbox.timer(Clock.WATCH, now + self._config.wan.period * self._rng.random())
         if not self._timers.is_set(Clock.SETTLE):
             self._outbox.timer(Clock.SETTLE, now + self._config.relay_settling)
-        self._tell(now)
+        self._publish_unreachable(now)
 
     def excuse(self, now: float) -> None:
-        """The machine slept, or had no network: what was silence to us may have been our own."""
-        self._heard = dict.fromkeys(self._heard, now)
+        """Restarts the silence timeout of every group, after this machine slept or had no network."""
+        self._last_heard = dict.fromkeys(self._last_heard, now)
 
     def heard(self, sender: NodeId, now: float) -> None:
-        """A member said something over a connection."""
+        """Notes a TLS message from `sender`. If it is in a watched group, that group is reachable.
+
+        If the group was overdue, updates may have been lost, so a push-pull follows.
+        """
         known = self._table.get(handle_of(sender))
         if known is None or known.site == self._table.own.site:
             return
         _, group = parting(self._table.own.site, known.site)
-        if (asked := self._asked.pop(known.handle, None)) is not None:
-            self._prober.measured(known.handle, now - asked)
-        if group not in self._heard:
+        if (pinged_at := self._pinged_at.pop(known.handle, None)) is not None:
+            self._prober.measured(known.handle, now - pinged_at)
+        if group not in self._last_heard:
             return
-        was_silent, self._heard[group] = self._is_missed(group, now), now
-        if group in self._silent:
-            del self._silent[group]
-            self._tell(now)
-        if was_silent:
+        was_overdue, self._last_heard[group] = self._is_overdue(group, now), now
+        if group in self._unreachable:
+            del self._unreachable[group]
+            self._publish_unreachable(now)
+        if was_overdue:
             self._syncer.open_with(sender)
 
     def watch(self, firing: Firing, now: float) -> None:
-        """Asks those who have been silent, and gives up those who have been for long."""
-        if not self._heard:
+        """Pings the watched groups that have been quiet, and reports those that have been silent for too long
+        as unreachable."""
+        if not self._last_heard:
             return
         period = self._config.wan.period
         self._outbox.timer(Clock.WATCH, now + period * self._rng.uniform(0.75, 1.25))
         if firing is Firing.LATE:
             self.excuse(now)
-        self._asked = {handle: at for handle, at in self._asked.items() if now - at < period}
-        for group, heard in self._heard.items():
-            if now - heard >= self._config.silence:
-                self._silent[group] = None
-            if now - heard >= period / 2:
-                self._ask(group, now)
-        self._tell(now)
+        self._pinged_at = {handle: at for handle, at in self._pinged_at.items() if now - at < period}
+        for group, last_heard in self._last_heard.items():
+            if now - last_heard >= self._config.silence:
+                self._unreachable[group] = None
+            if now - last_heard >= period / 2:
+                self._ping_group(group, now)
+        self._publish_unreachable(now)
 
-    def _is_missed(self, group: str, now: float) -> bool:
-        """Whether it was asked and has not answered."""
-        return now - self._heard[group] > 1.5 * self._config.wan.period
+    def _is_overdue(self, group: str, now: float) -> bool:
+        """Whether the group has been silent for so long that it must have missed a ping."""
+        return now - self._last_heard[group] > 1.5 * self._config.wan.period
 
-    def _ask(self, group: str, now: float) -> None:
-        """A relay of the group; where none has answered, any member too, for others may hold the offices by now."""
+    def _ping_group(self, group: str, now: float) -> None:
+        """Pings one of the group's relays. If the group is overdue, also pings a random member of it, because
+        its relays may have changed."""
         elected = self._elections.relays(group)
-        self._ping([*elected.active, *elected.reserve], now)
-        if self._is_missed(group, now):
+        self._ping_any([*elected.active, *elected.reserve], now)
+        if self._is_overdue(group, now):
             sites = [site for site in self._table.sites if is_in(group, site)]
-            self._ping([handle for site in sites for handle in self._table.inhabitants(site)], now)
+            self._ping_any([handle for site in sites for handle in self._table.inhabitants(site)], now)
 
-    def _ping(self, some: list[Handle], now: float) -> None:
-        """One of them."""
-        if some:
-            target = self._table[self._rng.choice(some)]
-            self._asked[target.handle] = now
+    def _ping_any(self, candidates: list[Handle], now: float) -> None:
+        """Pings one random member of `candidates` over TLS."""
+        if candidates:
+            target = self._table[self._rng.choice(candidates)]
+            self._pinged_at[target.handle] = now
             self._outbox.send(target.node, Ping(WATCH, self._table.me, target.handle, target.claim.boot))
 
-    def _tell(self, now: float) -> None:
-        """Says which groups we do not reach. A reserve says what the active relays all say, so that it may take over at any
-        moment without anybody believing that a lost site is back; also for the groups above, whose offices may come with it."""
+    def _publish_unreachable(self, now: float) -> None:
+        """Publishes in this node's record which groups it cannot reach, if it is an active or reserve relay.
+
+        An active relay reports its own findings. A reserve repeats what all active relays report, so that
+        a lost site does not seem to be back when it takes over. It does so for the higher groups too,
+        because it may become their relay at the same moment.
+        """
         marks: list[bytes] = []
-        self._given_up = set()
-        in_reserve = False
+        self._known_unreachable = set()
+        is_reserve = False
         for group, parent in pairwise(groups_of(self._table.own.site)):
             elected = self._elections.relays(group)
             watched = self._routes.watched_by(group)
-            in_office = self._table.me in elected.active
-            in_reserve |= self._table.me in elected.reserve
-            if in_office:
-                cut = [each for each in watched if each in self._silent]
+            is_active = self._table.me in elected.active
+            is_reserve |= self._table.me in elected.reserve
+            if is_active:
+                unreachable = [other for other in watched if other in self._unreachable]
             else:
-                cut = [each for each in watched if self._routes.is_severed(group, each)]
-            alone = bool(cut) and len(cut) == len(watched)
-            self._given_up.update(self._elections.below(parent) if alone else cut)
-            if in_office or in_reserve:
-                marks += map(mark_of, [parent] if alone else cut)
+                unreachable = [other for other in watched if self._routes.is_severed(group, other)]
+            # A group that reaches none of its neighbours lists its parent, which stands for all siblings.
+            is_isolated = bool(unreachable) and len(unreachable) == len(watched)
+            self._known_unreachable.update(self._elections.below(parent) if is_isolated else unreachable)
+            if is_active or is_reserve:
+                marks += map(mark_of, [parent] if is_isolated else unreachable)
         self._myself.cut_off(tuple(marks[:MOST_CUT_OFF]), now)
 
     def settle(self, now: float) -> None:
-        """Draws the conclusions from what relays say by now."""
-        severed, lost = self._routes.severed_sites(), self._table.out_of_reach
-        for site in [site for site in lost if site not in severed]:
+        """Marks sites as unreachable or reachable again, from the relays' current reports.
+
+        It emits `SiteLost` and `SiteBack`, and clears the suspects of a site that has become unreachable.
+        """
+        unreachable_now, unreachable_since = self._routes.severed_sites(), self._table.out_of_reach
+        for site in [site for site in unreachable_since if site not in unreachable_now]:
             if site in self._table.sites and self._is_being_forgotten(site, now):
                 continue
-            del lost[site]
+            del unreachable_since[site]
             self._table.turn(site)
             if site in self._table.sites:
                 self._outbox.notify(SiteBack(site))
-        for site in severed:
-            if site not in lost:
-                lost[site] = now
+        for site in unreachable_now:
+            if site not in unreachable_since:
+                unreachable_since[site] = now
                 self._table.turn(site)
                 self._detector.withdraw(site, now)
                 self._outbox.notify(SiteLost(site))
 
     def _is_being_forgotten(self, site: str, now: float) -> bool:
-        """Relays that have forgotten it a moment before us no longer say that they miss it. That is no return."""
-        left = self._table.out_of_reach[site] + self._config.reap_lost(self._table.live_in(site)) - now
-        return left < 2 * self._config.silence
+        """Whether an unreachable site is about to be forgotten.
+
+        Relays that forget it a moment before us stop listing it as unreachable. That must not be taken for
+        its return.
+        """
+        remaining = self._table.out_of_reach[site] + self._config.reap_lost(self._table.live_in(site)) - now
+        return remaining < 2 * self._config.silence
 
     def check(self) -> None:
-        """Raises AssertionError where the parts contradict each other."""
-        assert self._silent.keys() <= self._heard.keys(), "a group is given up that we do not watch"
-        assert not self._heard or self._timers.is_set(Clock.WATCH), "neighbours that nobody watches"
+        """Raises AssertionError if an invariant is broken."""
+        assert self._unreachable.keys() <= self._last_heard.keys(), "a group is given up that we do not watch"
+        assert not self._last_heard or self._timers.is_set(Clock.WATCH), "neighbours that nobody watches"
         assert self._table.own.site not in self._table.out_of_reach, "we are out of our own reach"

@@ -1,7 +1,7 @@
-"""The membership machine: joins the failure detector, suspicions, rumours and push-pull into one.
+"""The membership state machine: combines failure detection, suspicion, rumours and push-pull.
 
-It decides who is alive, where they are and what they offer. It knows no sockets, keys or clocks; see
-`mesh/wire/effects.py` for the contract, and `members()`, `alive()` and `view()` for what it found out.
+It finds out which members are alive, where they are and what they offer. It does no I/O and reads no clock
+(see `mesh/wire/effects.py`). `members()`, `alive()` and `view()` return what it knows.
 """
 
 from __future__ import annotations
@@ -77,6 +77,8 @@ def _encoded_size(message: Message) -> int:
 
 
 class Membership:
+    """Owns the components of the protocol, and passes each event to the one that handles it."""
+
     _detector_class: ClassVar[type[Detector]] = Detector
 
     def __init__(
@@ -94,8 +96,10 @@ class Membership:
         open_record: Opener | None = None,
         locate: Locate = lambda _node, gossiped: gossiped,
     ) -> None:
-        """`me` must be the SHA-256 of the public key of `keys`. `open_record` replaces the checking of
-        records, for simulations that remember what they checked."""
+        """`me` must be the SHA-256 of the public key of `keys`.
+
+        `open_record` replaces the verification of records, so that a simulation can cache its results.
+        """
         self.me = me
         self._config = config
         self._rng = rng
@@ -104,15 +108,17 @@ class Membership:
         self._locate = locate
         self._opener: Opener = open_record or (lambda record: claims.open_record(record, keys))
         self._publisher = Publisher(name, address, boot, meta, config, keys)
-        self._wire(opened(self._opener, self._publisher.first()))
-        self._started = self._gone = False
-        self._spread = False
-        """There were several sites after the last step."""
-        self._changes = -1
+        self._build_components(opened(self._opener, self._publisher.first()))
+        self._started = self._has_left = False
+        self._is_multi_site = False
+        """Whether more than one site was known after the last event."""
+        self._seen_election_changes = -1
+        """The value of `Elections.changes` that the relay components last reacted to."""
         self._now = 0.0
 
-    def _wire(self, me: Known) -> None:
-        """Makes the parts of a membership that knows nobody else."""
+    def _build_components(self, me: Known) -> None:
+        """Creates all components, with a member table that holds only this node, and maps each timer to its
+        handler."""
         config, rng = self._config, self._rng
         self._table = Table(me, rng)
         self._timers = Timers(config.late)
@@ -192,28 +198,31 @@ class Membership:
         )
         self._on_timer: dict[Clock, Callable[[GossipTimer, Firing, float], None]] = {
             Clock.PROBE: self._probe_tick,
-            Clock.DIRECT: lambda t, firing, now: self._prober.silent(number_of(t), firing, now),
-            Clock.RETRY: lambda t, _, now: self._prober.again(number_of(t), now),
+            Clock.DIRECT: lambda token, firing, now: self._prober.silent(number_of(token), firing, now),
+            Clock.RETRY: lambda token, _, now: self._prober.again(number_of(token), now),
             Clock.VERDICT: self._detector.verdict,
-            Clock.HELPER: lambda t, _, now: self._prober.helped_in_vain(number_of(t), now),
+            Clock.HELPER: lambda token, _, now: self._prober.helped_in_vain(number_of(token), now),
             Clock.SUSPICION: self._detector.suspicion_over,
-            Clock.GOSSIP: lambda _t, _f, now: self._outbox.gossip_round(now),
-            Clock.SYNC: lambda _t, _f, now: self._syncer.tick(now),
-            Clock.KNOCK: lambda _t, _f, now: self._knocker.tick(now),
-            Clock.SEEK: lambda _t, _f, now: self._seeker.tick(now),
+            Clock.GOSSIP: lambda _token, _firing, now: self._outbox.gossip_round(now),
+            Clock.SYNC: lambda _token, _firing, now: self._syncer.tick(now),
+            Clock.KNOCK: lambda _token, _firing, now: self._knocker.tick(now),
+            Clock.SEEK: lambda _token, _firing, now: self._seeker.tick(now),
             Clock.REAP: self._reap_tick,
             Clock.WATCH: lambda _, firing, now: self._lookout.watch(firing, now),
-            Clock.SETTLE: lambda _t, _f, now: self._lookout.settle(now),
-            Clock.RELAY: lambda _t, _f, now: self._courier.tick(now),
-            Clock.PUBLISH: lambda _t, _f, now: self._myself.publish(now),
-            Clock.LEFT: self._left,
+            Clock.SETTLE: lambda _token, _firing, now: self._lookout.settle(now),
+            Clock.RELAY: lambda _token, _firing, now: self._courier.tick(now),
+            Clock.PUBLISH: lambda _token, _firing, now: self._myself.publish(now),
+            Clock.LEFT: self._finish_leaving,
         }
 
     # --- the contract ---------------------------------------------------------------------------------
 
     def handle(self, event: GossipEvent, now: float) -> list[Effect]:
-        """One step. `now` is monotonic, in seconds. Events that do not concern membership do nothing."""
-        if self._gone:
+        """Handles one event, and returns its effects. Events that do not concern membership are ignored.
+
+        `now` is monotonic time in seconds.
+        """
+        if self._has_left:
             return []
         self._now = now
         match event:
@@ -248,23 +257,27 @@ class Membership:
                 self._myself.leave(now)
             case Moved():
                 self._myself.move(event.address)
-                self._look_around(now)
+                self._reconnect(now)
             case Removed():
                 for node in event.nodes:
                     self._registrar.remove(node, now)
                 self._registrar.tidy_workers(now)
             case Woke():
-                self._look_around(now)
+                self._reconnect(now)
             case _:
                 pass
-        self._look_outside(event, now)
+        self._update_relaying(event, now)
         return self._outbox.flush()
 
     def begin_anew(self, now: float) -> list[Effect]:
-        """After `handle` has raised: keeps the records of those who live, and learns the rest again."""
+        """Rebuilds all components after `handle` has raised.
+
+        It keeps the records of live members, the addresses to retry, and whether this node is leaving. The
+        rest is learned again from peers.
+        """
         effects, sought, leaving = self._outbox.flush(), self._seeker.sought, self._myself.leaving
         live = [known for known in self._table if self._table.is_live(known.handle)]
-        self._wire(self._table.own)
+        self._build_components(self._table.own)
         self.load(live, now)
         if self._started:
             self._start(now)
@@ -276,33 +289,34 @@ class Membership:
         return effects + self._outbox.flush()
 
     def members(self) -> tuple[Member, ...]:
-        """Everyone known, ourselves among them, the dead and departed until they are forgotten; by NodeId."""
+        """All known members, sorted by NodeId. That includes this node, and dead or departed members until
+        they are forgotten."""
         return tuple(
             self._registrar.member(known, self._now)
             for known in sorted(self._table, key=lambda known: known.node)
         )
 
     def alive(self) -> tuple[NodeId, ...]:
-        """Everyone who is alive or merely suspect, ourselves among them; by NodeId."""
+        """The members that are alive or suspect, including this node, sorted by NodeId."""
         return tuple(sorted(known.node for known in self._table if self._table.is_live(known.handle)))
 
     def others(self) -> tuple[NodeId, ...]:
-        """`alive()` without ourselves."""
+        """`alive()` without this node."""
         return tuple(node for node in self.alive() if node != self.me)
 
     @property
     def live(self) -> int:
-        """How many `alive()` would name."""
+        """The number of nodes in `alive()`."""
         return self._table.live
 
     @property
     def is_alone(self) -> bool:
-        """Whether no other member is alive and in reach."""
+        """Whether no other member is both live and reachable."""
         table = self._table
         return table.live_here == 1 and all(site in table.out_of_reach for site in table.sites[1:])
 
     def in_live_sessions(self) -> tuple[Member, ...]:
-        """Those of `alive()` that host a live session or are lent to one."""
+        """The members of `alive()` that host a live session or render for one."""
         found = [known for known in self._table if known.claim.meta.live or known.claim.meta.lent_to]
         return tuple(
             self._registrar.member(known, self._now)
@@ -311,7 +325,7 @@ class Membership:
         )
 
     def view(self, node: NodeId) -> Member | None:
-        """One node; None where it is not known."""
+        """This node's view of `node`, or None if it is unknown."""
         known = self._table.get(handle_of(node))
         return None if known is None or known.node != node else self._registrar.member(known, self._now)
 
@@ -325,41 +339,44 @@ class Membership:
         return handle_of(node) in self._table.workers
 
     def node_of(self, handle: Handle) -> NodeId | None:
-        """Whose handle this is, where it is known."""
+        """The full NodeId for a handle, or None if it is unknown."""
         known = self._table.get(handle)
         return None if known is None else known.node
 
     def living_at(self, site: str) -> tuple[NodeId, ...]:
-        """Everyone who is alive at a site, in reach or not; by NodeId."""
-        return tuple(sorted(self._table[each].node for each in self._table.inhabitants(site)))
+        """The live members of a site, whether or not it is reachable, sorted by NodeId."""
+        return tuple(sorted(self._table[handle].node for handle in self._table.inhabitants(site)))
 
     def living_in_stage(self, stage: int) -> list[Member]:
-        """It builds no view of the other members, so it is cheap enough to call for each job."""
+        """The live members that report this start-up stage. It builds views only of those, so it is cheap
+        enough to call for each job."""
         found = (known for known in self._table if known.claim.meta.stage == stage)
         return [
             self._registrar.member(known, self._now) for known in found if self._table.is_live(known.handle)
         ]
 
     def relays(self, group: str) -> Relays:
-        """Who speaks for a group (`mesh/model/sites.py`); nobody where nobody is alive in it."""
+        """The relays of a group (`mesh/model/sites.py`), or none if it has no live member."""
         elected = self._elections.relays(group)
         active, reserve = (
-            tuple(self._table[each].node for each in some) for some in (elected.active, elected.reserve)
+            tuple(self._table[handle].node for handle in handles)
+            for handles in (elected.active, elected.reserve)
         )
         return Relays(active, reserve)
 
     def offices(self) -> tuple[str, ...]:
-        """The groups for which this node is an active relay, the lowest first. None while all nodes are of one site, which
-        has no need of relays."""
+        """The groups for which this node is an active relay, the lowest first. A mesh of one site needs no
+        relays, so the result is then empty."""
         return self._elections.offices() if len(self._table.sites) > 1 else ()
 
     @property
     def health(self) -> int:
-        """Lifeguard's local health score: 0 is well."""
+        """Lifeguard's local health score. 0 is healthy."""
         return self._awareness.score
 
     def load(self, others: list[Known], now: float) -> None:
-        """Takes over records that are known already, such as a running mesh's in a simulation."""
+        """Fills the table with verified records of live members, after an internal error or to start a
+        simulation of a running mesh."""
         self._table.load(others)
         self._syncer.has_compared = bool(others)
         self._syncer.changed()
@@ -367,11 +384,11 @@ class Membership:
 
     @property
     def record(self) -> Record:
-        """What we say of ourselves at present."""
+        """This node's current record."""
         return self._myself.known.record
 
     def check(self) -> None:
-        """Raises AssertionError where an invariant is broken."""
+        """Raises AssertionError if an invariant of any component is broken."""
         self._table.check()
         self._suspicions.check()
         self._prober.check()
@@ -385,41 +402,52 @@ class Membership:
         self._routes.check()
         self._lookout.check()
         self._courier.check()
-        assert not self._started or self._timers.is_set(Clock.PROBE) or self._gone, "nobody is probed"
+        assert not self._started or self._timers.is_set(Clock.PROBE) or self._has_left, "nobody is probed"
 
-    # --- our own life ---------------------------------------------------------------------------------
+    # --- steps of `handle` ----------------------------------------------------------------------------
 
     def _start(self, now: float) -> None:
+        """Starts the periodic timers. Random offsets keep nodes that start together from acting in step."""
         self._started = True
         self._outbox.timer(Clock.PROBE, now + self._rng.uniform(0, self._config.probe_interval))
         self._syncer.start(now)
         self._knocker.start(now)
         self._outbox.timer(Clock.REAP, now + _REAP_INTERVAL)
 
-    def _look_outside(self, event: GossipEvent, now: float) -> None:
-        """What this step means to other sites, and to us as a relay. News waits until another site is known."""
-        spread = len(self._table.sites) > 1
-        if (spread or self._spread) and self._changes != self._elections.changes:
-            self._changes = self._elections.changes
+    def _update_relaying(self, event: GossipEvent, now: float) -> None:
+        """Does the work between sites that follows each event.
+
+        If the relays or their reports have changed, the relay components react. New updates of members are
+        then queued for other groups. While only one site is known, they accumulate in the table.
+        """
+        is_multi_site = len(self._table.sites) > 1
+        # This also runs once after the last other site has gone, so that the relay components stop.
+        if (is_multi_site or self._is_multi_site) and self._seen_election_changes != self._elections.changes:
+            self._seen_election_changes = self._elections.changes
             self._lookout.turned(now)
             self._courier.turned(now)
-        self._spread = spread
-        if spread and (news := self._table.take_news()):
+        self._is_multi_site = is_multi_site
+        if is_multi_site and (news := self._table.take_news()):
             sender = self._table.get(handle_of(event.sender)) if isinstance(event, MessageReceived) else None
             via = None if sender is None or sender.site == self._table.own.site else sender.site
             self._courier.hand_on(news, via, now)
 
     def _probe_tick(self, token: GossipTimer, firing: Firing, now: float) -> None:
         self._detector.tick(token, firing, now)
-        if self._spread:
+        if self._is_multi_site:
             self._detector.watch_relays(self._elections.relays(site_group(self._table.own.site)), now)
 
-    def _left(self, _token: GossipTimer, _firing: Firing, _now: float) -> None:
-        self._gone = True
+    def _finish_leaving(self, _token: GossipTimer, _firing: Firing, _now: float) -> None:
+        self._has_left = True
         self._outbox.notify(LeftMesh())
 
-    def _look_around(self, now: float) -> None:
-        """We were out of reach: others may take us for dead, and we them."""
+    def _reconnect(self, now: float) -> None:
+        """Re-establishes contact after this machine slept or changed its network.
+
+        Other members may have declared it dead, and it may have declared them dead. It therefore forgives
+        missing answers, publishes a new incarnation, and soon does a push-pull and pings seeds and a dead
+        member.
+        """
         self._detector.excuse(now)
         self._lookout.excuse(now)
         if self._started and not self._myself.leaving:

@@ -1,4 +1,4 @@
-"""The receiving side of push-pull: takes in what another table has, and answers what it asks for."""
+"""The receiving side of push-pull: merges a peer's records into the member table, and answers its requests."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from mesh.model.ids import NodeId
 from mesh.model.status import NodeState
 from mesh.wire.gossip import Sync, SyncRecords, SyncWanted, handle_of
 
-_MOST_KNOCKS = 16
-"""Doors of the allegedly dead that one push-pull makes us knock at."""
+_MAX_DEAD_PINGS = 16
+"""The maximum number of dead members that one batch of records makes this node ping."""
 
 
 class Merger:
@@ -27,6 +27,8 @@ class Merger:
         self._knocker = knocker
 
     def received(self, sender: NodeId, message: Sync | SyncRecords | SyncWanted, now: float) -> None:
+        """Handles one message of a push-pull: answers a digest, merges records, or sends the records that the
+        peer asks for."""
         match message:
             case Sync():
                 self._registrar.learn(message.record, now)
@@ -37,22 +39,30 @@ class Merger:
                 self._syncer.fetch(sender, message)
 
     def _merge(self, batch: SyncRecords, now: float) -> None:
-        """Where there were strangers among the records there may be more, so the next push-pull comes soon. Those
-        who are dead to us and not to the sender are asked themselves."""
-        strangers, disputed = 0, []
+        """Merges the records and accusations of a push-pull.
+
+        If a member of our site is still dead here after its record has been merged, the peer disagrees
+        about it, so the member is pinged directly. After such a dispute, or if there were unknown members,
+        the tables may differ further, so the next push-pull comes soon.
+        """
+        new_members, disputed = 0, []
         for record in batch.records:
             handle = handle_of(claims.node_of(record.public_key))
             state = self._table.state(handle)
-            # Of one that is back at another site, ours may hear no other word: the relays' will be no news to us.
-            far = state is not None and not self._table.is_here(handle)
-            self._registrar.learn(record, now, rumour=far or state in (NodeState.ALIVE, NodeState.SUSPECT))
-            strangers += state is None
-            dead = state is NodeState.DEAD and self._table.state(handle) is NodeState.DEAD
-            if dead and self._table.is_here(handle):
+            # Updates of live members are spread as rumours. So are those of any known member of another site:
+            # if it has come back, our site may not hear of it otherwise, because the same record in a later
+            # bulletin is no longer new to us.
+            is_remote = state is not None and not self._table.is_here(handle)
+            self._registrar.learn(
+                record, now, rumour=is_remote or state in (NodeState.ALIVE, NodeState.SUSPECT)
+            )
+            new_members += state is None
+            is_still_dead = state is NodeState.DEAD and self._table.state(handle) is NodeState.DEAD
+            if is_still_dead and self._table.is_here(handle):
                 disputed.append(handle)
         for accusation in batch.accusations:
             self._detector.accused(accusation, now)
-        for handle in disputed[:_MOST_KNOCKS]:
+        for handle in disputed[:_MAX_DEAD_PINGS]:
             self._knocker.knock(handle, now)
-        if strangers or disputed:
+        if new_members or disputed:
             self._syncer.soon(now)

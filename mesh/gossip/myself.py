@@ -1,4 +1,4 @@
-"""Our own life as others are told it: what we publish, what we deny, and how we leave."""
+"""This node's own membership: publishes its record, refutes accusations, and leaves the mesh."""
 
 from __future__ import annotations
 
@@ -17,6 +17,8 @@ from mesh.wire.gossip import Meta, Record
 
 
 class Myself:
+    """Decides when this node publishes a record, and spreads it. `Publisher` builds and signs the record."""
+
     def __init__(
         self,
         config: GossipConfig,
@@ -38,63 +40,72 @@ class Myself:
 
     @property
     def known(self) -> Known:
+        """This node's current record."""
         return self._table.own
 
     def update(self, meta: Meta, now: float) -> None:
-        """Publish new metadata at the next turn. A changed hold does not wait, because other nodes plan by it."""
+        """Publishes changed metadata when the rate limit allows. A changed hold is urgent, because other
+        nodes plan by it."""
         if not self._publisher.update(meta):
             return
         if meta.hold != self.known.claim.meta.hold:
-            self._soon(now)
+            self._publish_urgently(now)
         else:
             self.tell_again(now)
 
     def cut_off(self, marks: tuple[bytes, ...], now: float) -> None:
-        """Tells which groups we do not reach, at once: everybody goes by it."""
+        """Publishes which groups this relay cannot reach. A change is urgent, because all nodes route by it."""
         if self._publisher.cut_off(marks) and not self.leaving:
-            self._soon(now)
+            self._publish_urgently(now)
 
     def move(self, address: Address) -> None:
-        """Others reach us there from now on; told with whatever is published next."""
+        """Sets this node's address. It is published with the next record."""
         self._publisher.move(address)
 
     def tell_again(self, now: float) -> None:
-        """Publishes what we are, once it is time to."""
+        """Schedules a new record for the earliest time that the rate limit for metadata allows."""
         if not self.leaving:
             self._outbox.timer(Clock.PUBLISH, self._publisher.next_time(now, self._table.live))
 
     def publish(self, now: float) -> None:
+        """Publishes a record with the next incarnation now."""
         if not self.leaving:  # a timer from before the goodbye must not take it back
-            self._own(self._publisher.renew(now), now)
+            self._store_and_spread(self._publisher.renew(now), now)
 
     def refute(self, now: float) -> None:
-        """Somebody takes us for dead: say otherwise, louder than before."""
+        """Refutes an accusation by publishing a higher incarnation. Being accused also worsens the local
+        health score."""
         if self.leaving:
             return
         self._awareness.add(1)
-        self._soon(now)
+        self._publish_urgently(now)
 
-    def _soon(self, now: float) -> None:
+    def _publish_urgently(self, now: float) -> None:
+        """Publishes now, or as soon as the short interval between refutations has passed."""
         if self._publisher.may_refute(now):
             self.publish(now)
         else:
             self._outbox.timer(Clock.PUBLISH, self._publisher.next_refutation())
 
     def leave(self, now: float) -> None:
-        """Says goodbye, and stays for a moment in which it spreads."""
+        """Publishes a goodbye record, and sets the timer that stops this machine once it has had time to
+        spread."""
         if not self.leaving:
             self.leaving = True
-            self._own(self._publisher.goodbye(now), now)
+            self._store_and_spread(self._publisher.goodbye(now), now)
             self._outbox.timer(Clock.LEFT, now + self._config.leave_linger)
-            if self.known.pooled:  # the rumour may reach only workers that are leaving too
+            # A worker's rumour may reach only workers that are leaving too, so it also tells permanent
+            # members.
+            if self.known.pooled:
                 table = self._table
                 permanent = (
-                    table[one] for one in table.inhabitants(self.known.site) if not table[one].pooled
+                    table[handle] for handle in table.inhabitants(self.known.site) if not table[handle].pooled
                 )
                 for member in islice(permanent, self._config.fanout):
                     self._outbox.datagram(self._outbox.address_of(member), [self.known.record], now)
 
-    def _own(self, record: Record, now: float) -> None:
+    def _store_and_spread(self, record: Record, now: float) -> None:
+        """Stores this node's new record in the table, and spreads it as a rumour."""
         self._table.put_own(opened(self._open, record))
         self._syncer.changed()
         self._outbox.rumour(record, now)
@@ -104,7 +115,7 @@ class Myself:
 
 
 def opened(open_record: Opener, record: Record) -> Known:
-    """A record that we made."""
+    """Decodes a record that this node has signed itself, and which therefore must be valid."""
     known = open_record(record)
     assert known is not None, "our own record does not hold"
     return known

@@ -1,4 +1,4 @@
-"""What one step sends: datagrams with rumours packed beside probes, within the packet and the rate limits."""
+"""Collects the effects of one event, and piggybacks rumours on datagrams within the size and rate limits."""
 
 from __future__ import annotations
 
@@ -17,17 +17,17 @@ from mesh.wire.effects import Address, Effect, Notify, Send, SendDatagram
 from mesh.wire.gossip import Accusation, Record
 
 SizeOf = Callable[[Message], int]
-"""Bytes of a message once encoded."""
+"""Returns the encoded size of a message in bytes."""
 
 Locate = Callable[[NodeId, Address], Address]
 """Returns where to send datagrams to a member that gossips this address."""
 
 ARRAY_HEAD = 3
-"""Most bytes that the array around a datagram's messages costs."""
+"""The maximum size in bytes of the array header in front of a datagram's messages."""
 
 
 class Outbox:
-    """Collects effects until `flush`; knows nothing of why they are sent."""
+    """Collects effects until `flush`, and owns the queue of rumours."""
 
     def __init__(
         self, config: GossipConfig, table: Table, timers: Timers, size_of: SizeOf, locate: Locate
@@ -57,7 +57,11 @@ class Outbox:
         self._timers.set(clock, at, self._effects, key)
 
     def rumour(self, message: Record | Accusation, now: float) -> None:
-        """Tell everybody. A newer record of a node replaces the older one."""
+        """Queues a message to be spread through the site, and schedules a gossip round if none is pending.
+
+        It replaces a queued record of the same node, or a queued accusation with the same target and
+        accuser.
+        """
         size = self._size_of(message)
         if isinstance(message, Accusation):
             self._rumours.put((message.target, message.accuser), message, size)
@@ -70,35 +74,42 @@ class Outbox:
         self._rumours.drop(record.public_key)
 
     def drop_accusation(self, accusation: Accusation) -> None:
-        """Stop telling what no longer holds."""
+        """Stops spreading an accusation that no longer applies."""
         self._rumours.drop((accusation.target, accusation.accuser))
 
     def address_of(self, member: Known) -> Address:
         return self._locate(member.node, member.claim.address)
 
     def datagram(self, to: Address, messages: list[Message], now: float) -> None:
-        """Sends `messages`, with rumours in the room that they leave."""
+        """Sends `messages` in one datagram, and piggybacks rumours in the remaining space."""
         used = sum(map(self._size_of, messages)) + ARRAY_HEAD
-        room = min(self._config.packet - used, self._config.piggyback, int(self._allow(now)))
-        if room > 0 and self._rumours:
-            messages = messages + [each for each in self._take(to, room) if each not in messages]
+        free_bytes = min(self._config.packet - used, self._config.piggyback, int(self._refill_allowance(now)))
+        if free_bytes > 0 and self._rumours:
+            messages = messages + [
+                rumour for rumour in self._take_rumours(to, free_bytes) if rumour not in messages
+            ]
         self._effects.append(SendDatagram(to, tuple(messages)))
 
     def gossip_round(self, now: float) -> None:
-        """Tells rumours to a few random nodes, and comes back while there are any left."""
-        if self._table.live_here == 1:  # whoever comes is told everything by a push-pull
+        """Sends queued rumours to a few members of the site, and schedules the next round until the queue is
+        empty."""
+        if self._table.live_here == 1:  # no peer to send to; a newcomer learns all by push-pull
             self._rumours = RumourQueue(self._config.max_rumours)
         if not self._rumours:
             return
         self.timer(Clock.GOSSIP, now + self._config.gossip_interval)
         for target in self._targets():
-            room = min(self._config.packet - ARRAY_HEAD, int(self._allow(now)))
+            free_bytes = min(self._config.packet - ARRAY_HEAD, int(self._refill_allowance(now)))
             address = self.address_of(target)
-            if rumours := self._take(address, room):
+            if rumours := self._take_rumours(address, free_bytes):
                 self._effects.append(SendDatagram(address, tuple(rumours)))
 
     def _targets(self) -> list[Known]:
-        """Random nodes, one of them replaced by a neighbour: the next, the one before, the next but one ..."""
+        """Picks the `fanout` members for a gossip round.
+
+        One is a neighbour in the order of handles, and the rest are random. The neighbour rotates from
+        round to round: the next member, the previous one, the next but one, and so on.
+        """
         if not self._config.neighbours:
             return self._table.draw(self._config.fanout, lambda _: True)
         self._round = (self._round + 1) % (2 * NEAR)
@@ -106,17 +117,22 @@ class Outbox:
         neighbour = self._table.neighbour(-distance if self._round % 2 else distance)
         if neighbour is None:
             return self._table.draw(self._config.fanout, lambda _: True)
-        return [neighbour, *self._table.draw(self._config.fanout - 1, lambda each: each != neighbour.handle)]
+        return [
+            neighbour,
+            *self._table.draw(self._config.fanout - 1, lambda handle: handle != neighbour.handle),
+        ]
 
-    def _take(self, to: Address, room: int) -> list[Message]:
+    def _take_rumours(self, to: Address, free_bytes: int) -> list[Message]:
+        """Takes up to `free_bytes` of rumours for one datagram, and charges them to the token bucket."""
         nodes = self._table.live_here
         limit = retransmit_limit(self._config.retransmit_mult, nodes)
-        rumours, size = self._rumours.take(to, nodes - 1, room, limit)
+        rumours, size = self._rumours.take(to, nodes - 1, free_bytes, limit)
         self._allowance -= size
         return rumours
 
-    def _allow(self, now: float) -> float:
-        """Bytes of rumours that may go out now: a token bucket of two packets' depth."""
+    def _refill_allowance(self, now: float) -> float:
+        """Refills the token bucket, which holds two packets, and returns how many bytes of rumours may be
+        sent now."""
         config = self._config
         gained = max(0.0, now - self._refilled) * config.gossip_rate
         self._allowance = min(2.0 * config.packet, self._allowance + gained)

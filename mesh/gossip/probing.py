@@ -1,7 +1,9 @@
-"""Single probes, ours and those we make for others (SWIM, section 3; Lifeguard, section 4.1).
+"""Runs single probes, both our own and indirect ones for other members (SWIM, section 3; Lifeguard, section
+4.1).
 
-A member is sent a Ping. Where it stays silent, helpers are asked to try; where the period ends without an
-Ack, the probe has failed. Whom to probe, and what a failure means for the member, the `Detector` decides.
+A probe starts with a Ping. If no Ack comes in time, helpers are asked to ping the target too. If the probe
+period ends without an Ack, the probe has failed. The `Detector` chooses the targets, and decides what a
+failure means.
 """
 
 from __future__ import annotations
@@ -25,46 +27,52 @@ from mesh.wire.base import Message
 from mesh.wire.effects import Address
 from mesh.wire.gossip import Ack, Handle, Nack, Ping, PingRequest
 
-_MOST_HELPING = 1024
-_MOST_PROBES = 64
+_MAX_INDIRECT_PROBES = 1024
+_MAX_PROBES = 64
 
 
 class ProbeVerdict(Enum):
     PENDING = "pending"
+    """The timer fired late, so the probe was extended."""
     FAILED = "failed"
-    """Nobody could reach it, though we could reach others."""
+    """Neither we nor the helpers reached the target."""
     FAILED_ONCE = "failed once"
-    """The same, by a first probe, of a member that may have a second chance."""
+    """The same, but it was the first failure, so the target may get a second probe."""
     OUR_FAULT = "our fault"
-    """Nobody answered us at all: it says nothing about the member."""
+    """No datagram arrived from any node, so the failure says nothing about the target."""
 
 
 @dataclass(slots=True)
 class _Probe:
+    """One of our own probes that is waiting for an Ack."""
+
     target: Handle
     boot: Boot
     sent: float
-    patience: float
+    timeout: float
     """Seconds from the Ping to the verdict."""
     second: bool = False
-    """Another try at the same member has failed: the probe before, or a connection."""
+    """Another attempt to reach the target has already failed: the previous probe, or a connection."""
     indirect: bool = False
-    """The time for a direct answer is over."""
-    asked: int = 0
-    answered: set[Handle] = field(default_factory=set)
-    """Helpers that were heard of, by Ack or Nack."""
+    """The direct ping has timed out, so an Ack no longer measures the round-trip time."""
+    helpers_asked: int = 0
+    """How many helpers were asked."""
+    nacked_by: set[Handle] = field(default_factory=set)
+    """The helpers that have sent a Nack."""
 
 
 @dataclass(slots=True)
-class _Help:
-    """A probe made for somebody else."""
+class _IndirectProbe:
+    """An indirect probe that this node runs for the member at `requester`, whose probe number is `probe`."""
 
     probe: int
-    asker: Address
+    requester: Address
     target: Handle
 
 
 class Prober:
+    """Tracks the probes in flight, and the round-trip time of each member."""
+
     def __init__(
         self,
         config: GossipConfig,
@@ -81,67 +89,79 @@ class Prober:
         self._awareness = awareness
         self._rng = rng
         self._probes: dict[int, _Probe] = {}
-        self._helping: dict[int, _Help] = {}
+        self._indirect_probes: dict[int, _IndirectProbe] = {}
         self._rtt: dict[Handle, float] = {}
-        self._heard_anyone = 0.0
+        self._last_datagram_at = 0.0
 
     def rtt(self, handle: Handle) -> float | None:
         return self._rtt.get(handle)
 
     def measured(self, handle: Handle, seconds: float) -> None:
-        """A round trip that was no probe of ours."""
+        """Adds a round-trip sample that was taken outside a probe."""
         self._rtt[handle] = smoothed(self._rtt.get(handle), seconds)
 
     def heard(self, now: float) -> None:
-        """Any datagram came in: we are not cut off."""
-        self._heard_anyone = now
+        """Notes that a datagram has arrived, which shows that our own network works."""
+        self._last_datagram_at = now
 
     def has_heard(self, since: float) -> bool:
-        return self._heard_anyone > since
+        """Whether any datagram has arrived after the time `since`."""
+        return self._last_datagram_at > since
 
     def forget(self, handle: Handle) -> None:
         self._rtt.pop(handle, None)
 
     def awaits(self, handle: Handle) -> bool:
+        """Whether a probe of this member is in flight."""
         return any(probe.target == handle for probe in self._probes.values())
 
     def abandon(self, target: Handle | None = None) -> None:
-        """No probe under way, of this member or of any, may be blamed on it or on us."""
+        """Cancels the probes of `target`, or all probes, without counting them as failures."""
         for number, probe in list(self._probes.items()):
             if target in (None, probe.target):
                 self._close(number)
 
-    def probe(self, target: Known, more: list[Message], now: float, *, second: bool = False) -> None:
-        """Sends a Ping, with `more` beside it, and awaits the Ack."""
-        if len(self._probes) >= _MOST_PROBES:
+    def probe(self, target: Known, attachments: list[Message], now: float, *, second: bool = False) -> None:
+        """Starts a probe: sends a Ping with `attachments`, and sets timers for the direct Ack and for the
+        verdict.
+
+        The local health score stretches both timeouts. `second` marks the repeat of a failed probe.
+        Nothing is sent if too many probes are in flight.
+        """
+        if len(self._probes) >= _MAX_PROBES:
             return
-        link = self._link(target)
-        patience = self._awareness.scale(link.period)
+        link = self._timing_for(target)
+        timeout = self._awareness.scale(link.period)
         direct = self._awareness.scale(direct_timeout(link.timeout, link.period, self.rtt(target.handle)))
         number = self._new_number()
-        self._probes[number] = _Probe(target.handle, target.claim.boot, now, patience, second)
+        self._probes[number] = _Probe(target.handle, target.claim.boot, now, timeout, second)
         self._outbox.timer(Clock.DIRECT, now + direct, number)
-        self._outbox.timer(Clock.VERDICT, now + patience, number)
-        self._ping(number, target, more, now)
+        self._outbox.timer(Clock.VERDICT, now + timeout, number)
+        self._ping(number, target, attachments, now)
 
-    def _ping(self, number: int, target: Known, more: list[Message], now: float) -> None:
+    def _ping(self, number: int, target: Known, attachments: list[Message], now: float) -> None:
         ping = Ping(number, self._table.me, target.handle, target.claim.boot, self._table.own.claim.boot)
-        self._outbox.datagram(self._outbox.address_of(target), [ping, *more], now)
+        self._outbox.datagram(self._outbox.address_of(target), [ping, *attachments], now)
 
-    def _link(self, target: Known) -> LinkTiming:
+    def _timing_for(self, target: Known) -> LinkTiming:
         return self._config.for_link(self._table.own.site, target.site)
 
     def _new_number(self) -> int:
-        while (number := self._rng.getrandbits(32)) in self._probes or number in self._helping:
+        """A random probe number that is not in use."""
+        while (number := self._rng.getrandbits(32)) in self._probes or number in self._indirect_probes:
             pass
         return number
 
     def silent(self, number: int, firing: Firing, now: float) -> None:
-        """The time for a direct answer is over: ask helpers."""
+        """Handles the timeout of a direct ping: asks random alive members to probe the target indirectly.
+
+        With `fallback`, it also pings the target again over both UDP and TLS, and schedules one last ping.
+        """
         probe = self._probes[number]
         target = self._table.get(probe.target)
         if firing is Firing.LATE:
-            self._outbox.timer(Clock.DIRECT, now + min(0.5, probe.patience / 2), number)
+            # This process was stalled, so the Ack may be waiting unread.
+            self._outbox.timer(Clock.DIRECT, now + min(0.5, probe.timeout / 2), number)
             return
         if target is None:
             return
@@ -149,10 +169,10 @@ class Prober:
             self._config.helpers,
             lambda handle: handle != probe.target and self._table.state(handle) is NodeState.ALIVE,
         )
-        probe.indirect, probe.asked = True, len(helpers)
+        probe.indirect, probe.helpers_asked = True, len(helpers)
         if self._config.fallback:
             self._ping(number, target, [], now)
-            self._outbox.timer(Clock.RETRY, (now + probe.sent + probe.patience) / 2, number)
+            self._outbox.timer(Clock.RETRY, (now + probe.sent + probe.timeout) / 2, number)
             self._outbox.send(
                 target.node,
                 Ping(number, self._table.me, target.handle, probe.boot, self._table.own.claim.boot),
@@ -162,44 +182,61 @@ class Prober:
             self._outbox.datagram(self._outbox.address_of(helper), [request], now)
 
     def again(self, number: int, now: float) -> None:
-        """One more direct try, late enough that a burst of loss is over."""
+        """Pings the target one last time, late enough for a burst of packet loss to be over."""
         probe = self._probes[number]
         target = self._table.get(probe.target)
         if target is not None:
             self._ping(number, target, [], now)
 
     def undelivered(self, ping: Ping) -> None:
-        """Its connection has broken too, or could not be made, now or a moment ago. Lost datagrams do not explain that, so it gets no
-        second chance."""
+        """Notes that the fallback Ping over TLS failed: the connection broke or could not be made, now or a
+        moment ago.
+
+        Lost datagrams do not explain that, so the target gets no second probe.
+        """
         if ping.probe in self._probes:
             self._probes[ping.probe].second = True
 
     def verdict(self, number: int, firing: Firing, now: float) -> tuple[Handle, ProbeVerdict]:
-        """The time of a probe is over."""
+        """Ends a probe that got no Ack, updates the local health score, and returns the target and the
+        verdict.
+
+        If the timer fired late, the Ack may be waiting unread, so the probe is extended instead.
+        """
         probe = self._probes[number]
         if firing is Firing.LATE:
             self._awareness.add(1)
-            self._outbox.timer(Clock.VERDICT, now + probe.patience, number)
+            self._outbox.timer(Clock.VERDICT, now + probe.timeout, number)
             return probe.target, ProbeVerdict.PENDING
         self._close(number)
-        blames_us = probe.asked - len(probe.answered) if probe.asked and self._config.nacks else 1
-        if probe.target not in self._table.workers:  # they end in batches, which include the helpers
-            self._awareness.add(blames_us)
-        silence = now - self._heard_anyone
-        cut_off = probe.asked >= 2 and not probe.answered and self._heard_anyone < probe.sent
-        if cut_off and silence < self._config.isolation:
+        # Each helper that did not even send a Nack suggests a local fault. If no Nack could be expected, the
+        # failure counts once.
+        health_penalty = (
+            probe.helpers_asked - len(probe.nacked_by) if probe.helpers_asked and self._config.nacks else 1
+        )
+        if probe.target not in self._table.workers:  # workers end in batches, along with the helpers
+            self._awareness.add(health_penalty)
+        silence = now - self._last_datagram_at
+        # If several helpers were silent and nothing else arrived either, our own network is probably down.
+        is_isolated = probe.helpers_asked >= 2 and not probe.nacked_by and self._last_datagram_at < probe.sent
+        if is_isolated and silence < self._config.isolation:
             return probe.target, ProbeVerdict.OUR_FAULT
         if self._config.second_chance and not probe.second:
             return probe.target, ProbeVerdict.FAILED_ONCE
         return probe.target, ProbeVerdict.FAILED
 
     def acked(self, ack: Ack, now: float) -> Handle | None:
-        """An answer came. Returns the member that it shows to be alive, if the probe still stands."""
-        help_ = self._helping.pop(ack.probe, None)
-        if help_ is not None:
+        """Handles an Ack, and returns the member that it proves alive, or None if it matches no probe in
+        flight.
+
+        The Ack of an indirect probe is forwarded to the member that requested it. The Ack of our own probe
+        ends that probe and improves the local health score.
+        """
+        indirect = self._indirect_probes.pop(ack.probe, None)
+        if indirect is not None:
             self._timers.stop(Clock.HELPER, ack.probe)
-            if ack.sender == help_.target:
-                self._outbox.datagram(help_.asker, [Ack(help_.probe, ack.sender, ack.boot)], now)
+            if ack.sender == indirect.target:
+                self._outbox.datagram(indirect.requester, [Ack(indirect.probe, ack.sender, ack.boot)], now)
             return ack.sender
         probe = self._probes.get(ack.probe)
         if probe is None or ack.sender != probe.target or ack.boot != probe.boot:
@@ -211,29 +248,35 @@ class Prober:
         return probe.target
 
     def nacked(self, nack: Nack) -> None:
+        """Notes that a helper has answered, although it did not reach the target."""
         probe = self._probes.get(nack.probe)
-        if probe is not None and len(probe.answered) < probe.asked:
-            probe.answered.add(nack.sender)
+        if probe is not None and len(probe.nacked_by) < probe.helpers_asked:
+            probe.nacked_by.add(nack.sender)
 
-    def help(self, request: PingRequest, asker: Address, more: list[Message], now: float) -> None:
-        """Probes `request.target` for somebody; an unknown target is answered at once."""
+    def help(self, request: PingRequest, requester: Address, attachments: list[Message], now: float) -> None:
+        """Handles a `PingRequest`: pings the target on behalf of the member at `requester`.
+
+        It sends a Nack at once if the target is unknown, or if too many indirect probes are in flight.
+        """
         target = self._table.get(request.target)
-        if target is None or len(self._helping) >= _MOST_HELPING:
-            self._nack(request.probe, asker, now)
+        if target is None or len(self._indirect_probes) >= _MAX_INDIRECT_PROBES:
+            self._nack(request.probe, requester, now)
             return
         number = self._new_number()
-        self._helping[number] = _Help(request.probe, asker, target.handle)
-        link = self._link(target)
+        self._indirect_probes[number] = _IndirectProbe(request.probe, requester, target.handle)
+        link = self._timing_for(target)
+        # The Nack must reach the requester before its own probe ends.
         self._outbox.timer(Clock.HELPER, now + min(link.timeout, 0.8 * (link.period - link.timeout)), number)
-        self._ping(number, target, more, now)
+        self._ping(number, target, attachments, now)
 
     def helped_in_vain(self, number: int, now: float) -> None:
-        help_ = self._helping.pop(number)
-        self._nack(help_.probe, help_.asker, now)
+        """Ends an indirect probe that got no Ack, and sends the requester a Nack."""
+        indirect = self._indirect_probes.pop(number)
+        self._nack(indirect.probe, indirect.requester, now)
 
-    def _nack(self, probe: int, asker: Address, now: float) -> None:
+    def _nack(self, probe: int, requester: Address, now: float) -> None:
         if self._config.nacks:
-            self._outbox.datagram(asker, [Nack(probe, self._table.me)], now)
+            self._outbox.datagram(requester, [Nack(probe, self._table.me)], now)
 
     def _close(self, number: int) -> None:
         del self._probes[number]
@@ -242,9 +285,9 @@ class Prober:
         self._timers.stop(Clock.VERDICT, number)
 
     def check(self) -> None:
-        assert len(self._probes) <= _MOST_PROBES
-        assert len(self._helping) <= _MOST_HELPING
+        assert len(self._probes) <= _MAX_PROBES
+        assert len(self._indirect_probes) <= _MAX_INDIRECT_PROBES
         for number in self._probes:
             assert self._timers.is_set(Clock.VERDICT, number), "a probe that never ends"
-        for number in self._helping:
+        for number in self._indirect_probes:
             assert self._timers.is_set(Clock.HELPER, number), "help that never ends"

@@ -1,4 +1,4 @@
-"""What this node says of itself, and how often it may: progress must not flood the mesh with rumours."""
+"""Builds and signs this node's records, and limits their rate so that progress updates do not flood the mesh."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from mesh.wire.effects import Address
 from mesh.wire.gossip import Claim, Meta, Record
 
 _REFUTATION_INTERVAL = 0.5
-"""Seconds between two refutations, whoever accuses however often."""
+"""Minimum seconds from the last record to a refutation, however many accusations arrive."""
 
 
 class Publisher:
@@ -34,15 +34,16 @@ class Publisher:
         return (self._boot, self._incarnation)
 
     def first(self) -> Record:
+        """The record of incarnation 0."""
         return self._signed(left=False)
 
     def update(self, meta: Meta) -> bool:
-        """Takes over new metadata. Returns whether they differ from those before."""
+        """Sets the metadata for the next record. Returns whether it has changed."""
         changed, self._meta = meta != self._meta, meta
         return changed
 
     def cut_off(self, marks: tuple[bytes, ...]) -> bool:
-        """As a relay, we do not reach these groups. Returns whether that is news."""
+        """Sets the groups that this relay cannot reach. Returns whether they have changed."""
         changed, self._cut_off = marks != self._cut_off, marks
         return changed
 
@@ -50,7 +51,7 @@ class Publisher:
         self._address = address
 
     def next_time(self, now: float, nodes: int) -> float:
-        """When metadata may be published next."""
+        """The earliest time for the next metadata update, in a mesh of `nodes` members."""
         wait = shared_interval(self._config.publish_interval, nodes, self._config.publish_nodes)
         return max(now, self._published + wait)
 
@@ -61,12 +62,13 @@ class Publisher:
         return self._published + _REFUTATION_INTERVAL
 
     def renew(self, now: float) -> Record:
-        """The next incarnation, with the newest metadata."""
+        """Raises the incarnation, and returns a record with the newest metadata."""
         self._published = now
         self._incarnation += 1
         return self._signed(left=False)
 
     def goodbye(self, now: float) -> Record:
+        """Raises the incarnation, and returns a record which says that this node has left."""
         self._published = now
         self._incarnation += 1
         return self._signed(left=True)

@@ -1,9 +1,11 @@
-"""Grey failures: members that are neither well nor dead, such as those that hear but are not heard.
+"""Quarantines flapping members. These have grey failures, such as a link that loses most packets in one
+direction.
 
-A member that a quorum suspects again and again comes into quarantine: it is given no new work, it is
-judged with the longest patience, and its ups and downs are not reported until it was calm for a while.
-Everyone decides alone, from signed accusations that everyone hears, so views agree without a vote. One
-accuser, however busy, leads nobody there.
+A member is quarantined if a quorum suspects it repeatedly. It then gets no new work, and its suspicions
+use the maximum timeout. They are not reported until it has been stable for a while.
+
+Each node decides for itself from the signed accusations that all nodes receive, so they agree without a
+vote. A single accuser cannot cause a quarantine, however often it accuses.
 """
 
 from __future__ import annotations
@@ -16,67 +18,88 @@ from mesh.gossip.formulas import accusers_for_quarantine
 from mesh.lazy.dataclasses import dataclass
 from mesh.wire.gossip import Handle
 
-_MOST_EPISODES = 8
-_MOST_TROUBLED = 4096
+_MAX_EPISODES = 8
+_MAX_TRACKED = 4096
 
 
 @dataclass(slots=True)
-class _Troubles:
+class _FlapHistory:
+    """The recent suspicions of one member."""
+
     episodes: deque[tuple[float, frozenset[Handle]]] = field(
-        default_factory=lambda: deque(maxlen=_MOST_EPISODES)
+        default_factory=lambda: deque(maxlen=_MAX_EPISODES)
     )
+    """The start time and the accusers of each suspicion that reached a quorum."""
     quarantined: bool = False
-    of_this_life: bool = True
-    """The last episode."""
+    in_current_boot: bool = True
+    """Whether the last episode happened in the member's current boot."""
 
 
 class Quarantine:
     def __init__(self, config: GossipConfig) -> None:
         self._config = config
-        self._troubles: dict[Handle, _Troubles] = {}
+        self._histories: dict[Handle, _FlapHistory] = {}
 
     def __contains__(self, handle: Handle) -> bool:
-        troubles = self._troubles.get(handle)
-        return troubles is not None and troubles.quarantined
+        history = self._histories.get(handle)
+        return history is not None and history.quarantined
 
     def wavers(self, handle: Handle) -> bool:
-        """Whether it is in quarantine, and not merely for what earlier lives did. Those who were off meanwhile know nothing of these,
-        nor does the member itself, so that all could not agree on relays by them."""
-        return handle in self and self._troubles[handle].of_this_life
+        """Whether a member is quarantined, and has had an episode in its current boot.
+
+        Relay elections use this. They must ignore earlier boots, because neither the member itself nor
+        nodes that were off at the time know of those episodes, so the nodes would elect different relays.
+        """
+        return handle in self and self._histories[handle].in_current_boot
 
     def reborn(self, handle: Handle) -> None:
-        if handle in self._troubles:
-            self._troubles[handle].of_this_life = False
+        """Notes that a member has restarted. It stays in quarantine, but may be elected as a relay."""
+        if handle in self._histories:
+            self._histories[handle].in_current_boot = False
 
     def episode(
         self, handle: Handle, start: float, accusers: frozenset[Handle], others: int, now: float
     ) -> bool:
-        """A quorum of the `others` suspects the member, since `start`. Returns whether that brings it into
-        quarantine. The same `start` with more accusers is the same episode."""
-        if handle not in self._troubles and len(self._troubles) >= _MOST_TROUBLED:
+        """Records a suspicion that began at `start` and has reached a quorum. Returns whether this puts the
+        member into quarantine.
+
+        That takes enough episodes within the window, with enough distinct accusers among them. `others` is
+        the number of peers, which lowers that threshold in a small site. A second call with the same
+        `start` updates the episode.
+        """
+        if handle not in self._histories and len(self._histories) >= _MAX_TRACKED:
             return False
-        troubles = self._troubles.setdefault(handle, _Troubles())
-        troubles.of_this_life = True
-        if troubles.episodes and troubles.episodes[-1][0] == start:
-            troubles.episodes.pop()
-        troubles.episodes.append((start, accusers))
-        recent = [each for each in troubles.episodes if now - each[0] <= self._config.quarantine_window]
+        history = self._histories.setdefault(handle, _FlapHistory())
+        history.in_current_boot = True
+        if history.episodes and history.episodes[-1][0] == start:
+            history.episodes.pop()
+        history.episodes.append((start, accusers))
+        recent = [
+            episode for episode in history.episodes if now - episode[0] <= self._config.quarantine_window
+        ]
         distinct = frozenset[Handle]().union(*(accusers for _, accusers in recent))
-        enough = accusers_for_quarantine(self._config.quarantine_accusers, others)
-        if troubles.quarantined or len(recent) < self._config.quarantine_episodes or len(distinct) < enough:
+        needed_accusers = accusers_for_quarantine(self._config.quarantine_accusers, others)
+        if (
+            history.quarantined
+            or len(recent) < self._config.quarantine_episodes
+            or len(distinct) < needed_accusers
+        ):
             return False
-        troubles.quarantined = True
+        history.quarantined = True
         return True
 
     def calm(self, now: float) -> list[Handle]:
-        """Forgets troubles that are long past. Returns the members that this releases."""
+        """Forgets the members whose last episode is older than the window. Returns those that this releases
+        from quarantine."""
         window = self._config.quarantine_window
-        over = [h for h, t in self._troubles.items() if now - t.episodes[-1][0] > window]
-        return [handle for handle in over if self._troubles.pop(handle).quarantined]
+        expired = [
+            handle for handle, history in self._histories.items() if now - history.episodes[-1][0] > window
+        ]
+        return [handle for handle in expired if self._histories.pop(handle).quarantined]
 
     def forget(self, handle: Handle) -> None:
-        self._troubles.pop(handle, None)
+        self._histories.pop(handle, None)
 
     def check(self) -> None:
-        assert len(self._troubles) <= _MOST_TROUBLED
-        assert all(troubles.episodes for troubles in self._troubles.values()), "troubled without a trouble"
+        assert len(self._histories) <= _MAX_TRACKED
+        assert all(history.episodes for history in self._histories.values()), "troubled without a trouble"

@@ -1,7 +1,4 @@
-"""What other nodes say: whom in this node it concerns, and what is answered at once.
-
-Of one datagram, what is said of members comes before what is asked, so that the answers know of it.
-"""
+"""Passes each received gossip message to the component that handles it, and sends the immediate replies."""
 
 from __future__ import annotations
 
@@ -32,8 +29,8 @@ from mesh.wire.gossip import (
     handle_of,
 )
 
-_MOST_CORRECTIONS = 2
-"""Records in the answer to a datagram with outdated accusations."""
+_MAX_CORRECTIONS = 2
+"""The maximum number of records in the reply to a datagram with outdated accusations."""
 
 
 class GossipReceiver:
@@ -60,6 +57,11 @@ class GossipReceiver:
         self._syncer = syncer
 
     def datagram(self, event: DatagramReceived, now: float) -> None:
+        """Handles the messages of one datagram: records first, then accusations, then probes.
+
+        In this order, the replies to probes reflect what the same datagram has reported. If the sender
+        spreads accusations that have been refuted, it is sent the newer records.
+        """
         self._prober.heard(now)
         for message in event.messages:
             if isinstance(message, Record):
@@ -77,9 +79,9 @@ class GossipReceiver:
         for message in event.messages:
             match message:
                 case Ping():
-                    self._ping(message, event.source, accused, now)
+                    self._on_ping(message, event.source, accused, now)
                 case Ack():
-                    self._ack(message, event.source, now)
+                    self._on_ack(message, event.source, now)
                 case PingRequest():
                     self._registrar.sign_of_life(message.sender, now)
                     self._prober.help(message, event.source, self._detector.buddy(message.target), now)
@@ -89,24 +91,29 @@ class GossipReceiver:
                 case _:
                     pass
         if corrections:
-            self._outbox.datagram(event.source, list(corrections.values())[:_MOST_CORRECTIONS], now)
+            self._outbox.datagram(event.source, list(corrections.values())[:_MAX_CORRECTIONS], now)
+        # This node has not done a push-pull yet, so it tries to join through the sender.
         if not self._syncer.has_compared:
             self._seeker.ask(event.source, now)
-            self._syncer.soon(now)  # who answers may know as little
+            self._syncer.soon(now)  # the sender may be new to the mesh too
 
     def message(self, event: MessageReceived, now: float) -> None:
-        """What came over a connection; messages that are not of gossip change nothing."""
+        """Handles a message that came over TLS. Messages of other protocols are ignored.
+
+        Each gossip message counts as a sign of life. If this node has not done a push-pull yet, it opens
+        one with the sender.
+        """
         match event.message:
             case Sync() | SyncRecords() | SyncWanted() as exchange:
                 self._merger.received(event.sender, exchange, now)
             case Ping() as ping if ping.target == self._table.me:
-                self._outbox.send(event.sender, self._answer(ping))
+                self._outbox.send(event.sender, self._ack_for(ping))
             case Ack() as ack:
-                self._ack(ack, None, now)
+                self._on_ack(ack, None, now)
             case Bulletin():
-                self._hear(event.message, now)
+                self._on_bulletin(event.message, now)
             case Accusation() as accusation:
-                self._accused(event.sender, accusation, now)
+                self._on_appeal(event.sender, accusation, now)
             case _:
                 return
         self._registrar.sign_of_life(handle_of(event.sender), now)
@@ -114,28 +121,36 @@ class GossipReceiver:
             self._syncer.open_with(event.sender)
             self._syncer.soon(now)
 
-    def _hear(self, bulletin: Bulletin, now: float) -> None:
-        """News of another group: for our site rumours like any others."""
+    def _on_bulletin(self, bulletin: Bulletin, now: float) -> None:
+        """Merges a bulletin from another group. Whatever is new in it spreads through our site as rumours."""
         for record in bulletin.records:
             self._registrar.learn(record, now)
         for accusation in bulletin.accusations:
             self._detector.accused(accusation, now)
 
-    def _accused(self, sender: NodeId, accusation: Accusation, now: float) -> None:
-        """A relay of another site is about to take us for dead, and asks whether we are."""
+    def _on_appeal(self, sender: NodeId, accusation: Accusation, now: float) -> None:
+        """Answers a node of another site that is about to declare us dead: refutes the accusation, and sends
+        it our record."""
         if accusation.target == self._table.me:
             self._detector.accused(accusation, now)
             self._outbox.send(sender, Bulletin((self._myself.known.record,), ()))
 
-    def _ping(self, ping: Ping, source: Address, accused: bool, now: float) -> None:
+    def _on_ping(self, ping: Ping, source: Address, accused: bool, now: float) -> None:
+        """Answers a Ping that is addressed to this node, or to any node, with an Ack.
+
+        The reply also carries what the sender seems to lack. `accused` says whether the same datagram
+        accused this node. An unknown sender is asked for its record.
+        """
         me = self._myself.known
         if ping.target not in (me.handle, b""):
             return
         self._registrar.sign_of_life(ping.sender, now)
-        answer: list[Message] = [self._answer(ping)]
+        answer: list[Message] = [self._ack_for(ping)]
+        # Our record refutes the accusation, or shows that we are not the boot that the sender expects.
         if accused or ping.boot != me.claim.boot:
             answer.append(me.record)
         sender = self._table.get(ping.sender)
+        # We know another boot of the sender. That record lets it detect a second process with its key.
         if ping.life and sender is not None and sender.claim.boot != ping.life:
             answer.append(sender.record)
         answer += self._detector.buddy(ping.sender)
@@ -143,11 +158,12 @@ class GossipReceiver:
         if self._table.get(ping.sender) is None:
             self._seeker.ask(source, now)
 
-    def _answer(self, ping: Ping) -> Ack:
+    def _ack_for(self, ping: Ping) -> Ack:
         me = self._myself.known
         return Ack(ping.probe, me.handle, me.claim.boot)
 
-    def _ack(self, ack: Ack, source: Address | None, now: float) -> None:
+    def _on_ack(self, ack: Ack, source: Address | None, now: float) -> None:
+        """Passes an Ack to discovery if it answers a `HELLO`, and otherwise to the probe that it belongs to."""
         if ack.probe == HELLO:
             self._seeker.answered(ack.sender, source)
         elif (alive := self._prober.acked(ack, now)) is not None:

@@ -1,7 +1,8 @@
-"""Takes in what nodes say of themselves, forgets those long gone, and shows members to the outside.
+"""Merges received records into the member table, forgets members that are long gone, and builds `Member`
+views.
 
-The only place where a newer record replaces an older one, and so where members come, change, come back,
-are reborn or leave.
+This is the only place where a peer's newer record replaces an older one. It is therefore where members
+join, change, return, restart and leave.
 """
 
 from __future__ import annotations
@@ -31,9 +32,10 @@ from mesh.model.status import NodeState
 from mesh.wire.effects import Address
 from mesh.wire.gossip import Accusation, Handle, Record, handle_of
 
-_REMEMBER_FORGOTTEN = 120.0
-"""Seconds. After that whoever still takes them for alive, such as a site that was cut off when they died, is believed: they are
-then probed, and found dead, once more."""
+_TOMBSTONE_SECONDS = 120.0
+"""Seconds for which a tombstone is kept. After that, an old record of the member is accepted again, for
+example from a site that was cut off when it died. The member is then probed and declared dead once
+more."""
 _MAX_CLASHES = 256
 
 
@@ -59,75 +61,96 @@ class Registrar:
         self._suspicions = suspicions
         self._prober = prober
         self._syncer = syncer
-        self._seen: dict[Handle, float] = {}
+        self._last_seen: dict[Handle, float] = {}
+        """The time of each member's last sign of life."""
         self._clashes: set[tuple[Boot, Address]] = set()
-        self._forgotten: dict[Handle, tuple[float, tuple[Boot, int]]] = {}
-        """Whom we forgot lately, when, and the newest that we knew. Others get round to it some seconds later, and would
-        bring them back to life."""
+        self._tombstones: dict[Handle, tuple[float, tuple[Boot, int]]] = {}
+        """When each recently forgotten member was forgotten, and its last version. Other nodes forget it a
+        few seconds later, and until then their copies of its record would bring it back."""
 
     def learn(self, record: Record, now: float, *, rumour: bool = True) -> None:
-        """Takes in a record, and rumours it if it was news. False and outdated ones change nothing."""
+        """Merges a received record into the table, if it is valid and newer than the one that we have.
+
+        A newer record ends any suspicion of the member, and the rest of the node is notified of the
+        change. With `rumour`, the record is also spread through the site.
+        """
         known = self._open_if_new(record)
         if known is None or not self._table.own.sees(known):
             return
         handle, old = known.handle, self._table.get(known.handle)
         if handle == self._table.me:
-            self._myself(known, now)
+            self._on_own_record(known, now)
             return
+        # Ignore a different node with the same handle, and a record that is not newer.
         if old is not None and (old.node != known.node or known.version <= old.version):
             return
         if old is None and len(self._table) >= self._config.max_members:
             return
-        if handle in self._forgotten and known.version <= self._forgotten[handle][1]:
+        if handle in self._tombstones and known.version <= self._tombstones[handle][1]:
             return
+        # An unknown worker that has left gets only a tombstone, or new workers would pass it on for ever.
         if old is None and known.pooled and known.claim.left:
-            self._forgotten[handle] = (now, known.version)  # or new workers would pass it on for ever
+            self._tombstones[handle] = (now, known.version)
             return
-        self._forgotten.pop(handle, None)
+        self._tombstones.pop(handle, None)
         state, was_alone = self._table.state(handle), self._table.live_here == 1
         self._suspicions.dismiss(handle)
         if old is not None and old.claim.boot != known.claim.boot:
-            self._prober.abandon(handle)  # of a life that will not answer
+            self._prober.abandon(handle)  # those probes were sent to the previous boot
             self._suspicions.quarantine.reborn(handle)
         fact = Fact.GOODBYE if known.claim.left else Fact.NEWER_CLAIM
         self._table.apply(handle, fact, now, known)
         self._syncer.changed()
-        self._seen[handle] = now
+        self._last_seen[handle] = now
         author_is_here = self._table.is_live(handle) and self._table.is_here(handle)
-        if rumour and self._table.live_here > 1 + author_is_here:  # else no third would hear it
+        # A rumour is of use only if the site has a member other than this node and the record's author.
+        if rumour and self._table.live_here > 1 + author_is_here:
             self._outbox.rumour(record, now)
-        if was_alone and self._table.live_here > 1:  # so far only other sites may know of us
+        # This is our first peer in the site. So far, only other sites may have our record.
+        if was_alone and self._table.live_here > 1:
             self._outbox.rumour(self._table.own.record, now)
-        self._tell_change(state, old, known)
+        self._notify_change(state, old, known)
 
     def _open_if_new(self, record: Record) -> Known | None:
-        """The record opened; None where it is false, or known already, which spares checking its signature."""
+        """Verifies and decodes a record. Returns None if it is invalid, or if we have it already, which saves
+        the signature check."""
         old = self._table.get(handle_of(node_of(record.public_key)))
         return None if old is not None and old.record == record else self._open(record)
 
-    def _myself(self, known: Known, now: float) -> None:
-        """Somebody told us what we said. If we did not say it, somebody else has our key, and is told so: nobody but us could
-        sign an accusation of that life in our own name."""
+    def _on_own_record(self, known: Known, now: float) -> None:
+        """Handles a received record with this node's own identity.
+
+        If it is newer than any that we have signed, another process has our key. We report the clash, and
+        send that process an accusation in our common name. Only a holder of the key can sign one, so it
+        reports the clash too.
+        """
         if known.version <= self._publisher.version:
             return
-        self._clash(known.claim.boot, known.claim.address)
+        self._report_clash(known.claim.boot, known.claim.address)
         protest = sign_accusation(known, self._table.me, self._keys)
         self._outbox.datagram(known.claim.address, [protest], now)
 
     def disowned(self, accusation: Accusation, source: Address) -> None:
-        """Somebody accuses us in our own name."""
+        """Handles an accusation of this node that is signed in its own name. If it is valid, the process at
+        `source` has our key."""
         me = self._table.own
         if accusation.boot == me.claim.boot and accusation_holds(accusation, me, self._keys):
-            self._clash(me.claim.boot, source)
+            self._report_clash(me.claim.boot, source)
 
-    def _clash(self, boot: Boot, where: Address) -> None:
+    def _report_clash(self, boot: Boot, where: Address) -> None:
+        """Emits `IdentityClash`, once for each boot and address."""
         if (boot, where) not in self._clashes and len(self._clashes) < _MAX_CLASHES:
             self._clashes.add((boot, where))
             self._outbox.notify(IdentityClash(where))
 
-    def _tell_change(self, state: NodeState | None, old: Known | None, known: Known) -> None:
+    def _notify_change(self, old_state: NodeState | None, old: Known | None, known: Known) -> None:
+        """Emits the notifications for a member whose record `old` has been replaced by `known`.
+
+        `old_state` is its state before that. A restart of a live member is reported as `MemberDown` and
+        then `MemberUp`.
+        """
         notify, node, boot = self._outbox.notify, known.node, known.claim.boot
-        was_live = state in (NodeState.ALIVE, NodeState.SUSPECT)
+        was_live = old_state in (NodeState.ALIVE, NodeState.SUSPECT)
         if known.claim.left:
             if was_live and old is not None:
                 notify(MemberDown(node, old.claim.boot, DownReason.LEFT))
@@ -139,19 +162,20 @@ class Registrar:
         if not was_live:
             notify(MemberUp(node, boot))
             return
-        if state is NodeState.SUSPECT and known.handle not in self._suspicions.quarantine:
+        if old_state is NodeState.SUSPECT and known.handle not in self._suspicions.quarantine:
             notify(MemberCleared(node))
         if old is not None and old.claim.address != known.claim.address:
             notify(MemberMoved(node))
-        if old is not None and _appearance(old) != _appearance(known):
+        if old is not None and _visible_fields(old) != _visible_fields(known):
             notify(MemberChanged(node))
 
     def sign_of_life(self, handle: Handle, now: float) -> None:
         if self._table.get(handle) is not None:
-            self._seen[handle] = now
+            self._last_seen[handle] = now
 
     def tidy(self, now: float) -> None:
-        """Releases the calm from quarantine, and forgets those who went long ago."""
+        """Does the periodic clean-up. It releases stable members from quarantine, and forgets dead and
+        departed members, unreachable sites and tombstones once their time is up."""
         for handle in self._suspicions.quarantine.calm(now):
             known = self._table.get(handle)
             if known is not None and self._table.is_live(handle):
@@ -166,28 +190,32 @@ class Registrar:
                 self._forget_site(site, now)
         self.tidy_workers(now)
         self._table.forget_empty_sites()
-        for handle, (at, _) in list(self._forgotten.items()):
-            if now - at > _REMEMBER_FORGOTTEN:
-                del self._forgotten[handle]
+        for handle, (at, _) in list(self._tombstones.items()):
+            if now - at > _TOMBSTONE_SECONDS:
+                del self._tombstones[handle]
 
     def tidy_workers(self, now: float) -> None:
-        """Forget the pool workers that are gone, and those whose certificate or pool has ended."""
-        table, limit = self._table, now - self._config.reap_pooled
+        """Forgets the pool workers that have been down or unreachable for `reap_pooled` seconds, and those
+        whose certificate or pool has ended.
+
+        Unreachable workers are forgotten this early only if their site consists of workers alone.
+        """
+        table, cutoff = self._table, now - self._config.reap_pooled
         for site, since in list(table.out_of_reach.items()):
             if (
-                since < limit
+                since < cutoff
                 and table.live_in(site)
-                and all(one in table.workers for one in table.inhabitants(site))
+                and all(handle in table.workers for handle in table.inhabitants(site))
             ):
                 self._forget_site(site, now)
         for known in [table[handle] for handle in table.workers]:
-            is_gone = table.down_since.get(known.handle, now) < limit
+            is_gone = table.down_since.get(known.handle, now) < cutoff
             if is_gone or not self._keys.vouches(known.record.public_key, known.record.warrant):
                 self.remove(known.node, now)
                 self._outbox.drop_record(known.record)
 
     def _forget_site(self, site: str, now: float) -> None:
-        """It has been out of reach for so long that nobody there is expected back."""
+        """Forgets an unreachable site, and reports each of its live members as lost."""
         for handle in tuple(self._table.inhabitants(site)):
             known = self._table[handle]
             self._outbox.notify(MemberDown(known.node, known.claim.boot, DownReason.LOST))
@@ -195,7 +223,7 @@ class Registrar:
         del self._table.out_of_reach[site]
 
     def remove(self, node: NodeId, now: float) -> None:
-        """It is out of the mesh: as if it had never been there."""
+        """Forgets a node that is no longer a member, and reports it as removed if it was live."""
         handle = handle_of(node)
         known = self._table.get(handle)
         if known is None or handle == self._table.me:
@@ -206,17 +234,18 @@ class Registrar:
         self._forget(handle, Fact.REMOVED, now)
 
     def _forget(self, handle: Handle, why: Fact, now: float) -> None:
-        self._forgotten[handle] = (now, self._table[handle].version)
+        """Deletes a member from the table, and leaves a tombstone."""
+        self._tombstones[handle] = (now, self._table[handle].version)
         self._suspicions.dismiss(handle)
         self._prober.forget(handle)
-        self._seen.pop(handle, None)
+        self._last_seen.pop(handle, None)
         self._table.apply(handle, why, now)
         self._syncer.changed()
 
     def member(self, known: Known, now: float) -> Member:
-        """A member as others are shown it."""
+        """Builds the public view of a member from its record and from what this node has observed of it."""
         claim, handle = known.claim, known.handle
-        seen = now if handle == self._table.me else self._seen.get(handle)
+        seen = now if handle == self._table.me else self._last_seen.get(handle)
         return Member(
             known.node,
             claim.name,
@@ -234,9 +263,11 @@ class Registrar:
         )
 
     def check(self) -> None:
-        assert all(self._table.get(handle) is not None for handle in self._seen), "signs of life of nobody"
+        assert all(self._table.get(handle) is not None for handle in self._last_seen), (
+            "signs of life of nobody"
+        )
 
 
-def _appearance(known: Known) -> tuple[object, ...]:
-    """What others may care about, beyond the incarnation."""
+def _visible_fields(known: Known) -> tuple[object, ...]:
+    """The parts of a record whose change is reported as `MemberChanged`."""
     return known.claim.name, known.claim.address, known.claim.meta

@@ -1,10 +1,12 @@
-"""Which groups gossip with which, and whom that leaves out of reach: rules over the member table, the same on all nodes.
+"""Decides which groups exchange updates, and which sites are unreachable. All nodes derive the same routes
+from the member table.
 
-Groups with one parent are neighbours. The first few of them, those with the fittest relays, are its *hubs* and all talk to
-each other. Each of the rest talks to two hubs alone, its wardens. So a mesh with a hundred laptops at home, each of which is a
-group of its own, has some hundred links and not five thousand. What news does among them is what routes do among the
-reflectors of a large network (BGP, RFC 4456): a hub passes on what it has from its own group or from one of its wards to
-everybody, and what it has from another hub to its wards.
+Groups with the same parent are *siblings*. The few with the fittest relays are *hubs*, and all hubs are
+linked to each other. Each other sibling is a *spoke*, and is linked to only two hubs. A hundred laptops at
+home, each a group of its own, thus need a few hundred links instead of five thousand.
+
+Hubs forward updates as BGP's route reflectors do (RFC 4456). An update from the hub's own group or from a
+spoke goes to all other hubs and to its spokes. An update from another hub goes to its spokes.
 """
 
 from __future__ import annotations
@@ -19,181 +21,217 @@ from mesh.model.sites import child_of, groups_of, is_in, mark_of, parent_of
 from mesh.wire.gossip import Handle
 
 HUBS = 8
-_WARDENS = 2
-_GRADE = 64
-"""Of groups whose relays differ by less in fitness, none is the better hub: hubs should rarely change."""
+"""The maximum number of hubs among siblings."""
+_HUBS_PER_SPOKE = 2
+"""The number of hubs that a spoke is linked to."""
+_FITNESS_STEP = 64
+"""Hubs are ranked by fitness in steps of this size, so that small changes rarely replace a hub."""
 
 
 @dataclass(frozen=True, slots=True)
 class Siblings:
-    """The groups right below one group, the best hubs first."""
+    """The child groups of one parent, and the links between them. `groups` is sorted with the best hubs
+    first."""
 
     groups: tuple[str, ...]
     severed: frozenset[tuple[str, str]] = frozenset()
-    """(a, b): every relay of `a` says that it reaches none of `b`."""
+    """The pairs (a, b) for which every active relay of `a` reports that it cannot reach `b`."""
 
     @property
     def hubs(self) -> tuple[str, ...]:
         return self.groups[:HUBS]
 
     def wardens(self, group: str) -> tuple[str, ...]:
-        """The hubs that a group talks to, first the one that passes news on: highest random weight, so that all agree and
-        each hub has its share. A group that says that it reaches neither of its own talks to all hubs, until one of the two
-        is back. Only its own word counts, or every laptop that is off would be watched by all."""
+        """The hubs that the spoke `group` is linked to; none if it is a hub. The first one forwards its
+        updates.
+
+        Two hubs are chosen by rendezvous hashing, so that all nodes agree and the spokes are spread
+        evenly. A spoke that reports both as unreachable is linked to all hubs until one of the two is
+        back. Only the spoke's own report counts, or all hubs would watch every laptop that is switched
+        off. Hubs with a working link come first.
+        """
         if group in self.hubs:
             return ()
         ranked = sorted(self.hubs, key=lambda hub: zlib.crc32(f"{group} {hub}".encode()), reverse=True)
-        if any((group, hub) not in self.severed for hub in ranked[:_WARDENS]):
-            del ranked[_WARDENS:]
+        if any((group, hub) not in self.severed for hub in ranked[:_HUBS_PER_SPOKE]):
+            del ranked[_HUBS_PER_SPOKE:]
         return tuple(sorted(ranked, key=lambda hub: not self.joined(group, hub)))
 
     def linked(self, group: str) -> tuple[str, ...]:
-        """Whom a group talks to."""
+        """The siblings that `group` has a link to: a spoke's hubs, or a hub's fellow hubs and spokes."""
         if group not in self.hubs:
             return self.wardens(group)
-        wards = (each for each in self.groups[HUBS:] if group in self.wardens(each))
-        return (*(hub for hub in self.hubs if hub != group), *wards)
+        spokes = (spoke for spoke in self.groups[HUBS:] if group in self.wardens(spoke))
+        return (*(hub for hub in self.hubs if hub != group), *spokes)
 
-    def joined(self, one: str, other: str) -> bool:
-        """Whether two groups reach each other, as far as their relays say."""
-        return (one, other) not in self.severed and (other, one) not in self.severed
+    def joined(self, group: str, other: str) -> bool:
+        """Whether neither of the two groups reports the other as unreachable."""
+        return (group, other) not in self.severed and (other, group) not in self.severed
 
     def told_by(self, group: str, source: str) -> tuple[str, ...]:
-        """Whom `group` tells what it has from `source`, one of its neighbours or itself. So news comes to each group once,
-        also where two hubs do not reach each other and a third one reaches both."""
+        """The siblings to which `group` forwards an update that it got from `source`, a sibling or itself.
+
+        A spoke sends only its own updates, to its first hub. A hub forwards to the spokes whose first hub
+        it is, and sends its own and its spokes' updates to the other hubs. Each group thus gets an update
+        once.
+        """
         if group not in self.hubs:
             return self.wardens(group)[:1] if source == group else ()
-        told = [each for each in self.groups[HUBS:] if each != source and self.wardens(each)[0] == group]
+        destinations = [
+            spoke for spoke in self.groups[HUBS:] if spoke != source and self.wardens(spoke)[0] == group
+        ]
         for hub in self.hubs:
             if hub in (group, source):
                 continue
             if source == group or source not in self.hubs:
-                told += [hub] * self.joined(group, hub)
-            elif not self.joined(source, hub) and group == self._between(source, hub):
-                told.append(hub)
-        return tuple(told)
+                destinations += [hub] * self.joined(group, hub)
+            # The link between those two hubs is down, and this hub is the one that bridges it.
+            elif not self.joined(source, hub) and group == self._bridge(source, hub):
+                destinations.append(hub)
+        return tuple(destinations)
 
-    def _between(self, one: str, other: str) -> str | None:
-        """The first hub that reaches both."""
-        both = (hub for hub in self.hubs if self.joined(hub, one) and self.joined(hub, other))
-        return next((hub for hub in both if hub not in (one, other)), None)
+    def _bridge(self, group: str, other: str) -> str | None:
+        """The first other hub that reaches both groups, or None."""
+        both = (hub for hub in self.hubs if self.joined(hub, group) and self.joined(hub, other))
+        return next((hub for hub in both if hub not in (group, other)), None)
 
     def check(self, source: str) -> None:
-        """Raises AssertionError where a link has one end, or news of `source` would go where there is none; and where all reach each
-        other, unless it comes to each group once."""
+        """Follows an update from `source` through the siblings, and raises AssertionError if the routes are
+        wrong.
+
+        Links must be symmetric, and the update must travel only over links. If no link is down, it must
+        reach each group exactly once.
+        """
         assert all(source in self.linked(other) for other in self.linked(source)), "a link with one end"
-        told = [source]
-        ahead = [(source, source)]
-        while ahead:
-            group, came_from = ahead.pop()
+        reached = [source]
+        pending = [(source, source)]
+        while pending:
+            group, came_from = pending.pop()
             for to in self.told_by(group, came_from):
                 assert to in self.linked(group), "news that goes by no link"
-                if to not in told:
-                    ahead.append((to, group))
-                told.append(to)
-        assert self.severed or sorted(told) == sorted(self.groups), "news that comes twice, or never"
+                if to not in reached:
+                    pending.append((to, group))
+                reached.append(to)
+        assert self.severed or sorted(reached) == sorted(self.groups), "news that comes twice, or never"
 
     def reached(self, start: str) -> frozenset[str]:
-        """The groups that `start` has news of, if only through others."""
-        found, ahead = {start}, [start]
-        while ahead:
-            group = ahead.pop()
-            new = [each for each in self.linked(group) if each not in found and self.joined(group, each)]
+        """The siblings that are connected to `start` by working links, directly or through others, and
+        `start` itself."""
+        found, pending = {start}, [start]
+        while pending:
+            group = pending.pop()
+            new = [other for other in self.linked(group) if other not in found and self.joined(group, other)]
             found.update(new)
-            ahead += new
+            pending += new
         return frozenset(found)
 
 
 class Routes:
-    """The neighbours of every group, worked out when they are asked for, and again once something has changed."""
+    """The links of every group. They are computed on demand, and cached until the relays or their reports
+    change."""
 
     def __init__(self, table: Table, elections: Elections) -> None:
         self._table = table
         self._elections = elections
         self._changes = -1
-        self._below: dict[str, Siblings] = {}
-        self._told: dict[tuple[str, str], tuple[str, ...]] = {}
+        self._siblings: dict[str, Siblings] = {}
+        self._destinations: dict[tuple[str, str], tuple[str, ...]] = {}
 
     def watched_by(self, group: str) -> tuple[str, ...]:
-        """The neighbours that a group talks to; for the mesh as a whole, nobody."""
+        """The siblings that `group` has a link to. The root group has none."""
         parent = parent_of(group)
-        return () if parent is None else self._under(parent).linked(group)
+        return () if parent is None else self._children_of(parent).linked(group)
 
     def partners(self) -> tuple[Handle, ...]:
-        """The relays that we, as a relay, may compare tables with."""
+        """The relays of other groups with which this node may do a push-pull: the active relays of the linked
+        groups that it reaches.
+
+        There are none unless this node is an active relay.
+        """
         me = self._table.me
-        groups = [group for office in self._elections.offices() for group in self.watched_by(office)]
+        groups = [group for own_group in self._elections.offices() for group in self.watched_by(own_group)]
         reached = [group for group in groups if not self.unreached(me, group)]
         return tuple(relay for group in reached for relay in self._elections.relays(group).active)
 
     def told_by(self, group: str, source: str) -> tuple[str, ...]:
-        """Whom a group tells what came from one of its neighbours, or from itself."""
+        """The siblings to which `group` forwards an update that it got from `source`. This caches
+        `Siblings.told_by`."""
         parent = parent_of(group)
         if parent is None:
             return ()
-        under = self._under(parent)
-        told = self._told.get((group, source))
-        if told is None:
-            told = self._told[group, source] = under.told_by(group, source)
-        return told
+        siblings = self._children_of(parent)
+        destinations = self._destinations.get((group, source))
+        if destinations is None:
+            destinations = self._destinations[group, source] = siblings.told_by(group, source)
+        return destinations
 
     def is_severed(self, group: str, other: str) -> bool:
-        """Whether all relays of a group say that they do not reach its neighbour."""
+        """Whether all active relays of `group` report that they cannot reach its sibling `other`."""
         parent = parent_of(group)
-        return parent is not None and (group, other) in self._under(parent).severed
+        return parent is not None and (group, other) in self._children_of(parent).severed
 
     def unreached(self, relay: Handle, group: str) -> bool:
-        """Whether a relay says that it reaches none of a group beside its own."""
+        """Whether `relay` reports that it cannot reach `group`. Listing the parent stands for all siblings."""
         parent = parent_of(group)
         marks = self._table[relay].claim.meta.cut_off
         return bool(marks) and (mark_of(group) in marks or (parent is not None and mark_of(parent) in marks))
 
     def severed_sites(self) -> tuple[str, ...]:
-        """The sites of which no news can come to ours."""
+        """The sites from which no update can reach ours."""
         return tuple(site for site in self._table.sites[1:] if not self._is_reached(site))
 
     def _is_reached(self, site: str) -> bool:
-        """From the mesh downwards, each group that the site is in must be reached from where news enters the group above:
-        from our own part of it, or else from where its relays are."""
-        mine = self._table.own.site
+        """Whether a path of working links connects our site with `site`.
+
+        It walks down the tree from the root to the site. At each level, the child group that contains the
+        site must be connected to an entry point. That is the child that contains our own site, or else a
+        child that contains one of the parent's active relays.
+        """
+        own_site = self._table.own.site
         for parent in reversed(groups_of(site)[1:]):
             group = child_of(parent, site)
             relays = self._elections.relays(parent).active
-            inside = [mine] if is_in(parent, mine) else [self._table[relay].site for relay in relays]
-            entries = {child_of(parent, each) for each in inside}
-            under = self._under(parent)
-            if not any(entry is not None and group in under.reached(entry) for entry in entries):
+            entry_sites = (
+                [own_site] if is_in(parent, own_site) else [self._table[relay].site for relay in relays]
+            )
+            entries = {child_of(parent, entry_site) for entry_site in entry_sites}
+            siblings = self._children_of(parent)
+            if not any(entry is not None and group in siblings.reached(entry) for entry in entries):
                 return False
         return True
 
     def check(self) -> None:
-        """Of news from our own groups. Raises AssertionError."""
+        """Raises AssertionError if updates from our own groups would be routed wrongly."""
         for group, parent in pairwise(groups_of(self._table.own.site)):
-            self._under(parent).check(group)
+            self._children_of(parent).check(group)
 
-    def _under(self, parent: str) -> Siblings:
+    def _children_of(self, parent: str) -> Siblings:
+        """The children of `parent` and their links, from the cache if it is still valid."""
         if self._changes != self._elections.changes:
             self._changes = self._elections.changes
-            self._below, self._told = {}, {}
-        found = self._below.get(parent)
+            self._siblings, self._destinations = {}, {}
+        found = self._siblings.get(parent)
         if found is None:
-            found = self._below[parent] = self._survey(parent)
+            found = self._siblings[parent] = self._build_siblings(parent)
         return found
 
-    def _survey(self, parent: str) -> Siblings:
+    def _build_siblings(self, parent: str) -> Siblings:
+        """Ranks the children of `parent` as hubs, by the fitness of their best relay, and finds the links
+        that their relays report as down."""
         relays = {group: self._elections.relays(group).active for group in self._elections.below(parent)}
 
         def rank(group: str) -> tuple[int, str]:
-            return -(self._table[relays[group][0]].claim.meta.fitness // _GRADE), group
+            return -(self._table[relays[group][0]].claim.meta.fitness // _FITNESS_STEP), group
 
-        cut = [
+        # Only a group whose relays all report something can have a link that is down.
+        reporting = [
             group
-            for group, some in relays.items()
-            if all(self._table[each].claim.meta.cut_off for each in some)
+            for group, active in relays.items()
+            if all(self._table[relay].claim.meta.cut_off for relay in active)
         ]
         severed = frozenset(
             (group, other)
-            for group in cut
+            for group in reporting
             for other in relays
             if other != group and all(self.unreached(relay, other) for relay in relays[group])
         )

@@ -1,8 +1,10 @@
-"""The queue of rumours: what is still to be told, how often each was told, and what fits into a datagram.
+"""The queue of rumours that wait to be sent, like memberlist's transmit-limited queue.
 
-Rumours told least go first, the newest among those, so that fresh news overtakes old (memberlist's
-transmit-limited queue). Nobody is told one again before all others were: where the budget is short, chance and the round of
-neighbours would leave out the same node of a small site time after time. Bounded: beyond its limit the most told rumour is dropped.
+The rumours that have been sent least often go first, and among those the newest, so fresh updates overtake
+old ones. If the queue is full, the rumour that has been sent most often is dropped.
+
+No peer gets a rumour twice before all peers have had it once. Otherwise, when the byte budget is short,
+the choice of targets could miss the same node of a small site again and again.
 """
 
 from __future__ import annotations
@@ -19,9 +21,9 @@ from mesh.wire.effects import Address
 class _Rumour:
     message: Message
     size: int
-    told: int = 0
-    lap: set[Address] = field(default_factory=set)
-    """Who was told since all were."""
+    transmits: int = 0
+    sent_to: set[Address] = field(default_factory=set)
+    """The peers that it has been sent to. This is reset once all have had it."""
 
 
 class RumourQueue:
@@ -29,60 +31,70 @@ class RumourQueue:
         self._limit = limit
         self._rumours: dict[Hashable, _Rumour] = {}
         self._tiers: list[dict[Hashable, _Rumour]] = []
-        """By how often they were told; within a tier in the order they came to it."""
+        """Tier n holds the rumours that have been sent n times, in the order in which they entered it."""
 
     def __len__(self) -> int:
         return len(self._rumours)
 
     def put(self, key: Hashable, message: Message, size: int) -> None:
-        """Tell `message`; what was told under the same `key` is outdated."""
+        """Queues `message`, and replaces any rumour with the same `key`."""
         self.drop(key)
         rumour = _Rumour(message, size)
         self._rumours[key] = rumour
         self._tier(0)[key] = rumour
         if len(self._rumours) > self._limit:
-            most_told = next(tier for tier in reversed(self._tiers) if tier)
-            self.drop(next(iter(most_told)))
+            most_sent = next(tier for tier in reversed(self._tiers) if tier)
+            self.drop(next(iter(most_sent)))
 
     def drop(self, key: Hashable) -> None:
         rumour = self._rumours.pop(key, None)
         if rumour is not None:
-            del self._tiers[rumour.told][key]
+            del self._tiers[rumour.transmits][key]
 
-    def take(self, to: Address, others: int, room: int, limit: int) -> tuple[list[Message], int]:
-        """Rumours of at most `room` bytes for a datagram to one of so many `others`, and their bytes; each is counted as told, and
-        forgotten when it was told `limit` times."""
+    def take(self, to: Address, peers: int, max_bytes: int, limit: int) -> tuple[list[Message], int]:
+        """Picks rumours of at most `max_bytes` in total for a datagram to the peer `to`. Returns them and
+        their size.
+
+        `peers` is the number of other members in the site. Each picked rumour counts as sent once more,
+        and leaves the queue when it has been sent `limit` times.
+        """
         chosen: list[tuple[Hashable, _Rumour]] = []
         used = 0
         for tier in self._tiers:
             for key in reversed(tier):
                 rumour = tier[key]
-                if len(rumour.lap) >= others:
-                    rumour.lap.clear()
-                if used + rumour.size <= room and to not in rumour.lap:
+                if len(rumour.sent_to) >= peers:
+                    rumour.sent_to.clear()
+                if used + rumour.size <= max_bytes and to not in rumour.sent_to:
                     chosen.append((key, rumour))
                     used += rumour.size
-            if room - used < 64:
+            # No rumour would fit into the remaining space.
+            if max_bytes - used < 64:
                 break
         for key, rumour in chosen:
-            rumour.lap.add(to)
-            self._told(key, rumour, limit)
+            rumour.sent_to.add(to)
+            self._count_transmit(key, rumour, limit)
         return [rumour.message for _, rumour in chosen], used
 
-    def _told(self, key: Hashable, rumour: _Rumour, limit: int) -> None:
-        del self._tiers[rumour.told][key]
-        rumour.told += 1
-        if rumour.told >= limit:
+    def _count_transmit(self, key: Hashable, rumour: _Rumour, limit: int) -> None:
+        """Moves a rumour to the next tier, or drops it if it has been sent `limit` times."""
+        del self._tiers[rumour.transmits][key]
+        rumour.transmits += 1
+        if rumour.transmits >= limit:
             del self._rumours[key]
         else:
-            self._tier(rumour.told)[key] = rumour
+            self._tier(rumour.transmits)[key] = rumour
 
-    def _tier(self, told: int) -> dict[Hashable, _Rumour]:
-        while len(self._tiers) <= told:
+    def _tier(self, transmits: int) -> dict[Hashable, _Rumour]:
+        while len(self._tiers) <= transmits:
             self._tiers.append({})
-        return self._tiers[told]
+        return self._tiers[transmits]
 
     def check(self) -> None:
         assert len(self._rumours) <= self._limit, "more rumours than the limit"
         assert sum(map(len, self._tiers)) == len(self._rumours), "a rumour outside its tier"
-        assert all(r.told == told for told, tier in enumerate(self._tiers) for r in tier.values())
+        assert all(
+            rumour.transmits == transmits
+            for transmits, tier in enumerate(self._tiers)
+            for rumour in tier.values()
+        )

@@ -1,8 +1,9 @@
-"""Finding others: addresses at which somebody may listen, asked now and, where told so, again and again.
+"""Discovers members at addresses from beacons, seeds and the user, and retries the addresses that must be
+kept.
 
-An address is asked with a Ping that names nobody; whoever answers sends its record along. Answers come
-only from our own mesh, because nobody else can open the datagram. Where none comes, datagrams may not get there at all,
-and the address is dialled as well.
+An address is sent a *hello*: a Ping without a target. A node that receives one answers with its record.
+Only members of our mesh can answer, because no other node can decrypt the datagram. If no answer comes,
+UDP may be blocked, so the address is also dialled over TCP.
 """
 
 from __future__ import annotations
@@ -18,25 +19,28 @@ from mesh.model.ids import Boot
 from mesh.wire.effects import Address
 from mesh.wire.gossip import Handle, Ping, handle_of
 
-_MOST_SOUGHT = 256
-_MOST_ASKED = 512
-_REMEMBERED = 120.0
-"""Seconds for which an address that was asked is remembered."""
-_AGAIN = 1.0
-"""Seconds for which an address that was just asked is left alone."""
+_MAX_SEEDS = 256
+_MAX_HELLOS = 512
+_HELLO_MEMORY = 120.0
+"""Seconds for which the time of the last hello to an address is remembered."""
+_HELLO_INTERVAL = 1.0
+"""Minimum seconds between two hellos to the same address."""
 
 HELLO = 0
-"""The probe number of a Ping that asks who is there; no other probe has it."""
+"""The probe number of a discovery Ping. An Ack with this number belongs to no probe."""
 
 
 @dataclass(slots=True)
-class _Sought:
+class _Seed:
+    """The back-off state of an address that is retried until a member is found there."""
+
     interval: float
     next_at: float
-    inhabitant: Handle | None = None
-    """The member last seen to live there."""
+    member: Handle | None = None
+    """The member that was last seen to advertise this address."""
     met: Handle | None = None
-    """Who answered a connection to there. It may call itself by another address, behind its router."""
+    """The member that accepted a connection at this address. Behind a router, it may advertise another
+    one."""
 
 
 class Seeker:
@@ -48,112 +52,126 @@ class Seeker:
         self._timers = timers
         self._outbox = outbox
         self._syncer = syncer
-        self._sought: dict[Address, _Sought] = {}
-        self._asked: dict[Address, float] = {}
-        self._expected = 0
-        """Answers that may still come to questions we asked."""
+        self._seeds: dict[Address, _Seed] = {}
+        self._last_hello: dict[Address, float] = {}
+        self._unanswered_hellos = 0
+        """How many hellos may still be answered."""
 
     @property
     def sought(self) -> tuple[Address, ...]:
-        """Where somebody is asked for again and again."""
-        return tuple(self._sought)
+        """The addresses that are retried until a member is found there."""
+        return tuple(self._seeds)
 
     def heard(self, event: Heard, now: float) -> None:
+        """Sends a hello to each address of the event, unless it names a member that is already live and
+        reachable.
+
+        With `event.keep`, the addresses are also retried with back-off.
+        """
         if event.node is not None and self._table.in_reach(handle_of(event.node)):
             return  # its beacons come from every address that its machine has
         for address in event.addresses:
-            if event.keep and len(self._sought) < _MOST_SOUGHT:
+            if event.keep and len(self._seeds) < _MAX_SEEDS:
                 wait = self._config.seek_interval
-                self._sought.setdefault(address, _Sought(wait, now + wait))
-            elif now - self._asked.get(address, now) >= _AGAIN:
+                self._seeds.setdefault(address, _Seed(wait, now + wait))
+            # An earlier hello has not led to a member, so UDP may be blocked. Have the address dialled.
+            elif now - self._last_hello.get(address, now) >= _HELLO_INTERVAL:
                 self._outbox.notify(Greet(address))
             self.ask(address, now)
-        self._wake(now)
+        self._schedule_retry(now)
 
     def stop(self, addresses: tuple[Address, ...]) -> None:
         for address in addresses:
-            self._sought.pop(address, None)
+            self._seeds.pop(address, None)
 
     def ask(self, address: Address, now: float) -> None:
-        """Asks who is there, unless that was asked a moment ago."""
-        if now - self._asked.get(address, float("-inf")) < _AGAIN:
+        """Sends a hello with our record to `address`, unless it is our own or got one a moment ago."""
+        if now - self._last_hello.get(address, float("-inf")) < _HELLO_INTERVAL:
             return
-        self._asked.pop(address, None)
-        self._asked[address] = now
-        if len(self._asked) > _MOST_ASKED:
-            del self._asked[next(iter(self._asked))]
+        # Inserting it again moves it to the end, so the oldest entry is the one that is evicted.
+        self._last_hello.pop(address, None)
+        self._last_hello[address] = now
+        if len(self._last_hello) > _MAX_HELLOS:
+            del self._last_hello[next(iter(self._last_hello))]
         me = self._table.own
         if address != me.claim.address:
             self.expect()
             self._outbox.datagram(address, [Ping(HELLO, me.handle, Handle(b""), Boot(0)), me.record], now)
 
     def tidy(self, now: float) -> None:
-        self._asked = {address: at for address, at in self._asked.items() if now - at < _REMEMBERED}
+        self._last_hello = {
+            address: at for address, at in self._last_hello.items() if now - at < _HELLO_MEMORY
+        }
 
     def expect(self) -> None:
-        """A Ping with HELLO goes out."""
-        self._expected = min(self._expected + 1, _MOST_ASKED)
+        """Notes that a Ping with the number `HELLO` is being sent, so that one more answer is accepted."""
+        self._unanswered_hellos = min(self._unanswered_hellos + 1, _MAX_HELLOS)
 
     def answered(self, sender: Handle, source: Address | None) -> None:
-        """An Ack of HELLO came: opens a push-pull with whoever sent it. As many are taken as were asked for. One that answers
-        at another address than it says is behind a router, and to be dialled where it answers."""
+        """Handles the Ack of a hello: opens a push-pull with the sender.
+
+        No more answers are accepted than hellos were sent. A sender that answers from an address other
+        than the one it advertises is behind a router, so it is dialled at `source`.
+        """
         known = self._table.get(sender)
         if known is None or sender == self._table.me:
             return
-        if not self._expected:
+        if not self._unanswered_hellos:
             return
-        self._expected -= 1
+        self._unanswered_hellos -= 1
         if source is not None and source != known.claim.address:
             self._outbox.notify(Greet(source))
         self._syncer.open_with(known.node)
 
     def met(self, event: Met) -> None:
-        """Somebody answered a connection: opens a push-pull with them."""
+        """Opens a push-pull with the member that accepted a connection at a dialled address."""
         if handle_of(event.node) == self._table.me:  # a member elsewhere may have our private address
             return
-        if event.address in self._sought:
-            self._sought[event.address].met = handle_of(event.node)
+        if event.address in self._seeds:
+            self._seeds[event.address].met = handle_of(event.node)
         self._syncer.open_with(event.node)
 
     def tick(self, now: float) -> None:
-        """Asks again wherever nobody known lives."""
-        for address, sought in self._sought.items():
-            if sought.next_at > now:
+        """Retries each due address that has no known member, by both UDP and TCP, and doubles its back-off."""
+        for address, seed in self._seeds.items():
+            if seed.next_at > now:
                 continue
-            if self._is_inhabited(address, sought):
-                sought.interval = self._config.seek_interval
+            if self._has_member(address, seed):
+                seed.interval = self._config.seek_interval
             else:
                 self.ask(address, now)
                 self._outbox.notify(Greet(address))
-                sought.interval = min(2 * sought.interval, self._config.seek_limit)
-            sought.next_at = now + sought.interval
-        self._wake(now)
+                seed.interval = min(2 * seed.interval, self._config.seek_limit)
+            seed.next_at = now + seed.interval
+        self._schedule_retry(now)
 
     def again(self, now: float) -> None:
-        """Whoever was silent may answer now: everywhere is asked anew, as often as at first."""
-        for sought in self._sought.values():
-            sought.interval, sought.next_at = self._config.seek_interval, now
-        self._wake(now)
+        """Resets the back-off and retries all addresses now, because the network may have changed."""
+        for seed in self._seeds.values():
+            seed.interval, seed.next_at = self._config.seek_interval, now
+        self._schedule_retry(now)
 
-    def _is_inhabited(self, address: Address, sought: _Sought) -> bool:
-        """Whether a live member is there; the whole table is searched only where it is not the same as ever."""
-        if sought.met is not None and self._table.in_reach(sought.met):
+    def _has_member(self, address: Address, seed: _Seed) -> bool:
+        """Whether a live, reachable member is at `address`. The table is searched only if the member last
+        seen there has gone."""
+        if seed.met is not None and self._table.in_reach(seed.met):
             return True
-        if sought.inhabitant is None or not self._lives_at(sought.inhabitant, address):
-            at = (known.handle for known in self._table if self._lives_at(known.handle, address))
-            sought.inhabitant = next(at, None)
-        return sought.inhabitant is not None
+        if seed.member is None or not self._is_at(seed.member, address):
+            matches = (known.handle for known in self._table if self._is_at(known.handle, address))
+            seed.member = next(matches, None)
+        return seed.member is not None
 
-    def _lives_at(self, handle: Handle, address: Address) -> bool:
+    def _is_at(self, handle: Handle, address: Address) -> bool:
         known = self._table.get(handle)
         return known is not None and known.claim.address == address and self._table.in_reach(handle)
 
-    def _wake(self, now: float) -> None:
-        if self._sought:
-            first = min(sought.next_at for sought in self._sought.values())
+    def _schedule_retry(self, now: float) -> None:
+        """Sets the timer for the next address that is due."""
+        if self._seeds:
+            first = min(seed.next_at for seed in self._seeds.values())
             self._outbox.timer(Clock.SEEK, max(first, now + 0.1))
 
     def check(self) -> None:
-        assert len(self._sought) <= _MOST_SOUGHT
-        assert len(self._asked) <= _MOST_ASKED
-        assert not self._sought or self._timers.is_set(Clock.SEEK), "addresses that nobody asks again"
+        assert len(self._seeds) <= _MAX_SEEDS
+        assert len(self._last_hello) <= _MAX_HELLOS
+        assert not self._seeds or self._timers.is_set(Clock.SEEK), "addresses that nobody asks again"

@@ -1,6 +1,6 @@
-"""The states of a member and the one table of how they change; `tools/draw_tables.py` draws it.
+"""The transition table of a member's state. `tools/draw_tables.py` copies it into the design page.
 
-`NodeState` is what people see; here None stands for a node that is not known.
+The states are the `NodeState` values that users see. None stands for an unknown node.
 """
 
 from __future__ import annotations
@@ -11,22 +11,22 @@ from mesh.model.status import NodeState
 
 
 class Fact(Enum):
-    """Something that was learned of a member."""
+    """The inputs of the transition table: what this node has learned about a member."""
 
     NEWER_CLAIM = "newer claim"
-    """It speaks: a newer incarnation, or a newer life."""
+    """A record with a higher boot number or incarnation has arrived."""
     GOODBYE = "goodbye"
-    """Its newest claim says that it left."""
+    """Its newest record says that it has left."""
     ACCUSED = "accused"
-    """A valid accusation of its present incarnation."""
+    """There is a valid accusation of its current incarnation."""
     DECLARED_DEAD = "declared dead"
-    """The suspicion ran out, and a quorum shared it."""
+    """The suspicion timed out with a quorum of accusers."""
     CLEARED = "cleared"
-    """The suspicion ran out, and too few shared it."""
+    """The suspicion timed out with too few accusers, or the member's site became unreachable."""
     FORGOTTEN = "forgotten"
-    """Gone for so long that it is no longer remembered."""
+    """It has been dead, gone or unreachable for so long that it is dropped from the table."""
     REMOVED = "removed"
-    """An admin put it out of the mesh."""
+    """An admin removed it from the mesh, or it is a pool's worker that has ended."""
 
 
 TRANSITIONS: dict[tuple[NodeState | None, Fact], NodeState | None] = {
@@ -56,11 +56,11 @@ TRANSITIONS: dict[tuple[NodeState | None, Fact], NodeState | None] = {
 
 
 class IllegalTransition(Exception):
-    """A mistake in our own code: the table has no such change."""
+    """The table has no such transition, which means a bug in our own code."""
 
 
 def after(state: NodeState | None, fact: Fact) -> NodeState | None:
-    """The state that follows. Raises IllegalTransition."""
+    """The state that follows from `fact`. Raises IllegalTransition if there is none."""
     try:
         return TRANSITIONS[state, fact]
     except KeyError:

@@ -1,7 +1,7 @@
-"""One suspicion: who shares it, and when its subject is declared dead (Lifeguard, section 4.2).
+"""The suspicion of one member: its accusers and its timeout (Lifeguard, section 4.2).
 
-It starts with the longest patience and loses some with each independent accuser, because a suspicion that
-nobody confirms is more likely the fault of the one who has it.
+The timeout starts at its maximum, and shrinks with each independent accuser. If no other member confirms a
+suspicion, the fault is more likely with the accuser.
 """
 
 from __future__ import annotations
@@ -17,18 +17,20 @@ from mesh.wire.gossip import Accusation, Handle
 @dataclass(slots=True)
 class Suspicion:
     version: tuple[Boot, int]
-    """The life and incarnation accused; any newer claim ends the suspicion."""
+    """The accused boot number and incarnation. Any newer record ends the suspicion."""
     start: float
     least: float
+    """The minimum timeout, in seconds."""
     longest: float
+    """The maximum timeout, in seconds."""
     wanted: int
-    """Independent confirmations, beside the first accuser, that bring it down to `least`."""
+    """How many accusers, beyond the first, bring the timeout down to `least`."""
     accusations: dict[Handle, Accusation] = field(default_factory=dict)
-    """By accuser, first come first."""
+    """The accusations by accuser, in order of arrival."""
     appealed: bool = False
-    """Whether others were asked for an objection that we may have missed."""
+    """Whether other members have been asked for a refutation that we may have missed."""
     not_before: float = 0.0
-    """Nobody is declared dead earlier than this: we were not there to hear an objection."""
+    """The member is not declared dead before this time, because a refutation may still arrive."""
 
     def add(self, accusation: Accusation, quorum: int) -> bool:
         """Note an accusation. Returns False if its accuser is known, or if there are enough.
@@ -42,7 +44,7 @@ class Suspicion:
 
     @property
     def deadline(self) -> float:
-        """When its subject is declared dead, if nothing happens until then."""
+        """When the suspicion times out, unless more accusations arrive."""
         confirmed = len(self.accusations) - 1
-        patience = suspicion_timeout(self.least, self.longest, confirmed, self.wanted)
-        return max(self.start + patience, self.not_before)
+        timeout = suspicion_timeout(self.least, self.longest, confirmed, self.wanted)
+        return max(self.start + timeout, self.not_before)

@@ -1,8 +1,8 @@
-"""Accusations and what they lead to: who is suspected, by whom, and who is dead.
+"""Validates and counts accusations, and decides when a suspect is dead.
 
-No node is declared dead on one node's word. Accusations are signed by their accusers and name a life and
-an incarnation; each node runs its own clock over the accusations it has, so there is no message that says
-"dead" and none to forge.
+It takes a quorum of accusers to declare a member dead. Each accusation is signed by its accuser, and names
+a boot number and an incarnation. Each node runs its own timer over the accusations that it has, so there
+is no "dead" message that could be forged.
 """
 
 from __future__ import annotations
@@ -25,9 +25,12 @@ from mesh.wire.gossip import Accusation, Handle
 
 
 class Outcome(Enum):
+    """How an accusation or a timeout has changed a member's suspicion."""
+
     NOTHING = "nothing"
     SUSPECTED = "suspected"
     CONFIRMED = "confirmed"
+    """A member that was already suspect has one more accuser."""
     DECLARED_DEAD = "declared dead"
     CLEARED = "cleared"
 
@@ -50,26 +53,32 @@ class Suspicions:
         self._keys = keys
         self.quarantine = quarantine
         self._elections = elections
-        self._cases: dict[Handle, Suspicion] = {}
-        """Open ones of suspects, closed ones of the dead (as the grounds), and those that ran out without
-        a quorum (so that the same accuser cannot open them again)."""
+        self._by_member: dict[Handle, Suspicion] = {}
+        """The suspicion of each suspect. It is kept after a death, as the evidence. It is also kept after a
+        timeout without a quorum, so that the same accuser cannot start it again."""
 
     def accuse(self, target: Known, now: float) -> Outcome:
-        """We could not reach `target` ourselves."""
-        case = self._case_of(target)
-        if case is not None and self._table.me in case.accusations:
+        """Signs and counts this node's own accusation of `target`, unless it has already accused that
+        incarnation."""
+        suspicion = self._current_suspicion(target)
+        if suspicion is not None and self._table.me in suspicion.accusations:
             return Outcome.NOTHING
-        return self._admit(target, sign_accusation(target, self._table.me, self._keys), now)
+        return self._add_accusation(target, sign_accusation(target, self._table.me, self._keys), now)
 
     def heard(self, accusation: Accusation, now: float) -> Outcome:
-        """Somebody accuses; what is false, outdated or of no more use changes nothing."""
+        """Counts a received accusation, if it is valid and new.
+
+        It must name the target's current incarnation. The accuser must be another live member of the
+        target's site, must not be quarantined, and must be allowed to accuse it. Accusations within an
+        unreachable site are ignored. The signature is checked last, because that costs the most.
+        """
         target, accuser = self._table.get(accusation.target), self._table.get(accusation.accuser)
         if target is None or accuser is None or accuser is target or target.handle == self._table.me:
             return Outcome.NOTHING
         if (accusation.boot, accusation.incarnation) != target.version:
             return Outcome.NOTHING
-        case = self._case_of(target)
-        if case is not None and accusation.accuser in case.accusations:
+        suspicion = self._current_suspicion(target)
+        if suspicion is not None and accusation.accuser in suspicion.accusations:
             return Outcome.NOTHING
         if accuser.handle in self.quarantine or not self._table.is_live(accuser.handle):
             return Outcome.NOTHING
@@ -79,176 +88,219 @@ class Suspicions:
             return Outcome.NOTHING
         if not accusation_holds(accusation, accuser, self._keys):
             return Outcome.NOTHING
-        return self._admit(target, accusation, now)
+        return self._add_accusation(target, accusation, now)
 
     def _may_accuse(self, accuser: Known, target: Known) -> bool:
-        """A pool can certify any number of workers, so permanent members ignore their votes on each other."""
+        """Whether accusations of `target` by `accuser` count here.
+
+        A pool can certify any number of workers, so a permanent member ignores their accusations of
+        permanent members.
+        """
         return accuser.sees(target) and (not accuser.pooled or target.pooled or self._table.own.pooled)
 
     def _voters(self, target: Handle) -> list[Handle]:
+        """The other live members of the target's site whose accusations of it would count."""
         table, accused = self._table, self._table[target]
         return [
-            one
-            for one in table.inhabitants(accused.site)
-            if one != target and self._may_accuse(table[one], accused)
+            handle
+            for handle in table.inhabitants(accused.site)
+            if handle != target and self._may_accuse(table[handle], accused)
         ]
 
-    def _admit(self, target: Known, accusation: Accusation, now: float) -> Outcome:
+    def _add_accusation(self, target: Known, accusation: Accusation, now: float) -> Outcome:
+        """Adds a valid accusation to the target's suspicion, spreads it as a rumour, and updates the
+        suspicion timer.
+
+        An alive target becomes suspect. An accusation of a dead one is still stored and spread, but sets
+        no timer.
+        """
         state = self._table.state(target.handle)
         if state is NodeState.LEFT:
             return Outcome.NOTHING
-        case = self._case_of(target) or self._open(target, now)
+        suspicion = self._current_suspicion(target) or self._start_suspicion(target, now)
+        # A suspicion that timed out without a quorum starts again from now.
         if state is NodeState.ALIVE:
-            case.start = now
-        if not case.add(accusation, self._config.quorum):
+            suspicion.start = now
+        if not suspicion.add(accusation, self._config.quorum):
             return Outcome.NOTHING
         self._table.apply(target.handle, Fact.ACCUSED, now)
         self._outbox.rumour(accusation, now)
         if state is NodeState.DEAD:
             return Outcome.NOTHING
-        self._outbox.timer(Clock.SUSPICION, max(now, self._deadline(target, case)), target.handle)
+        self._outbox.timer(Clock.SUSPICION, max(now, self._deadline(target, suspicion)), target.handle)
         return Outcome.SUSPECTED if state is NodeState.ALIVE else Outcome.CONFIRMED
 
-    def _open(self, target: Known, now: float) -> Suspicion:
-        link = self._link(target.handle)
-        least, longest = suspicion_bounds(
+    def _start_suspicion(self, target: Known, now: float) -> Suspicion:
+        """Creates the suspicion of `target`, with timeouts that depend on the size of its site and on whether
+        that is ours."""
+        link = self._timing_for(target.handle)
+        min_timeout, max_timeout = suspicion_bounds(
             link.suspicion_mult,
             self._table.live_in(target.site),
             link.period,
             self._config.suspicion_max_mult,
         )
+        # The target's own site waits for confirmations. Here we only wait for a refutation in transit.
         if not self._table.is_here(target.handle):
-            longest = (
-                least  # its own site had all the patience; here only an objection may still be under way
-            )
+            max_timeout = min_timeout
         wanted = wanted_confirmations(self._config.confirmations, self._electorate(target.handle))
-        case = Suspicion(target.version, now, least, longest, wanted)
-        self._cases[target.handle] = case
-        return case
+        suspicion = Suspicion(target.version, now, min_timeout, max_timeout, wanted)
+        self._by_member[target.handle] = suspicion
+        return suspicion
 
-    def _link(self, to: Handle) -> LinkTiming:
+    def _timing_for(self, to: Handle) -> LinkTiming:
         return self._config.for_link(self._table.own.site, self._table[to].site)
 
-    def _deadline(self, target: Known, case: Suspicion) -> float:
-        """The case's own; for members in quarantine always the latest."""
+    def _deadline(self, target: Known, suspicion: Suspicion) -> float:
+        """When the suspicion times out. A quarantined member always gets the maximum timeout."""
         if target.handle in self.quarantine:
-            return max(case.start + case.longest, case.not_before)
-        return case.deadline
+            return max(suspicion.start + suspicion.longest, suspicion.not_before)
+        return suspicion.deadline
 
     def _electorate(self, target: Handle) -> int:
-        """Members that could accuse `target`: of its site, alive and not suspect themselves."""
+        """How many members could accuse `target`: the others in its site that are alive and not suspect
+        themselves."""
         if self._table.workers:
-            return sum(self._table.state(one) is NodeState.ALIVE for one in self._voters(target))
+            return sum(self._table.state(voter) is NodeState.ALIVE for voter in self._voters(target))
+        # Without pool workers every member may accuse, so counting is enough.
         site = self._table[target].site
-        suspects = sum(self._table[each].site == site for each in self._table.in_state(NodeState.SUSPECT))
-        sound = self._table.live_in(site) - suspects
-        return sound - (self._table.state(target) is NodeState.ALIVE)
+        suspects = sum(
+            self._table[suspect].site == site for suspect in self._table.in_state(NodeState.SUSPECT)
+        )
+        alive = self._table.live_in(site) - suspects
+        return alive - (self._table.state(target) is NodeState.ALIVE)
 
     def quorum(self, target: Handle) -> int:
-        """One accuser is enough for a pool's worker, because the other voters may have ended with it."""
+        """How many accusers it takes to declare `target` dead.
+
+        One is enough for a pool's worker, because the other voters may have ended with it.
+        """
         return (
             1 if target in self._table.workers else quorum_of(self._config.quorum, self._electorate(target))
         )
 
     def is_lonely(self, target: Handle) -> bool:
-        """Whether a verdict on one of this site would rest on our word alone, and only because all others here are suspect too."""
+        """Whether our own accusation alone would make `target` dead, and only because all other voters are
+        suspect too."""
         if target in self._table.workers:
             return False
-        alone = self._cases[target].accusations.keys() == {self._table.me} and self.quorum(target) == 1
+        alone = self._by_member[target].accusations.keys() == {self._table.me} and self.quorum(target) == 1
         return alone and quorum_of(self._config.quorum, len(self._voters(target))) > 1
 
     def expired(self, handle: Handle, now: float) -> Outcome:
-        """The suspicion of a member has run out."""
-        target, case = self._table[handle], self._cases[handle]
-        if now < (deadline := self._deadline(target, case)):
+        """Decides a suspicion whose timer has fired.
+
+        With a quorum of accusers the member is declared dead, after one appeal for a missed refutation.
+        Without a quorum it is cleared, unless this node is an accuser itself and so keeps waiting for
+        confirmations.
+        """
+        target, suspicion = self._table[handle], self._by_member[handle]
+        # The deadline can move after the timer is set, for example if the member is quarantined.
+        if now < (deadline := self._deadline(target, suspicion)):
             self._outbox.timer(Clock.SUSPICION, deadline, handle)
             return Outcome.NOTHING
-        if len(case.accusations) >= self.quorum(handle):
-            if self._config.appeal and not case.appealed:
-                self._appeal(target, case, now)
+        if len(suspicion.accusations) >= self.quorum(handle):
+            if self._config.appeal and not suspicion.appealed:
+                self._appeal(target, suspicion, now)
                 return Outcome.NOTHING
             self._table.apply(handle, Fact.DECLARED_DEAD, now)
             return Outcome.DECLARED_DEAD
-        if self._table.me in case.accusations:
-            self._outbox.timer(Clock.SUSPICION, now + case.least, handle)
+        if self._table.me in suspicion.accusations:
+            self._outbox.timer(Clock.SUSPICION, now + suspicion.least, handle)
             return Outcome.NOTHING
         self._table.apply(handle, Fact.CLEARED, now)
         return Outcome.CLEARED
 
-    def _appeal(self, target: Known, case: Suspicion, now: float) -> None:
-        """Shows what we are about to judge on to the suspect and to a few others. Whoever knows of an
-        objection answers with it (see `outdated`), so that a lost rumour costs nobody's life. A suspect at another site
-        hears it from our relays; and from us where a single accuser is to be enough, who may have told nobody else."""
-        case.appealed = True
-        case.not_before = now + self._link(target.handle).timeout
-        self._outbox.timer(Clock.SUSPICION, case.not_before, target.handle)
-        others = self._table.draw(self._config.fanout, lambda handle: handle != target.handle)
-        charge = next(iter(case.accusations.values()))
+    def _appeal(self, target: Known, suspicion: Suspicion, now: float) -> None:
+        """Asks for a refutation one last time before `target` is declared dead, and extends the timer for the
+        answer.
+
+        One accusation is sent to the suspect and to a few members of our site. A node that knows a newer
+        record answers with it (see `outdated`), so a lost rumour does not cause a false death.
+
+        A suspect at another site is asked over TLS, and normally only by our relays. Any node asks it if
+        fewer accusers than the usual quorum suffice, because a single accuser may not have told it.
+        """
+        suspicion.appealed = True
+        suspicion.not_before = now + self._timing_for(target.handle).timeout
+        self._outbox.timer(Clock.SUSPICION, suspicion.not_before, target.handle)
+        recipients = self._table.draw(self._config.fanout, lambda handle: handle != target.handle)
+        accusation = next(iter(suspicion.accusations.values()))
         if self._table.is_here(target.handle):
-            others.insert(0, target)
-        elif self._elections.offices() or len(case.accusations) < self._config.quorum:
-            self._outbox.send(target.node, charge)
-        for each in others:
-            self._outbox.datagram(self._outbox.address_of(each), [charge], now)
+            recipients.insert(0, target)
+        elif self._elections.offices() or len(suspicion.accusations) < self._config.quorum:
+            self._outbox.send(target.node, accusation)
+        for recipient in recipients:
+            self._outbox.datagram(self._outbox.address_of(recipient), [accusation], now)
 
     def outdated(self, accusation: Accusation) -> Known | None:
-        """The target, if its newest claim refutes the accusation."""
+        """The target's record, if it is newer than the accused incarnation and so refutes the accusation."""
         target = self._table.get(accusation.target)
         if target is None or (accusation.boot, accusation.incarnation) >= target.version:
             return None
         return target
 
     def postpone(self, handle: Handle, now: float) -> None:
-        """We were not there to hear an objection: wait once more."""
-        link, case = self._link(handle), self._cases[handle]
-        case.not_before = now + 2 * link.period
+        """Lets a suspicion run for at least two more probe periods, because this node may have missed a
+        refutation."""
+        link, suspicion = self._timing_for(handle), self._by_member[handle]
+        suspicion.not_before = now + 2 * link.period
         self._outbox.timer(
-            Clock.SUSPICION, max(case.not_before, self._deadline(self._table[handle], case)), handle
+            Clock.SUSPICION, max(suspicion.not_before, self._deadline(self._table[handle], suspicion)), handle
         )
 
     def dismiss(self, handle: Handle) -> None:
-        """A newer claim, or oblivion, ends every case of the old one."""
-        case = self._cases.pop(handle, None)
-        if case is not None:
+        """Drops a member's suspicion, stops its timer, and stops spreading its accusations."""
+        suspicion = self._by_member.pop(handle, None)
+        if suspicion is not None:
             self._timers.stop(Clock.SUSPICION, handle)
-            for accusation in case.accusations.values():
+            for accusation in suspicion.accusations.values():
                 self._outbox.drop_accusation(accusation)
 
     def troubled(self, handle: Handle, now: float) -> bool:
-        """Whether the member goes into quarantine now. To be asked after every accusation that counted."""
-        case = self._cases[handle]
-        if len(case.accusations) < self.quorum(handle):
+        """Reports a suspicion that has a quorum to the quarantine. Returns whether the member has just been
+        quarantined.
+
+        Call this after every accusation that counted.
+        """
+        suspicion = self._by_member[handle]
+        if len(suspicion.accusations) < self.quorum(handle):
             return False
-        accusers = frozenset(case.accusations)
+        accusers = frozenset(suspicion.accusations)
         site = self._table[handle].site
-        entered = self.quarantine.episode(handle, case.start, accusers, self._table.live_in(site) - 2, now)
+        entered = self.quarantine.episode(
+            handle, suspicion.start, accusers, self._table.live_in(site) - 2, now
+        )
         if entered:
+            # A quarantined member loses its place in the site's relay election.
             self._table.turn(site)
         return entered
 
     def accusations_of(self, handle: Handle) -> tuple[Accusation, ...]:
-        case = self._cases.get(handle)
-        return () if case is None else tuple(case.accusations.values())
+        suspicion = self._by_member.get(handle)
+        return () if suspicion is None else tuple(suspicion.accusations.values())
 
-    def _case_of(self, target: Known) -> Suspicion | None:
-        case = self._cases.get(target.handle)
-        return case if case is not None and case.version == target.version else None
+    def _current_suspicion(self, target: Known) -> Suspicion | None:
+        """The suspicion of the target's current incarnation, if there is one."""
+        suspicion = self._by_member.get(target.handle)
+        return suspicion if suspicion is not None and suspicion.version == target.version else None
 
     def check(self) -> None:
+        """Raises AssertionError if a suspicion is inconsistent, or if a suspect or dead member lacks one."""
         self.quarantine.check()
-        for handle, case in self._cases.items():
-            assert case.accusations, "a suspicion that nobody has"
-            assert self._table[handle].version == case.version, "a suspicion of a claim that is outdated"
-            assert handle not in case.accusations, "a node that accuses itself"
-            assert len(case.accusations) <= max(case.wanted + 1, self._config.quorum), (
+        for handle, suspicion in self._by_member.items():
+            assert suspicion.accusations, "a suspicion that nobody has"
+            assert self._table[handle].version == suspicion.version, "a suspicion of a claim that is outdated"
+            assert handle not in suspicion.accusations, "a node that accuses itself"
+            assert len(suspicion.accusations) <= max(suspicion.wanted + 1, self._config.quorum), (
                 "more accusers than are of use"
             )
             assert all(
-                (a.target, a.boot, a.incarnation, a.accuser) == (handle, *case.version, accuser)
-                for accuser, a in case.accusations.items()
+                (a.target, a.boot, a.incarnation, a.accuser) == (handle, *suspicion.version, accuser)
+                for accuser, a in suspicion.accusations.items()
             ), "an accusation filed in another's case"
         for handle in self._table.in_state(NodeState.SUSPECT):
-            assert handle in self._cases, "suspected without a case"
+            assert handle in self._by_member, "suspected without a case"
             assert self._timers.is_set(Clock.SUSPICION, handle), "suspected for ever"
         for handle in self._table.in_state(NodeState.DEAD):
-            assert self._config.quorum == 1 or handle in self._cases, "dead without a case"
+            assert self._config.quorum == 1 or handle in self._by_member, "dead without a case"

@@ -1,8 +1,8 @@
-"""Push-pull: two nodes make their tables equal over the authenticated connection.
+"""Push-pull anti-entropy: two nodes reconcile their member tables over TLS.
 
-Unlike memberlist's, it does not send whole tables: the opener sends a digest of 12 bytes a member, and
-only what differs follows, both ways. So a mesh that starts cold spreads each record about once to each
-node, and the periodic exchange of a calm mesh costs little.
+Unlike memberlist, it does not send whole tables. The initiator sends a digest of 12 bytes per member, and
+only the records that differ follow, in both directions. A mesh that starts cold therefore sends each
+record to each node about once, and the periodic exchange in a stable mesh costs little.
 """
 
 from __future__ import annotations
@@ -31,20 +31,22 @@ from mesh.wire.gossip import (
     handle_of,
 )
 
-_NAME = 8
-"""Bytes of a handle in an entry."""
-_OUTSIDE = 0.25
-"""Share of a relay's push-pulls that cross a link. They only mend what bulletins missed, and cost much where all are busy: by the
-time of a push-pull most members have said something new."""
+_HANDLE_PREFIX = 8
+"""How many bytes of the member's handle a digest entry starts with."""
+_REMOTE_SHARE = 0.25
+"""The share of a relay's push-pulls that go to another group. They only repair what bulletins missed.
+They are expensive in a busy mesh, where most members have published a new record since the last one."""
 
 
 def entries_of(digest: bytes) -> set[bytes]:
-    """A digest's entries; a broken end is left out."""
+    """Splits a digest into its entries. An incomplete entry at the end is ignored."""
     whole = len(digest) - len(digest) % ENTRY_SIZE
     return {digest[at : at + ENTRY_SIZE] for at in range(0, whole, ENTRY_SIZE)}
 
 
 class Syncer:
+    """Schedules push-pulls, builds digests, and sends records. `Merger` handles the records that arrive."""
+
     def __init__(
         self,
         config: GossipConfig,
@@ -61,119 +63,158 @@ class Syncer:
         self._routes = routes
         self._rng = rng
         self._digest: bytes | None = None
-        self._next = float("inf")
-        self._eager = float("inf")
-        """Seconds to the next push-pull, while those of late introduced strangers."""
+        self._next_at = float("inf")
+        self._eager_interval = float("inf")
+        """The shortened interval between push-pulls, which applies after one has brought new members."""
         self.has_compared = False
-        """Until then this node knows only whom rumours happened to name, and may be a relay for all that."""
+        """Whether this node has opened a push-pull. Until then it knows only the members that rumours
+        happened to name, and may wrongly take itself for a relay."""
 
     def changed(self) -> None:
-        """Something in the table is not as it was."""
+        """Discards the cached digest, because the member table has changed."""
         self._digest = None
 
     def open_with(self, node: NodeId) -> None:
+        """Opens a push-pull by sending `node` our record and digest. A member of another site gets the coarse
+        digest, which ignores progress updates."""
         self.has_compared = True
         partner = self._table.get(handle_of(node))
         if partner is None or partner.site == self._table.own.site:
             self._outbox.send(node, Sync(self._table.own.record, self._digest_for(node)))
         else:
             self._outbox.send(
-                node, Sync(self._table.own.record, b"".join(self._shared(node, self._lives())), across=True)
+                node,
+                Sync(
+                    self._table.own.record,
+                    b"".join(self._entries_for(node, self._coarse_entries())),
+                    across=True,
+                ),
             )
 
     def start(self, now: float) -> None:
-        calm = sync_interval(self._config.sync_interval, self._table.live)
-        self._next = now + calm * self._rng.random()
-        self._outbox.timer(Clock.SYNC, self._next)
+        """Schedules the first push-pull at a random time within the regular interval."""
+        regular = sync_interval(self._config.sync_interval, self._table.live)
+        self._next_at = now + regular * self._rng.random()
+        self._outbox.timer(Clock.SYNC, self._next_at)
 
     def tick(self, now: float) -> None:
-        """Opens a push-pull with somebody, and comes back later."""
+        """Opens a push-pull with a random partner, and schedules the next. A shortened interval doubles each
+        time, until it is back at the regular one."""
         for partner in self._draw_partner():
             self.open_with(partner.node)
-        calm = sync_interval(self._config.sync_interval, self._table.live)
-        interval = min(calm, self._eager)
-        self._eager = min(calm, 2 * self._eager)
-        self._next = now + interval * self._rng.uniform(0.75, 1.25)
-        self._outbox.timer(Clock.SYNC, self._next)
+        regular = sync_interval(self._config.sync_interval, self._table.live)
+        interval = min(regular, self._eager_interval)
+        self._eager_interval = min(regular, 2 * self._eager_interval)
+        self._next_at = now + interval * self._rng.uniform(0.75, 1.25)
+        self._outbox.timer(Clock.SYNC, self._next_at)
 
     def _draw_partner(self) -> list[Known]:
-        """Somebody of our site; for a relay now and then a relay of a neighbouring group."""
-        outside = self._routes.partners()
-        if outside and (self._table.live_here == 1 or self._rng.random() < _OUTSIDE):
-            return [self._table[self._rng.choice(outside)]]
-        return self._table.draw(1, lambda h: self._table.state(h) is NodeState.ALIVE)
+        """Picks at most one partner: a random alive member of our site.
+
+        A relay sometimes picks a relay of a linked group instead, and always does if it is alone in its
+        site.
+        """
+        remote_relays = self._routes.partners()
+        if remote_relays and (self._table.live_here == 1 or self._rng.random() < _REMOTE_SHARE):
+            return [self._table[self._rng.choice(remote_relays)]]
+        return self._table.draw(1, lambda handle: self._table.state(handle) is NodeState.ALIVE)
 
     def soon(self, now: float) -> None:
-        """The last one introduced strangers, so there may be more: come back soon, and from then on at
-        intervals that double until all is calm. Never later than planned already, or the many push-pulls
-        of a mesh that starts would put off one another."""
-        self._eager = self._config.eager_interval
-        at = now + self._eager * self._rng.uniform(0.5, 1.5)
-        if at < self._next:
-            self._next = at
+        """Brings the next push-pull forward, because this node may be missing members. The interval then
+        backs off to the regular one.
+
+        It never delays one that is already scheduled, or the many push-pulls of a starting mesh would keep
+        postponing each other.
+        """
+        self._eager_interval = self._config.eager_interval
+        at = now + self._eager_interval * self._rng.uniform(0.5, 1.5)
+        if at < self._next_at:
+            self._next_at = at
             self._outbox.timer(Clock.SYNC, at)
 
     def answer(self, sender: NodeId, sync: Sync) -> None:
-        """Sends what the opener lacks or has otherwise, and asks for what it has beyond that."""
-        theirs, mine = entries_of(sync.digest), self._lives() if sync.across else self._entries()
-        mine = self._shared(sender, mine, theirs)
+        """Answers a digest. It sends the records whose entries the digest lacks, and asks for the entries
+        that ours lacks."""
+        theirs, mine = entries_of(sync.digest), self._coarse_entries() if sync.across else self._entries()
+        mine = self._entries_for(sender, mine, theirs)
         self._send_records(sender, [known for entry, known in mine.items() if entry not in theirs])
         wanted = b"".join(sorted(theirs - mine.keys()))
         if wanted:
             self._outbox.send(sender, SyncWanted(wanted))
 
     def fetch(self, sender: NodeId, wanted: SyncWanted) -> None:
-        """Sends the records that the other side asked for."""
-        handles = {entry[:_NAME] for entry in entries_of(wanted.entries)}
-        self._send_records(sender, [known for known in self._table if known.handle[:_NAME] in handles])
+        """Sends the records that the peer has asked for."""
+        handles = {entry[:_HANDLE_PREFIX] for entry in entries_of(wanted.entries)}
+        self._send_records(
+            sender, [known for known in self._table if known.handle[:_HANDLE_PREFIX] in handles]
+        )
 
     def _send_records(self, to: NodeId, members: list[Known]) -> None:
-        """In parts; each with the accusations of its members, the first also with all open suspicions'."""
+        """Sends the records of `members` in batches, each with the accusations of its members.
+
+        The first batch also carries the accusations of all current suspects. If there are suspects, it is
+        sent even without any records.
+        """
         suspects = self._table.in_state(NodeState.SUSPECT)
         for start in range(0, max(len(members), len(suspects) and 1), SYNC_RECORDS):
-            part = members[start : start + SYNC_RECORDS]
-            about = dict.fromkeys([*suspects, *(known.handle for known in part)])
-            accusations = [each for handle in about for each in self._suspicions.accusations_of(handle)]
-            records = tuple(known.record for known in part)
+            batch = members[start : start + SYNC_RECORDS]
+            accused = dict.fromkeys([*suspects, *(known.handle for known in batch)])
+            accusations = [
+                accusation for handle in accused for accusation in self._suspicions.accusations_of(handle)
+            ]
+            records = tuple(known.record for known in batch)
             self._outbox.send(to, SyncRecords(records, tuple(accusations[:SYNC_ACCUSATIONS])))
             suspects = []
 
-    def _shared(
+    def _entries_for(
         self, node: NodeId, entries: dict[bytes, Known], theirs: Collection[bytes] = ()
     ) -> dict[bytes, Known]:
-        """The entries to compare with `node`. A worker that is gone counts only while `node` lists it in `theirs`.
-        Otherwise each new worker would learn of it, and bring it back after the others have forgotten it."""
+        """Filters `entries` down to those that are compared with `node`.
+
+        Members that are hidden from `node` are left out (see `Known.sees`). So is a pool's worker that is
+        down or unreachable, unless the peer's digest `theirs` lists it. Otherwise each new worker would
+        learn of it, and bring it back after the others have forgotten it.
+        """
         table = self._table
         if not table.workers:
             return entries
-        partner, listed = table.get(handle_of(node)), {entry[:_NAME] for entry in theirs}
+        partner, listed = table.get(handle_of(node)), {entry[:_HANDLE_PREFIX] for entry in theirs}
         return {
             entry: known
             for entry, known in entries.items()
             if (partner is None or partner.sees(known))
-            and (not known.pooled or table.in_reach(known.handle) or entry[:_NAME] in listed)
+            and (not known.pooled or table.in_reach(known.handle) or entry[:_HANDLE_PREFIX] in listed)
         }
 
     def _digest_for(self, node: NodeId) -> bytes:
-        return b"".join(self._shared(node, self._entries())) if self._table.workers else self.digest()
+        return b"".join(self._entries_for(node, self._entries())) if self._table.workers else self.digest()
 
     def digest(self) -> bytes:
         if self._digest is None:
             self._digest = b"".join(self._entries())
         return self._digest
 
-    def _lives(self) -> dict[bytes, Known]:
-        """What another site is told: who is there, in which life and state, and what relays say."""
-        lives: dict[bytes, Known] = {}
+    def _coarse_entries(self) -> dict[bytes, Known]:
+        """The members by their coarse digest entry, which is used between sites.
+
+        The checksum covers only the boot number, state, site and relay fields, so a progress update makes
+        no difference.
+        """
+        entries: dict[bytes, Known] = {}
         for known in self._table:
             meta, state = known.claim.meta, self._table.state(known.handle) or NodeState.ALIVE
             parts = (known.claim.boot, meta.fitness, meta.site, meta.cut_off, state.value)
-            lives[known.handle[:_NAME] + zlib.crc32(repr(parts).encode()).to_bytes(4, "big")] = known
-        return lives
+            entries[known.handle[:_HANDLE_PREFIX] + zlib.crc32(repr(parts).encode()).to_bytes(4, "big")] = (
+                known
+            )
+        return entries
 
     def _entries(self) -> dict[bytes, Known]:
-        """By what the digest says of them. That differs also where one side takes a member for dead and
-        the other does not, so that the accusations are exchanged."""
+        """The members by their digest entry.
+
+        A dead member gets a different checksum. If only one side considers it dead, the entries then
+        differ, and the accusations are exchanged.
+        """
         entries = {known.entry: known for known in self._table}
         for handle in self._table.in_state(NodeState.DEAD):
             known = self._table[handle]

@@ -1,8 +1,11 @@
-"""Who is known and in which state: the member table, and the ring that probes and rumours draw from.
+"""The member table: each known member's newest record and state, and the ring from which targets are picked.
 
-The ring is of our own site: whoever lives in another one is known and counted, and reached through relays.
-The state of most members is ALIVE, so only the others' is stored; the records themselves are immutable and
-shared. That keeps a table of ten thousand at a few hundred kilobytes.
+A member is *live* if it is alive or suspect. The *ring* lists the other live members of our own site, in
+the shuffled order in which they are probed. Members of other sites are known and counted, but are reached
+through relays.
+
+Most members are alive, so only the other states are stored. The records are immutable and shared. That
+keeps a table of ten thousand members at a few hundred kilobytes.
 """
 
 from __future__ import annotations
@@ -18,18 +21,20 @@ from mesh.model.status import NodeState
 from mesh.wire.gossip import HANDLE_SIZE, Handle
 
 NEAR = 2
-"""Neighbours known on either side."""
+"""How many neighbours a node has on each side, in the circular order of handles."""
 
-_CIRCLE = 1 << (8 * HANDLE_SIZE)
-"""As many handles as there can be."""
+_HANDLE_SPACE = 1 << (8 * HANDLE_SIZE)
+"""The number of possible handles."""
 
 
 class News(Flag):
-    """What is new of a member, for those of other sites."""
+    """The kind of a member's update that is still to be forwarded to other sites."""
 
     CLAIM = auto()
+    """It has a new record."""
     URGENT = auto()
-    """More than that it renders something else by now."""
+    """It is more than a progress update: an accusation, a change of state or of relay fields, or our own
+    record."""
 
 
 class Table:
@@ -40,22 +45,23 @@ class Table:
         self._states: dict[Handle, NodeState] = {}
         self._ring: list[Handle] = []
         """The other live members of our site."""
-        self._at = 0
-        self._outside: dict[str, dict[Handle, None]] = {}
+        self._probe_index = 0
+        """The position in the ring of the next member to probe."""
+        self._remote_sites: dict[str, dict[Handle, None]] = {}
         """The live members of every other site."""
-        self._away = 0
-        """How many these are."""
-        self._turns: dict[str, int] = {}
+        self._remote_count = 0
+        """The total number of live members of other sites."""
+        self._revisions: dict[str, int] = {}
         self.all_turns = 0
-        """Grows with every `turns`."""
+        """A counter that rises whenever `turns` does for any site."""
         self._news: dict[Handle, News] = {}
         self.out_of_reach: dict[str, float] = {}
-        """Sites of which no news can come to ours, and since when. Their members are not dead."""
+        """The unreachable sites, and since when they have been. Their members are not considered dead."""
         self._near: list[Handle] | None = None
-        """The next NEAR members in the order of handles, then those before us, nearest first; None where that
-        has to be found out anew."""
+        """The NEAR members after us in the order of handles, then those before us, each nearest first. None
+        if this must be recomputed."""
         self.down_since: dict[Handle, float] = {}
-        """When each dead or departed member went, oldest first."""
+        """When each dead or departed member went down, oldest first."""
         self.workers: dict[Handle, None] = {}
         """The other members that belong to pools."""
 
@@ -72,48 +78,50 @@ class Table:
 
     @property
     def live(self) -> int:
-        """Members that are alive or suspect, ourselves among them."""
-        return self.live_here + self._away
+        """The number of members that are alive or suspect, including this node."""
+        return self.live_here + self._remote_count
 
     @property
     def live_here(self) -> int:
-        """The same in our own site."""
+        """The number of live members of our own site, including this node."""
         return len(self._ring) + 1
 
     @property
     def sites(self) -> tuple[str, ...]:
-        """Where anybody is alive, our own site first."""
-        return (self.own.site, *self._outside)
+        """The sites that have live members, our own first."""
+        return (self.own.site, *self._remote_sites)
 
     def live_in(self, site: str) -> int:
-        """The live members of a site, ourselves among them."""
-        return self.live_here if site == self.own.site else len(self._outside.get(site, ()))
+        """The number of live members of a site. Our own site includes this node."""
+        return self.live_here if site == self.own.site else len(self._remote_sites.get(site, ()))
 
     def inhabitants(self, site: str) -> Iterable[Handle]:
-        """The live members of a site, ourselves among them."""
-        return (self.me, *self._ring) if site == self.own.site else self._outside.get(site, ())
+        """The live members of a site. Our own site includes this node."""
+        return (self.me, *self._ring) if site == self.own.site else self._remote_sites.get(site, ())
 
     def turns(self, site: str) -> int:
-        """Grows with whatever may change who is elected in a site, or what its relays say."""
-        return self._turns.get(site, 0)
+        """A revision number that rises whenever the site's relays, or their reports, may have changed."""
+        return self._revisions.get(site, 0)
 
     def turn(self, site: str) -> None:
-        self._turns[site] = self.all_turns = self.all_turns + 1
+        """Raises the site's revision number, so that its relays are elected again."""
+        self._revisions[site] = self.all_turns = self.all_turns + 1
 
     def forget_empty_sites(self) -> None:
-        """A member may name another with each claim."""
-        self._turns = {site: self.turns(site) for site in self.sites}
+        """Drops the revision numbers of sites without live members. A member could name a new site in each
+        record."""
+        self._revisions = {site: self.turns(site) for site in self.sites}
 
     def in_reach(self, handle: Handle) -> bool:
-        """Whether a member is alive and of a site that we have news of."""
+        """Whether a member is live, and its site is reachable."""
         return self.is_live(handle) and self._known[handle].site not in self.out_of_reach
 
     def take_news(self) -> dict[Handle, News]:
-        """The members of whom something was learned since this was last asked."""
+        """Returns and clears the updates that have accumulated since the last call."""
         news, self._news = self._news, {}
         return news
 
-    def _note(self, handle: Handle, news: News) -> None:
+    def _add_news(self, handle: Handle, news: News) -> None:
         self._news[handle] = self._news.get(handle, News(0)) | news
 
     def is_here(self, handle: Handle) -> bool:
@@ -127,153 +135,180 @@ class Table:
         return self._known[handle]
 
     def state(self, handle: Handle) -> NodeState | None:
-        """None where the handle is unknown."""
+        """The member's state, or None if it is unknown."""
         return self._states.get(handle, NodeState.ALIVE) if handle in self._known else None
 
     def is_live(self, handle: Handle) -> bool:
+        """Whether a member is alive or suspect."""
         return handle not in self.down_since and handle in self._known
 
     def put_own(self, known: Known) -> None:
-        """Replaces our own record; we may have found out that our site is another."""
+        """Replaces this node's own record. If it names another site, the ring is rebuilt for that site."""
         old = self.own
         self._known[self.me] = known
-        self._note(self.me, News.CLAIM | News.URGENT)
-        if _stands_for(old) != _stands_for(known):
+        self._add_news(self.me, News.CLAIM | News.URGENT)
+        if _relay_fields(old) != _relay_fields(known):
             self.turn(known.site)
         if old.site != known.site:
             self.turn(old.site)
-            self._settle([each for each in self._known.values() if self.is_live(each.handle)])
+            self._rebuild_sites([member for member in self._known.values() if self.is_live(member.handle)])
             self._rng.shuffle(self._ring)
 
     def apply(self, handle: Handle, fact: Fact, now: float, known: Known | None = None) -> None:
-        """Moves a member through the transition table, `known` being its newer record if there is one.
-        Raises IllegalTransition."""
-        old, before = self.state(handle), self._known.get(handle)
-        new = after(old, fact)
+        """Moves a member to the state that follows from `fact`, and stores its newer record `known` if there
+        is one.
+
+        It also updates all that depends on the state: the ring, the members of each site, the revision
+        numbers for elections, and the updates for other sites. Raises IllegalTransition.
+        """
+        old_state, old_record = self.state(handle), self._known.get(handle)
+        new_state = after(old_state, fact)
         if known is not None:
             self._known[handle] = known
             if known.pooled:
                 self.workers[handle] = None
             else:
                 self.workers.pop(handle, None)
-        present = self._known[handle]
-        turned = new is not old or before is None or _stands_for(before) != _stands_for(present)
+        current = self._known[handle]
+        affects_election = (
+            new_state is not old_state
+            or old_record is None
+            or _relay_fields(old_record) != _relay_fields(current)
+        )
         if fact is Fact.ACCUSED:
-            self._note(handle, News.URGENT)
+            self._add_news(handle, News.URGENT)
         elif known is not None:
-            self._note(handle, News.CLAIM | News.URGENT if turned else News.CLAIM)
-        was_live = old in (NodeState.ALIVE, NodeState.SUSPECT)
-        is_live = new in (NodeState.ALIVE, NodeState.SUSPECT)
-        if turned:
-            self.turn(present.site)
-        if before is not None and was_live and not (is_live and before.site == present.site):
-            self.turn(before.site)
-            self._take_out(before)
+            self._add_news(handle, News.CLAIM | News.URGENT if affects_election else News.CLAIM)
+        was_live = old_state in (NodeState.ALIVE, NodeState.SUSPECT)
+        is_live = new_state in (NodeState.ALIVE, NodeState.SUSPECT)
+        if affects_election:
+            self.turn(current.site)
+        # A member that has moved to another site is taken out of the old one here, and added below.
+        if old_record is not None and was_live and not (is_live and old_record.site == current.site):
+            self.turn(old_record.site)
+            self._remove_live(old_record)
             was_live = False
-        if new is None:
+        if new_state is None:
             del self._known[handle]
             self.workers.pop(handle, None)
             self._news.pop(handle, None)
             self._states.pop(handle, None)
             self.down_since.pop(handle, None)
             return
-        if new is NodeState.ALIVE:
+        if new_state is NodeState.ALIVE:
             self._states.pop(handle, None)
         else:
-            self._states[handle] = new
+            self._states[handle] = new_state
         if is_live and not was_live:
             self.down_since.pop(handle, None)
-            self._take_in(present)
-        elif not is_live and new is not old:
+            self._add_live(current)
+        # Inserting it again keeps `down_since` sorted by time.
+        elif not is_live and new_state is not old_state:
             self.down_since.pop(handle, None)
             self.down_since[handle] = now
 
     def load(self, others: list[Known]) -> None:
-        """Takes over many living members at once: what a simulation of a running mesh starts from."""
+        """Adds many live members at once, to a table that holds only this node."""
         self._known.update({known.handle: known for known in others})
-        self.workers |= {one.handle: None for one in others if one.pooled and one.handle != self.me}
-        self._settle(others)
+        self.workers |= {known.handle: None for known in others if known.pooled and known.handle != self.me}
+        self._rebuild_sites(others)
         self._rng.shuffle(self._ring)
 
-    def _settle(self, live: list[Known]) -> None:
-        """Sorts all who live into our own site and the others."""
-        self._ring, self._outside, self._away, self._near = [], {}, 0, None
+    def _rebuild_sites(self, live: list[Known]) -> None:
+        """Rebuilds the ring and the member lists of other sites from all live members."""
+        self._ring, self._remote_sites, self._remote_count, self._near = [], {}, 0, None
         for known in live:
             self.turn(known.site)
             if known.site != self.own.site:
-                self._outside.setdefault(known.site, {})[known.handle] = None
-                self._away += 1
+                self._remote_sites.setdefault(known.site, {})[known.handle] = None
+                self._remote_count += 1
             elif known.handle != self.me:
                 self._ring.append(known.handle)
 
-    def _take_in(self, known: Known) -> None:
-        """At a random place of the ring, so that nodes probe a newcomer at different times."""
+    def _add_live(self, known: Known) -> None:
+        """Adds a live member to its site. In our own site it gets a random place in the ring, so that nodes
+        probe a newcomer at different times."""
         if known.site != self.own.site:
-            self._outside.setdefault(known.site, {})[known.handle] = None
-            self._away += 1
+            self._remote_sites.setdefault(known.site, {})[known.handle] = None
+            self._remote_count += 1
             return
         self._ring.insert(self._rng.randrange(len(self._ring) + 1), known.handle)
-        self._moved(known.handle)
+        self._invalidate_neighbours(known.handle)
 
-    def _take_out(self, known: Known) -> None:
-        site = self._outside.get(known.site)
+    def _remove_live(self, known: Known) -> None:
+        """Removes a member from the ring, or from the live members of its site. A site that becomes empty is
+        dropped."""
+        site = self._remote_sites.get(known.site)
         if site is None:
             self._ring.remove(known.handle)
-            self._moved(known.handle)
+            self._invalidate_neighbours(known.handle)
             return
         del site[known.handle]
-        self._away -= 1
+        self._remote_count -= 1
         if not site:
-            del self._outside[known.site]
+            del self._remote_sites[known.site]
 
     def next_in_ring(self) -> Known | None:
-        """The next live member of our site to probe: round robin in an order shuffled anew each time round, which
-        bounds the time to the first probe of a crashed node (SWIM, section 4.3)."""
+        """The next member to probe, or None if this node is alone in its site.
+
+        The order is round-robin, and is shuffled after each pass. That bounds the time until a crashed
+        node is first probed (SWIM, section 4.3).
+        """
         if not self._ring:
             return None
-        if self._at >= len(self._ring):
-            self._at = 0
+        if self._probe_index >= len(self._ring):
+            self._probe_index = 0
             self._rng.shuffle(self._ring)
-        handle = self._ring[self._at]
-        self._at += 1
+        handle = self._ring[self._probe_index]
+        self._probe_index += 1
         return self._known[handle]
 
     def neighbour(self, step: int) -> Known | None:
-        """The live member `step` places after us (1 to NEAR) or before us (-1 to -NEAR) in the order of
-        handles, in which all nodes of a site stand in a circle. None where there are not that many."""
+        """The live member of our site that is `step` places after us (1 to NEAR) or before us (-1 to -NEAR),
+        in the circular order of handles. Returns None if the site has too few members."""
         near = self._neighbours()
         if abs(step) > len(self._ring):
             return None
         return self._known[near[step - 1 if step > 0 else len(near) // 2 - step - 1]]
 
     def is_near(self, handle: Handle) -> bool:
-        """Whether it is one of our neighbours, and so we one of its."""
+        """Whether a member is one of our neighbours. The relation is symmetric."""
         return handle in self._neighbours()
 
     def _neighbours(self) -> list[Handle]:
+        """The NEAR members after us in the circular order of handles, then those before us. The result is
+        cached."""
         if self._near is None:
             order = sorted(self._ring)
-            place, circle = bisect_left(order, self.me), range(min(NEAR, len(order)))
-            after = [order[(place + each) % len(order)] for each in circle]
-            before = [order[(place - 1 - each) % len(order)] for each in circle]
+            place, offsets = bisect_left(order, self.me), range(min(NEAR, len(order)))
+            after = [order[(place + offset) % len(order)] for offset in offsets]
+            before = [order[(place - 1 - offset) % len(order)] for offset in offsets]
             self._near = [*after, *before]
         return self._near
 
-    def _moved(self, handle: Handle) -> None:
-        """`handle` came or went: that may concern our neighbourhood."""
+    def _invalidate_neighbours(self, handle: Handle) -> None:
+        """Discards the cached neighbours, if the member that has joined or left the ring is close enough to
+        change them."""
         if self._near is None:
             return
         half = len(self._near) // 2
-        way = self._way_to(handle)
-        if half < NEAR or way <= self._way_to(self._near[half - 1]) or way >= self._way_to(self._near[-1]):
+        distance = self._distance_to(handle)
+        if (
+            half < NEAR
+            or distance <= self._distance_to(self._near[half - 1])
+            or distance >= self._distance_to(self._near[-1])
+        ):
             self._near = None
 
-    def _way_to(self, handle: Handle) -> int:
-        """How far it is from us onwards, in the circle of all handles."""
-        return (int.from_bytes(handle) - int.from_bytes(self.me)) % _CIRCLE
+    def _distance_to(self, handle: Handle) -> int:
+        """The distance from our handle forwards to `handle`, on the circle of all handles."""
+        return (int.from_bytes(handle) - int.from_bytes(self.me)) % _HANDLE_SPACE
 
     def draw(self, count: int, fits: Callable[[Handle], bool]) -> list[Known]:
-        """Up to `count` different random live members of our site that fit; looks at a few more than that at most."""
+        """Picks up to `count` distinct random members of the ring for which `fits` is true.
+
+        It tests at most 3 x `count` members, so it may return fewer although more would fit.
+        """
         ring, chosen = self._ring, []
         if len(ring) <= 3 * count:
             handles = self._rng.sample(ring, len(ring))
@@ -287,15 +322,15 @@ class Table:
         return chosen
 
     def count(self, state: NodeState) -> int:
-        """Members in a state other than ALIVE."""
-        return sum(each is state for each in self._states.values())
+        """The number of members in `state`, which must not be ALIVE."""
+        return sum(member_state is state for member_state in self._states.values())
 
     def in_state(self, state: NodeState) -> list[Handle]:
-        """Members in a state other than ALIVE, in the order they came to it."""
-        return [handle for handle, each in self._states.items() if each is state]
+        """The members in `state`, which must not be ALIVE, in the order in which they stopped being alive."""
+        return [handle for handle, member_state in self._states.items() if member_state is state]
 
     def check(self) -> None:
-        """Raises AssertionError where the parts contradict each other."""
+        """Raises AssertionError if the ring, the sites or `down_since` disagree with the records and states."""
         down = {NodeState.DEAD, NodeState.LEFT}
         assert self.state(self.me) is NodeState.ALIVE, "we are always alive to ourselves"
         assert self._states.keys() <= self._known.keys(), "a state without a record"
@@ -304,9 +339,9 @@ class Table:
         here = {handle for handle in live if self.is_here(handle)}
         assert set(self._ring) == here, "the ring is not the living of our site"
         assert self._near is None or set(self._near) <= here, "a neighbour that is not alive"
-        away = {handle: site for site, members in self._outside.items() for handle in members}
+        away = {handle: site for site, members in self._remote_sites.items() for handle in members}
         assert away == {handle: self._known[handle].site for handle in live - here}, "lives at another site"
-        assert len(away) == self._away, "miscounted"
+        assert len(away) == self._remote_count, "miscounted"
         assert self.down_since.keys() == self._known.keys() - live - {self.me}, "down without a date"
         for handle, known in self._known.items():
             assert known.handle == handle, "filed under another's name"
@@ -315,7 +350,7 @@ class Table:
             )
 
 
-def _stands_for(known: Known) -> tuple[object, ...]:
-    """What elections, and whoever goes by what relays say, look at."""
+def _relay_fields(known: Known) -> tuple[object, ...]:
+    """The fields of a record that relay elections and routes depend on."""
     meta = known.claim.meta
     return known.claim.boot, meta.site, meta.fitness, meta.cut_off

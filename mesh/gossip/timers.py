@@ -1,7 +1,8 @@
-"""Timers that can be moved although no timer is ever cancelled, and the sign that we were starved.
+"""Timers that can be moved and stopped, and that detect when this process was stalled.
 
-A timer whose time came long before it fired tells that this process did not run: answers may lie unread
-in its socket, so nobody may be blamed yet.
+A `SetTimer` effect cannot be cancelled, so this module remembers when each timer is due and ignores stale
+firings. A timer that fires much too late shows that the process did not run. Answers may then be waiting
+unread in its socket, so no member may be blamed yet.
 """
 
 from __future__ import annotations
@@ -14,10 +15,10 @@ from mesh.wire.effects import Effect, SetTimer
 
 class Firing(Enum):
     STALE = "stale"
-    """Moved or stopped since it was set."""
+    """The timer was moved or stopped after this firing was scheduled."""
     DUE = "due"
     LATE = "late"
-    """Due, but so late that we must have been asleep."""
+    """The timer is due, but so late that this process must have been stalled."""
 
 
 class Timers:
@@ -26,7 +27,7 @@ class Timers:
         self._due: dict[GossipTimer, float] = {}
 
     def set(self, clock: Clock, at: float, out: list[Effect], key: int | bytes = 0) -> None:
-        """Sets the timer, or moves it."""
+        """Sets or moves a timer, and appends its `SetTimer` effect to `out`."""
         token = GossipTimer(clock, key)
         self._due[token] = at
         out.append(SetTimer(token, at))
@@ -38,6 +39,7 @@ class Timers:
         return GossipTimer(clock, key) in self._due
 
     def fired(self, token: GossipTimer, now: float) -> Firing:
+        """Classifies a firing as stale, due or late. Unless it is stale, the timer is no longer set."""
         due = self._due.get(token)
         if due is None or now < due:
             return Firing.STALE
