@@ -15,9 +15,9 @@ from mesh.sites.candidates import AddressCandidate, AddressSource, DialOutcome, 
 from mesh.wire.effects import Address
 
 MAX_CANDIDATES = 16
-"""For each peer."""
+"""The maximum number of addresses for each peer."""
 MAX_UNASSIGNED = 256
-"""Addresses whose peer is unknown, such as seeds."""
+"""The maximum number of addresses whose peer is unknown, such as seeds."""
 MAX_HEARD_PEERS = 8192
 """Beacons are not authenticated, so they add no further peers to a book of this size."""
 MAX_FALLBACKS = 3
@@ -30,11 +30,12 @@ _FROM_USER = (AddressSource.TYPED, AddressSource.CONFIGURED)
 
 
 class AddressBook:
-    """The peer None stands for addresses at which any member may answer."""
+    """The candidate addresses of each peer. The peer None stands for addresses at which any member may
+    answer."""
 
     def __init__(self) -> None:
         self._peers: dict[NodeId | None, dict[Address, AddressCandidate]] = {}
-        self._kept: dict[NodeId | None, Sequence[Address]] = {}
+        self._protected: dict[NodeId | None, Sequence[Address]] = {}
         self.local: tuple[LocalAddress, ...] = ()
         """This machine's addresses, without loopback."""
         self._listening: frozenset[Address] = frozenset()
@@ -44,7 +45,11 @@ class AddressBook:
     # --- this machine ---------------------------------------------------------------------------------
 
     def set_local(self, local: Sequence[LocalAddress], listening: Iterable[Address]) -> None:
-        """Record this machine's addresses, and those at which this node would dial itself."""
+        """Record this machine's addresses, and those at which this node would dial itself.
+
+        A candidate that is now reached through another interface loses its results. One that had no route
+        may be tried again.
+        """
         self.local, self._listening = tuple(local), frozenset(listening)
         for candidate in self._all():
             interface = self._interface_of(candidate.address[0])
@@ -63,6 +68,7 @@ class AddressBook:
         return any(own.host == host.partition("%")[0] for own in self.local)
 
     def _interface_of(self, host: str) -> str:
+        """Return the local interface whose subnet contains `host`, or an empty string."""
         if self.is_local(host):  # every machine has the same docker0
             return ""
         return next((own.interface for own in self.local if own.is_next_to(host)), "")
@@ -82,7 +88,7 @@ class AddressBook:
 
     def keep(self, node: NodeId, addresses: Sequence[Address]) -> None:
         """Name the addresses in a peer's current gossip record. Its former ones never displace them, even if they have worked."""
-        self._kept[node] = addresses
+        self._protected[node] = addresses
 
     def heard(self, node: NodeId, address: Address, now: float) -> None:
         """Record that a packet in the name of `node` came from `address`."""
@@ -122,31 +128,39 @@ class AddressBook:
                 candidate.forget_results()
 
     def peer_returned(self, node: NodeId) -> None:
+        """The peer is back, so clear the failures and back-offs of its addresses."""
         for candidate in self.candidates(node):
             if candidate.has_failed:
                 candidate.reset()
 
     def forget(self, node: NodeId) -> None:
         self._peers.pop(node, None)
-        self._kept.pop(node, None)
+        self._protected.pop(node, None)
 
     def tidy(self, now: float) -> None:
         """Forget peers that only old beacons have named, and unassigned addresses whose peer is known by now."""
 
-        def is_hearsay(candidate: AddressCandidate) -> bool:
+        def is_stale_beacon(candidate: AddressCandidate) -> bool:
             from_beacon = candidate.source is AddressSource.BEACON
             return from_beacon and not (candidate.is_proven or candidate.is_heard(now))
 
         self._peers = {
-            node: known for node, known in self._peers.items() if not all(map(is_hearsay, known.values()))
+            node: candidates
+            for node, candidates in self._peers.items()
+            if not all(map(is_stale_beacon, candidates.values()))
         }
-        assigned = {address for node, known in self._peers.items() if node for address in known}
+        assigned = {address for node, candidates in self._peers.items() if node for address in candidates}
         for candidate in self.candidates(None):
             if candidate.address in assigned and candidate.source > AddressSource.OBSERVED:
                 del self._peers[None][candidate.address]
 
     def _accepts(self, node: NodeId | None, address: Address, source: AddressSource) -> bool:
-        """A member must not be able to point this node at a service that only this machine can reach."""
+        """Return whether an address may be added from `source`.
+
+        A member must not be able to point this node at a service that only this machine can reach.
+        Link-local and loopback addresses therefore need the user or a received packet as their source.
+        Loopback is also accepted if this node, or the peer, is already known to be on loopback.
+        """
         if not address[1]:
             return False
         is_first_hand = source in (*_FROM_USER, AddressSource.BEACON)
@@ -164,21 +178,27 @@ class AddressBook:
     def _insert(
         self, node: NodeId | None, address: Address, source: AddressSource, *, is_proven: bool = False
     ) -> AddressCandidate | None:
+        """Add a candidate, and evict the least valuable one if the peer has too many. Returns None if that is
+        the new one."""
         candidates = self._peers.setdefault(node, {})
         candidates[address] = AddressCandidate(
             address, source, self._interface_of(address[0]), is_proven=is_proven
         )
         if len(candidates) > (MAX_CANDIDATES if node else MAX_UNASSIGNED):
             # A new address gets its chance, but a forged beacon must not displace a better one.
-            spared = set(self._kept.get(node, ()))
+            spared = set(self._protected.get(node, ()))
             if source is not AddressSource.BEACON:
                 spared.add(address)
             rivals = [old for old in candidates.values() if old.address not in spared]
-            del candidates[min(rivals, key=_worth).address]
+            del candidates[min(rivals, key=_retention_rank).address]
         return candidates.get(address)
 
     def _drop_earlier_ports(self, node: NodeId, host: str) -> None:
-        """A node has one port, and gets another at each start with `--port 0`. A router may forward from a second one."""
+        """Drop the peer's earlier ports at `host`, because a node has one port and `--port 0` changes it at
+        each start.
+
+        Addresses from the user or from other sites stay, because a router may forward from a second port.
+        """
         for candidate in self.candidates(node):
             if candidate.address[0] == host and candidate.source >= AddressSource.GOSSIP:
                 del self._peers[node][candidate.address]
@@ -295,7 +315,7 @@ class AddressBook:
         for node, candidates in self._peers.items():
             if node is not None and not is_wanted(node):
                 continue
-            for position, known in enumerate(sorted(candidates.values(), key=_worth, reverse=True)):
+            for position, known in enumerate(sorted(candidates.values(), key=_retention_rank, reverse=True)):
                 is_lasting = known.is_proven or known.source < AddressSource.BEACON
                 if is_lasting and known.source not in _FROM_USER:
                     entry = SavedAddress(known.address, known.source, node, known.is_proven)
@@ -303,18 +323,20 @@ class AddressBook:
         others = [entry for _, entry in sorted(ranked, key=lambda pair: pair[0])]
         # In a large site, the neighbours would otherwise displace the few addresses that work from outside.
         outside = [entry for entry in others if entry.source is AddressSource.OBSERVED][: MAX_SAVED // 2]
-        return list(dict.fromkeys((*self._given(AddressSource.TYPED)[:MAX_TYPED], *outside, *others)))[
-            :MAX_SAVED
-        ]
+        return list(
+            dict.fromkeys((*self._unassigned_from(AddressSource.TYPED)[:MAX_TYPED], *outside, *others))
+        )[:MAX_SAVED]
 
     def sought(self, is_missing: Callable[[NodeId], bool], limit: int = MAX_SAVED) -> tuple[Address, ...]:
-        """Return the configured addresses, and up to `limit` others at which to search for missing or unknown members."""
-        entries = (*self._given(AddressSource.CONFIGURED), *self.best(is_missing)[:limit])
+        """Return the configured addresses, and up to `limit` others at which to search for missing or unknown
+        members."""
+        entries = (*self._unassigned_from(AddressSource.CONFIGURED), *self.best(is_missing)[:limit])
         return tuple(
             dict.fromkeys(entry.address for entry in entries if entry.address not in self._listening)
         )
 
-    def _given(self, source: AddressSource) -> list[SavedAddress]:
+    def _unassigned_from(self, source: AddressSource) -> list[SavedAddress]:
+        """Return the unassigned addresses that came from `source`."""
         return [
             SavedAddress(known.address, source) for known in self.candidates(None) if known.source is source
         ]
@@ -328,5 +350,7 @@ class AddressBook:
             assert len(candidates) <= (MAX_CANDIDATES if node else MAX_UNASSIGNED)
 
 
-def _worth(candidate: AddressCandidate) -> tuple[bool, bool, bool, int]:
+def _retention_rank(candidate: AddressCandidate) -> tuple[bool, bool, bool, int]:
+    """The sort key for keeping candidates: those from the user first, then working ones, proven ones and
+    better sources."""
     return candidate.source in _FROM_USER, candidate.works, candidate.is_proven, -candidate.source

@@ -65,6 +65,7 @@ def parse_host(host: str) -> IPAddress | None:
 
 @lru_cache(maxsize=8192)
 def scope_of(host: str) -> Scope:
+    """Return from where an IP address or host name can be used."""
     address = parse_host(host)
     if address is None:
         return _scope_of_name(host)
@@ -121,5 +122,5 @@ def site_behind(host: str) -> str:
 
 
 def is_named(site: str) -> bool:
-    """Whether a user chose the site's name."""
+    """Whether a user chose the site's name, so that it is neither empty nor derived from a router's address."""
     return bool(site) and not site.startswith(_BEHIND)

@@ -35,7 +35,7 @@ class AddressSource(IntEnum):
 
 
 class DialOutcome(Enum):
-    """How far an attempt came, in the order of its steps."""
+    """How far a connection attempt got, in the order of its steps."""
 
     FORBIDDEN = "forbidden"
     UNRESOLVED = "unresolved"
@@ -88,10 +88,15 @@ class AddressCandidate:
         return now - self.heard_at < HEARD_SECONDS
 
     def has_just_refused(self, now: float) -> bool:
-        """Whether the peer has probably stopped. If it seems to run after this time, another machine has the address."""
+        """Whether the address began to refuse connections only recently, so that the peer has probably
+        stopped.
+
+        If gossip still shows the peer as running after `REFUSAL_SECONDS`, another machine has the address.
+        """
         return self.outcome is DialOutcome.REFUSED and now - self.failing_since < REFUSAL_SECONDS
 
     def record(self, outcome: DialOutcome, now: float) -> None:
+        """Record an attempt. A failure doubles the back-off, unless it happened during the back-off."""
         if outcome is DialOutcome.CONNECTED:
             self.reset()
             self.is_proven, self.last_success = True, now

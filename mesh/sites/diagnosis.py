@@ -1,4 +1,5 @@
-"""Names the most likely reason why a peer cannot be reached, from how far the attempts in the address book came.
+"""Names the most likely reason why a peer cannot be reached, from how far the attempts in the address book
+got.
 
 `mesh join`, `mesh doctor`, `mesh sites check` and the status all take their advice from here.
 """
@@ -158,16 +159,18 @@ class Diagnosis:
 
 
 def diagnose(candidates: Iterable[AddressCandidate], now: float) -> Diagnosis | None:
-    """Return None if none of the candidates has failed."""
+    """Return the best-supported cause among the failed candidates that were most likely to work, or None if
+    none has failed."""
     failed = [candidate for candidate in candidates if candidate.has_failed]
-    strongest = min((_doubt(candidate, now) for candidate in failed), default=0)
-    telling = [candidate for candidate in failed if _doubt(candidate, now) == strongest]
-    found = [Diagnosis(_cause(candidate, now), candidate.address) for candidate in telling]
+    lowest_doubt = min((_doubt(candidate, now) for candidate in failed), default=0)
+    relevant = [candidate for candidate in failed if _doubt(candidate, now) == lowest_doubt]
+    found = [Diagnosis(_cause(candidate, now), candidate.address) for candidate in relevant]
     return min(found, key=lambda diagnosis: (diagnosis.cause, ":" in diagnosis.address[0]), default=None)
 
 
 def _doubt(candidate: AddressCandidate, now: float) -> int:
-    """Return how doubtful it is that the address should work from here. A failure at the least doubtful one tells most."""
+    """Return how doubtful it is that the address should work from here, from 0 to 3. A failure at the least
+    doubtful address is the most informative."""
     if candidate.is_heard(now) or candidate.last_success > -math.inf:
         return 0
     if candidate.is_proven or candidate.source <= AddressSource.CONFIGURED:
@@ -178,6 +181,8 @@ def _doubt(candidate: AddressCandidate, now: float) -> int:
 
 
 def _cause(candidate: AddressCandidate, now: float) -> FailureCause:
+    """Return the likely cause of one candidate's failure, from its outcome, its scope and whether beacons
+    still arrive from it."""
     outcome, scope = candidate.outcome, scope_of(candidate.address[0])
     is_multicast_name = candidate.address[0].rstrip(".").endswith(".local")
     is_near = bool(candidate.interface) or scope is Scope.LOOPBACK or is_multicast_name

@@ -17,18 +17,18 @@ NOWHERE: Address = ("", 0)
 
 @dataclass(frozen=True, slots=True)
 class Start:
-    """Begin. `address` is what others are told of this node, and `site` where its owner says that it stands; empty where the
-    node is to find that out."""
+    """Starts the machine. `address` is the address that this node advertises. `site` is its configured site,
+    or empty if the node is to find one."""
 
     address: Address
     site: str
     subnet: str = ""
-    """That of `address`, in CIDR notation, or empty if it is unknown."""
+    """The subnet of `address` in CIDR notation, or empty if it is unknown."""
 
 
 @dataclass(frozen=True, slots=True)
 class Moved:
-    """This machine's network is another."""
+    """This machine is on another network."""
 
     address: Address
     subnet: str = ""
@@ -63,7 +63,7 @@ class PacketHeard:
 
 @dataclass(frozen=True, slots=True)
 class PeerSeen:
-    """A member that lives, as its newest claim tells."""
+    """A live member, as its newest gossip record describes it."""
 
     node: NodeId
     site: str
@@ -81,19 +81,21 @@ class PeerSeen:
 
 @dataclass(frozen=True, slots=True)
 class PeerGone:
+    """A member is no longer live."""
+
     node: NodeId
 
 
 @dataclass(frozen=True, slots=True)
 class PeerAway:
-    """Its site is out of reach, until it is seen again."""
+    """A member's site is unreachable. This holds until the next `PeerSeen` for it."""
 
     node: NodeId
 
 
 @dataclass(frozen=True, slots=True)
 class Met:
-    """We have dialled `node` at `address`, whatever its claim says."""
+    """This node has dialled `node` at `address`, which may differ from the address in its record."""
 
     node: NodeId
     address: Address
@@ -107,7 +109,7 @@ class PeersRemoved:
 @dataclass(frozen=True, slots=True)
 class DialFailed:
     node: NodeId | None
-    """None if any member was welcome."""
+    """None if any member would have been accepted."""
     address: Address
     outcome: DialOutcome
 
@@ -131,7 +133,7 @@ class LinkMeasured:
 
 @dataclass(frozen=True, slots=True)
 class ReachedAt:
-    """`by` has dialled us at `address`, whatever our own claim says."""
+    """`by` has dialled this node at `address`, which may differ from the address that it advertises."""
 
     by: NodeId
     address: Address
@@ -139,19 +141,23 @@ class ReachedAt:
 
 @dataclass(frozen=True, slots=True)
 class Seen:
-    """`by` sees this node come from `host`, and could dial it back at `dialled`; `NOWHERE` where it could not. Where it was
-    asked through a relay, `host` is empty and the round trip endless."""
+    """The result of a reachability check: `by` saw this node connect from `host`, and could dial it back at
+    `dialled`.
+
+    `dialled` is `NOWHERE` if dialling back failed. If the check went through a relay, `host` is empty and
+    the round trip is infinite.
+    """
 
     by: NodeId
     host: str
     dialled: Address
     round_trip: float
-    """Seconds."""
+    """In seconds."""
 
 
 @dataclass(frozen=True, slots=True)
 class Unseen:
-    """`by` could not be asked."""
+    """A reachability check failed, because `by` could not be reached."""
 
     by: NodeId
 
@@ -161,7 +167,8 @@ class Unseen:
 
 @dataclass(frozen=True, slots=True)
 class AskToDial:
-    """Have `node` look at this one and dial it back, also at `places`; Seen or Unseen follows."""
+    """Run a reachability check: ask `node` to dial this node back, also at `places`. `Seen` or `Unseen`
+    follows."""
 
     node: NodeId
     places: tuple[Address, ...]
@@ -184,7 +191,8 @@ class SearchChanged:
 
 @dataclass(frozen=True, slots=True)
 class ReachChanged:
-    """What is to be told of this node from now on; `via` are the relays to keep connections to."""
+    """What this node is to advertise from now on. `outside` is where other sites can dial it, and `via` lists
+    the relays to stay connected to."""
 
     site: str
     outside: Address

@@ -1,8 +1,9 @@
-"""How well a node would do as a relay, in one small number that travels in its claim and that elections go by.
+"""Rates a node as a relay, in one byte that it publishes in its record and that relay elections use.
 
-What counts most is whether others can dial it; then how long it has been up, since machines that were up for days are likely to
-stay (Bustamante and Qiao, "Friendships that last", 2003); then what its network carries, how near other sites are, and whether
-it has time. It changes rarely, and whoever is a relay has a bonus, so that elections do not waver.
+The most important factor is whether other sites can dial it. Next is its uptime, because a machine that
+has been up for days is likely to stay up (Bustamante and Qiao, "Friendships that last", 2003). Then come
+its bandwidth, its round-trip time to other sites, and its load. Small changes are not published and a
+current relay gets a bonus, so that elections are stable.
 """
 
 from __future__ import annotations
@@ -15,15 +16,15 @@ from mesh.config.settings import RelayDuty
 from mesh.model.sites import ALWAYS, NEVER
 
 OPEN, UPTIME, RATE, NEAR, IDLE, OFFICE = 96, 44, 40, 28, 20, 24
-"""Points for each, at most; together with the first one they stay below ALWAYS."""
+"""The maximum points for each factor. With the one point that every node gets, they stay below ALWAYS."""
 FULL_UPTIME = 7 * 86_400.0
-"""Seconds after which more uptime says nothing more."""
+"""The uptime in seconds that earns all points."""
 RATES = (1e5, 1e8)
-"""Bytes a second that count for nothing, and for all."""
+"""The bytes per second that earn no points, and all points."""
 ROUND_TRIPS = (0.3, 0.01)
-"""Seconds that count for nothing, and for all."""
+"""The round-trip times in seconds that earn no points, and all points."""
 STEP = 12
-"""Less of a change is not told."""
+"""A smaller change of fitness is not published."""
 
 
 def fitness(
@@ -36,19 +37,24 @@ def fitness(
     load: float,
     in_office: bool,
 ) -> int:
-    """0 to 255. `uptime` and `round_trip` (to another site; None where it gets to none) are in seconds, `rate` is the most that was seen to go
-    over the network, in bytes a second, and `load` the busy share of the machine."""
+    """Return a node's fitness as a relay, from 0 to 255. A `duty` of always or never overrides the
+    measurements.
+
+    `is_open` says whether other sites can dial it, and `in_office` whether it is a relay now. `uptime` is
+    in seconds. `rate` is the highest network throughput seen, in bytes per second. `round_trip` is the
+    seconds to another site, or None if it reaches none. `load` is the busy share of the machine.
+    """
     if duty is not RelayDuty.AUTO:
         return ALWAYS if duty is RelayDuty.ALWAYS else NEVER
     points = 1.0 + OPEN * is_open + OFFICE * in_office + IDLE * (1 - load)
     points += UPTIME * min(1.0, math.log1p(uptime / 60) / math.log1p(FULL_UPTIME / 60))
-    points += RATE * _share(rate, *RATES)
-    points += NEAR * (0.0 if round_trip is None else _share(round_trip, *ROUND_TRIPS))
+    points += RATE * _log_scale(rate, *RATES)
+    points += NEAR * (0.0 if round_trip is None else _log_scale(round_trip, *ROUND_TRIPS))
     return round(points)
 
 
 class Merit(IntFlag):
-    """Roughly what a fitness is made of, beside what a claim says anyway. For people: no election looks at it."""
+    """A rough breakdown of a node's fitness, beyond what its record shows anyway. It is only for display."""
 
     HOURS = 1
     DAYS = 2
@@ -59,26 +65,27 @@ class Merit(IntFlag):
 
 
 def merits(*, uptime: float, rate: float, round_trip: float | None, load: float) -> int:
-    """Of what `fitness` is given. Fast, near and idle is what earns half of its points or more."""
+    """Return the `Merit` flags for the inputs of `fitness`. A node is fast, near or not busy if it earns at
+    least half of those points."""
     found = Merit.HOURS * (uptime >= 3600) | Merit.DAYS * (uptime >= 86_400)
     if round_trip is not None:
-        found |= Merit.NEAR.value if _share(round_trip, *ROUND_TRIPS) >= 0.5 else Merit.FAR.value
-    return found | Merit.FAST * (_share(rate, *RATES) >= 0.5) | Merit.BUSY * (load > 0.5)
+        found |= Merit.NEAR.value if _log_scale(round_trip, *ROUND_TRIPS) >= 0.5 else Merit.FAR.value
+    return found | Merit.FAST * (_log_scale(rate, *RATES) >= 0.5) | Merit.BUSY * (load > 0.5)
 
 
 @lru_cache(maxsize=256)
-def in_words(told: int, *, is_open: bool, in_office: bool) -> tuple[tuple[str, ...], tuple[str, ...]]:
+def in_words(flags: int, *, is_open: bool, in_office: bool) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """Describe a node's merits as a relay. Returns the points in its favour and those against it."""
     facts = (
         (is_open, "accepts outside connections", "no connection from outside yet"),
         (
-            told & Merit.HOURS,
-            f"up for over {'a day' if told & Merit.DAYS else 'an hour'}",
+            flags & Merit.HOURS,
+            f"up for over {'a day' if flags & Merit.DAYS else 'an hour'}",
             "up for less than an hour",
         ),
-        (told & Merit.FAST, "fast network", "little traffic seen"),
-        (told & Merit.NEAR, "near other sites", "far from other sites" if told & Merit.FAR else ""),
-        (not told & Merit.BUSY, "not busy", "busy"),
+        (flags & Merit.FAST, "fast network", "little traffic seen"),
+        (flags & Merit.NEAR, "near other sites", "far from other sites" if flags & Merit.FAR else ""),
+        (not flags & Merit.BUSY, "not busy", "busy"),
         (in_office, "already a relay", ""),
     )
     return (
@@ -87,15 +94,15 @@ def in_words(told: int, *, is_open: bool, in_office: bool) -> tuple[tuple[str, .
     )
 
 
-def _share(value: float, nothing: float, everything: float) -> float:
-    """Where `value` lies between the two, on a logarithmic scale; 0 to 1."""
+def _log_scale(value: float, worst: float, best: float) -> float:
+    """Return where `value` lies between `worst` (0) and `best` (1), on a logarithmic scale."""
     if value <= 0:
         return 0.0
-    return min(1.0, max(0.0, math.log(value / nothing) / math.log(everything / nothing)))
+    return min(1.0, max(0.0, math.log(value / worst) / math.log(best / worst)))
 
 
-def to_tell(told: int, now: int) -> int:
-    """What to tell from now on: a small change is none."""
-    if NEVER in (told, now) or ALWAYS in (told, now) or abs(now - told) >= STEP:
-        return now
-    return told
+def to_tell(published: int, measured: int) -> int:
+    """Return the fitness to publish. A small change is ignored, unless it is to or from NEVER or ALWAYS."""
+    if NEVER in (published, measured) or ALWAYS in (published, measured) or abs(measured - published) >= STEP:
+        return measured
+    return published

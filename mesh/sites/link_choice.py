@@ -15,9 +15,11 @@ from mesh.sites.candidates import AddressCandidate, AddressSource
 from mesh.wire.effects import Address
 
 MEASUREMENTS = 3
-"""For each link. The best counts, because a busy machine makes a link look slower than it is."""
+"""How often each link is measured. The best result counts, because a busy machine makes a link look
+slower than it is."""
 MAX_ACTIONS = 2 * MEASUREMENTS + 1
-"""For one peer in one round of checks. That is enough to measure two links and leave the slow one."""
+"""The maximum for one peer in one round of checks. That is enough to measure two links and leave the slow
+one."""
 CLEARLY_FASTER = 1.5
 VERIFY_SECONDS = 10.0
 """Interval between handshakes on a measured link that is in use. A connection takes minutes to notice that its link is dead."""
@@ -34,7 +36,13 @@ class LinkAction(Enum):
 def next_action(
     book: AddressBook, node: NodeId, in_use: Collection[Address], now: float
 ) -> tuple[LinkAction, Address] | None:
-    """Return what to do next about the links to `node`. This node has dialled its connections at `in_use`."""
+    """Return what to do next about the links to `node`, or None. `in_use` has the addresses of the
+    connections that this node has dialled.
+
+    A link in use is left if it has failed and a measured one works, or if another is clearly faster once
+    no measurement is due. It is verified if it is untested or its last success is old. Otherwise the due
+    link with the fewest measurements is measured.
+    """
     links = _links(book, node, now)
     fastest = max((link.rate for link in links if link.works), default=0.0)
     unmeasured = [link for link in links if link.has_failed or link.measurements < MEASUREMENTS]

@@ -1,11 +1,15 @@
-"""Finds out whether others can dial this node, and chooses the relays that it is reached through where they cannot.
+"""Finds out whether other nodes can dial this one, and chooses relays through which it is reached if they
+cannot.
 
-Nobody can know that of himself: between two nodes may be a router that translates addresses, or a firewall. So others are asked
-to dial back (as AutoNAT of libp2p does): one neighbour, and nodes that see this one from outside. A node whose owner has not said
-where it stands, and that others see behind a router, is at the site of that router: so laptops at home need no setting, and two
-of them behind one router find each other there. A node that gets out to nobody keeps to neighbours that do.
+A node cannot know this by itself, because there may be a NAT router or a firewall in between. It therefore
+runs *reachability checks*, as libp2p's AutoNAT does: it asks a peer, the *witness*, to dial it back. The
+witnesses are one neighbour, and peers that see this node from outside its network.
 
-Members with a named site on the node's own subnet take precedence over the router (`local_site.py`).
+If a node has no configured site and witnesses see it behind a router, its site is named after that router.
+Laptops at home therefore need no setting, and two behind the same router end up in one site. Members with
+a named site on the node's own subnet take precedence over the router (`local_site.py`).
+
+A node that cannot dial any other site uses *gateways* as its relays: neighbours that can.
 """
 
 from __future__ import annotations
@@ -42,27 +46,31 @@ from mesh.wire.effects import Address, Notify, SetTimer, TimerFired
 from mesh.wire.relays import MOST_PLACES
 
 KEPT_RELAYS = 2
-"""Relays that a node keeps connections to: one may die."""
+"""How many relays a node stays connected to. There are two because one may die."""
 MOST_WITNESSES = 8
-_PLACES = MOST_PLACES - 1
-"""That a witness is asked to dial; the node adds the address that its owner has named."""
-_SLOWING = 4
-"""Each pause between two questions is so many times the one before."""
+"""How many results of reachability checks are remembered."""
+_MAX_CHECKED_ADDRESSES = MOST_PLACES - 1
+"""How many addresses a witness is asked to dial. One more is left for the address that the user has
+configured."""
+_BACKOFF_FACTOR = 4
+"""The factor by which the pause between two checks grows."""
 
 
 @dataclass(frozen=True, slots=True)
 class ReachConfig:
-    """Seconds."""
+    """The timing of reachability checks, in seconds."""
 
     first: float = 2.0
-    """Until the first question, on average; more in a large mesh, whose nodes would all ask the same few."""
+    """The average delay of the first check. It is longer in a large mesh, whose nodes would all ask the
+    same few witnesses."""
     retry: float = 15.0
-    """Until the next is asked where one could not be, or had something new to say; longer than an answer takes."""
+    """The delay after a check that failed or had a new result. It is longer than a check takes."""
     again: float = 600.0
-    """Until somebody is asked again, since routers are set anew. While answers bring nothing new, pauses grow to this: the
-    first ones come from nodes that may know little of us and of themselves yet."""
+    """The longest pause between checks, which repeat because routers get reconfigured. The pause grows to
+    this while results stay the same. It starts short, because early witnesses may know little about
+    this node or themselves."""
     asked_each_second: float = 20.0
-    """So many questions all nodes together ask in a second, at most."""
+    """The maximum number of checks per second, for all nodes together."""
 
 
 Event = Start | Moved | PeerSeen | PeerAway | PeerGone | Met | ReachedAt | Seen | Unseen | TimerFired
@@ -77,92 +85,102 @@ class Reachability:
         self._config = config
         self._rng = rng
         self._address: Address = NOWHERE
-        self._owner_says = ""
+        self._configured_site = ""
+        """The site that the user has configured, or an empty string."""
         self._local = LocalSite()
         self._peers: dict[NodeId, PeerSeen] = {}
         self._away: set[NodeId] = set()
-        """Those of them that are out of reach. They are still asked: that may be for want of a way out of here."""
+        """The peers whose site is unreachable. They may still be asked, because the cause may be that this
+        node has no route out."""
         self._public: dict[NodeId, None] = {}
-        """Those of them that other sites dial at a public address."""
-        self._came_by: dict[NodeId, Address] = {}
-        """Where those have dialled us who seem to be neighbours. A newcomer learns only from our answer that it is none."""
-        self._seen: dict[NodeId, Seen] = {}
-        """What others have said since this machine's network is what it is, the newest last."""
+        """The peers that other sites dial at a public address."""
+        self._inbound_addresses: dict[NodeId, Address] = {}
+        """The address at which each apparent neighbour has dialled us. It counts once the peer turns out to
+        be outside, which a newcomer learns only from our answer."""
+        self._results: dict[NodeId, Seen] = {}
+        """Each outside witness's latest result since this machine last changed its network, the newest last."""
         self._got_through: dict[NodeId, bool] = {}
-        """Whether the last question reached each peer without a relay."""
-        self._neighbour: Seen | None = None
-        """What a node of our own network has said: whether it can dial us where we say that we are."""
+        """Whether the last check reached each peer without a relay."""
+        self._neighbour_result: Seen | None = None
+        """The result from a witness on our own network. It shows whether our advertised address can be
+        dialled."""
         self._outside = NOWHERE
         """Where nodes of other sites can dial this one."""
-        self._voucher: NodeId | None = None
-        """Who has done so last."""
-        self._doubted = False
-        """Somebody has failed to since."""
-        self._unheard = False
-        """Somebody of another site could not be asked."""
+        self._last_witness: NodeId | None = None
+        """The witness whose result last set `_outside`."""
+        self._is_outside_in_doubt = False
+        """Whether a witness has failed to dial `_outside` since then."""
+        self._has_failed_outbound = False
+        """Whether a check has failed to reach a peer of another site."""
         self._pause = 0.0
-        """Seconds from the last answer to the next question."""
+        """Seconds from the last result to the next check."""
         self._via: tuple[NodeId, ...] = ()
-        self._told = ReachChanged("", NOWHERE, ())
+        self._announced = ReachChanged("", NOWHERE, ())
         self._timer = 0
-        """Serial of the timer that is expected; 0 for none."""
+        """The token of the pending timer, or 0 if there is none."""
         self._serial = 0
 
     def handle(self, event: Event, now: float) -> list[Effect]:
-        """One step. `now` is monotonic, in seconds."""
+        """Handles one event, and returns its effects. `now` is monotonic time in seconds.
+
+        The event updates what is known about peers and check results. Then the relays are chosen again,
+        any change is announced with `ReachChanged`, and the next check is scheduled.
+        """
         effects: list[Effect] = []
         match event:
             case Start(address=address, site=site, subnet=subnet):
                 self._local = LocalSite("" if site else subnet)
-                self._address, self._owner_says = address, site
-                self._told = ReachChanged(site, NOWHERE, ())
+                self._address, self._configured_site = address, site
+                self._announced = ReachChanged(site, NOWHERE, ())
             case Moved(address=address, subnet=subnet):
                 self._address = address
                 if self._local.site:  # it was the site of the previous network
-                    self._told = replace(self._told, site="")
-                    effects.append(Notify(self._told))
-                self._local = LocalSite("" if self._owner_says else subnet)
+                    self._announced = replace(self._announced, site="")
+                    effects.append(Notify(self._announced))
+                self._local = LocalSite("" if self._configured_site else subnet)
                 self._start_over()
                 effects += self._dial_neighbours(self._peers.values())
             case PeerSeen(node=node):
                 if node == self._me or (self._peers.get(node) == event and node not in self._away):
-                    return []  # most claims are news of work, which comes from everybody all the time
+                    return []  # most new records only report rendering progress
                 self._peers[node] = event
                 self._away.discard(node)
                 self._public.pop(node, None)
                 if _is_public(event.outside):
                     self._public[node] = None
-                self._believe(node)
+                self._adopt_inbound_address(node)
                 self._local.follow(event)
-                self._drop_neighbours_word(event)
+                self._discard_neighbour_evidence(event)
                 effects += self._dial_neighbours((event,))
             case PeerAway(node=node) if node in self._peers:
                 self._away.add(node)
             case PeerGone(node=node):
-                # What it has said of us holds without it.
+                # The result of its check from outside stays valid without it.
                 self._peers.pop(node, None)
                 self._away.discard(node)
                 self._public.pop(node, None)
                 self._got_through.pop(node, None)
-                self._came_by.pop(node, None)
-                if self._neighbour is not None and self._neighbour.by == node:
-                    self._neighbour = None
+                self._inbound_addresses.pop(node, None)
+                if self._neighbour_result is not None and self._neighbour_result.by == node:
+                    self._neighbour_result = None
             case Met(node=node, address=address) if node in self._peers:
                 self._local.met(self._peers[node], address)
             case ReachedAt(by=by, address=address) if by in self._peers:
+                # A true neighbour dialling our private address is not remembered: it may later move to
+                # another site, and the old call would then pass for one from outside.
                 if address != self._address or not is_private(address[0]) or self.seems_outside(by):
-                    self._came_by[by] = address  # else by a true neighbour, who may be carried home tonight
-                    self._believe(by)
+                    self._inbound_addresses[by] = address
+                    self._adopt_inbound_address(by)
             case Seen(by=by) if (peer := self._peers.get(by)) is not None and not self._is_outside(peer):
-                self._neighbour = event
+                self._neighbour_result = event
             case Seen():
                 self._note_attempt(event.by, got_through=bool(event.host))
-                self._witnessed(event)
-                self._timer = 0  # it was set in case that no answer comes
+                self._on_outside_result(event)
+                self._timer = 0  # it was only a fallback in case no result came
             case Unseen(by=by):
                 self._note_attempt(by, got_through=False)
-                self._unheard |= self.seems_outside(by)
-                self._voucher = None if by == self._voucher else self._voucher
+                self._has_failed_outbound |= self.seems_outside(by)
+                self._last_witness = None if by == self._last_witness else self._last_witness
             case TimerFired(token=token) if token == self._timer:
                 self._timer = 0
                 effects += self.questions()
@@ -170,26 +188,26 @@ class Reachability:
                     effects.append(Notify(DialNeighbour(self._rng.choice(candidates).address)))
             case _:
                 pass
-        if self._local.site not in ("", self._told.site):
-            self._start_over()  # those who seemed to be outside may be neighbours
+        if self._local.site not in ("", self._announced.site):
+            self._start_over()  # peers that seemed to be outside may be neighbours
         self._choose_relays()
-        return effects + self._tell() + self._plan(event, now)
+        return effects + self._announce_changes() + self._schedule_check(event, now)
 
     def begin_anew(self, now: float) -> list[Effect]:
-        """After `handle` has raised: all is asked again."""
-        self._seen.clear()
-        self._neighbour = None
+        """Recovers after `handle` has raised: forgets the results of checks, and schedules a new one."""
+        self._results.clear()
+        self._neighbour_result = None
         self._timer = 0
-        return self._plan(None, now)
+        return self._schedule_check(None, now)
 
     def _start_over(self) -> None:
-        """Forget what others have seen of this node, and ask again soon."""
-        self._came_by.clear()
+        """Forgets the results of all checks and the outside address, so that a new check comes soon."""
+        self._inbound_addresses.clear()
         self._got_through.clear()
-        self._seen.clear()
-        self._neighbour = None
-        self._unheard = False
-        self._dialled(None, NOWHERE)
+        self._results.clear()
+        self._neighbour_result = None
+        self._has_failed_outbound = False
+        self._set_outside(None, NOWHERE)
         self._pause = 0.0
         self._timer = 0
 
@@ -198,67 +216,82 @@ class Reachability:
             Notify(DialNeighbour(peer.address)) for peer in peers if self._local.is_first_of_its_site(peer)
         ]
 
-    def _drop_neighbours_word(self, peer: PeerSeen) -> None:
-        """A newcomer that dialled our own address before it joined our site has shown nothing about other sites."""
-        seen = self._seen.get(peer.node)
-        vouched = self._voucher == peer.node and self._outside == self._address
+    def _discard_neighbour_evidence(self, peer: PeerSeen) -> None:
+        """Discards the evidence of a witness that has turned out to be a neighbour.
+
+        A newcomer that dialled our own address before it joined our site has shown nothing about other
+        sites.
+        """
+        seen = self._results.get(peer.node)
+        vouched = self._last_witness == peer.node and self._outside == self._address
         if (vouched or (seen and seen.host == self._address[0])) and not self._is_outside(peer):
-            self._seen.pop(peer.node, None)
+            self._results.pop(peer.node, None)
             if vouched and is_private(self._address[0]):
-                self._dialled(None, NOWHERE)
+                self._set_outside(None, NOWHERE)
 
     def seems_outside(self, node: NodeId) -> bool:
-        """Whether a router stands between us, by all that is known."""
+        """Whether a known peer appears to be outside this node's network."""
         return node in self._peers and self._is_outside(self._peers[node])
 
     @property
     def round_trips(self) -> dict[NodeId, float]:
-        """Seconds to those nodes of other sites that were asked."""
-        return {node: seen.round_trip for node, seen in self._seen.items() if seen.round_trip < math.inf}
+        """The round-trip time in seconds to each outside witness that was reached directly."""
+        return {node: seen.round_trip for node, seen in self._results.items() if seen.round_trip < math.inf}
 
     @property
     def round_trip(self) -> float | None:
-        """Seconds to the nearest node of another site that was asked; None where none was."""
-        return min((seen.round_trip for seen in self._seen.values() if seen.host), default=None)
+        """The round-trip time in seconds to the nearest outside witness, or None if none was reached
+        directly."""
+        return min((seen.round_trip for seen in self._results.values() if seen.host), default=None)
 
     @property
     def neighbours(self) -> int:
-        """Other live nodes of this site."""
-        return sum(peer.site == self._told.site for peer in self._peers.values())
+        """The number of other live nodes in this site."""
+        return sum(peer.site == self._announced.site for peer in self._peers.values())
 
     @property
     def via(self) -> tuple[NodeId, ...]:
         """The relays that this node keeps connections to."""
         return self._via
 
-    # --- what we are ----------------------------------------------------------------------------------
+    # --- this node's site and outside address ---------------------------------------------------------
 
-    def _witnessed(self, seen: Seen) -> None:
-        """Who cannot dial us may be behind a firewall himself: it takes two failures in a row to give an address up."""
+    def _on_outside_result(self, seen: Seen) -> None:
+        """Stores an outside witness's result, and updates our outside address and the pause until the next
+        check.
+
+        A witness that cannot dial us may be behind a firewall itself, so it takes two failures in a row to
+        give an address up. The pause grows while results bring nothing new.
+        """
         if self._is_tunnel(seen.by, seen.dialled):
             seen = replace(seen, dialled=NOWHERE)
         is_inside = self._is_inside_route(seen.by, seen.dialled)
-        self._seen.pop(seen.by, None)
-        self._seen[seen.by] = seen
-        while len(self._seen) > MOST_WITNESSES:
-            del self._seen[next(iter(self._seen))]
-        longer = _SLOWING * self._pause if is_inside or seen.dialled == self._outside else 0.0
-        self._pause = min(max(longer, self._config.retry), self._config.again)
+        self._results.pop(seen.by, None)
+        self._results[seen.by] = seen
+        while len(self._results) > MOST_WITNESSES:
+            del self._results[next(iter(self._results))]
+        backed_off = _BACKOFF_FACTOR * self._pause if is_inside or seen.dialled == self._outside else 0.0
+        self._pause = min(max(backed_off, self._config.retry), self._config.again)
         if is_inside:
             return
-        if seen.dialled != NOWHERE or self._doubted:
-            self._dialled(seen.by, seen.dialled)
+        if seen.dialled != NOWHERE or self._is_outside_in_doubt:
+            self._set_outside(seen.by, seen.dialled)
         else:
-            self._doubted = self._outside != NOWHERE
+            self._is_outside_in_doubt = self._outside != NOWHERE
 
-    def _believe(self, node: NodeId) -> None:
-        """Where one from outside has dialled us, others can."""
-        if node in self._came_by and self.seems_outside(node):
-            address = self._came_by.pop(node)
+    def _adopt_inbound_address(self, node: NodeId) -> None:
+        """Adopts the address at which `node` has dialled us as our outside address, once `node` is known to
+        be outside.
+
+        A different address that works and is not in doubt is replaced only if it is private and the new
+        one is public. Tunnels and routes between floors do not count.
+        """
+        if node in self._inbound_addresses and self.seems_outside(node):
+            address = self._inbound_addresses.pop(node)
             is_wider = _is_public(address) and not _is_public(self._outside)
-            is_news = self._doubted or is_wider or self._outside in (NOWHERE, address)
-            if is_news and not (self._is_tunnel(node, address) or self._is_inside_route(node, address)):
-                self._dialled(node, address)
+            may_replace = self._is_outside_in_doubt or is_wider or self._outside in (NOWHERE, address)
+            if may_replace and not (self._is_tunnel(node, address) or self._is_inside_route(node, address)):
+                self._set_outside(node, address)
 
     def _is_inside_route(self, by: NodeId, address: Address) -> bool:
         """Whether a peer has dialled a private address although this node has a public one. It may be on another floor, and
@@ -267,14 +300,14 @@ class Reachability:
             address != NOWHERE
             and not _is_public(address)
             and _is_public(self._outside)
-            and by != self._voucher
+            and by != self._last_witness
         )
 
     def _is_tunnel(self, by: NodeId, address: Address) -> bool:
         """Whether a peer has dialled this node over a second private network, such as a VPN, which its neighbours may lack."""
         peer = self._peers.get(by)
         if (
-            self._owner_says
+            self._configured_site
             or self._local.site
             or peer is None
             or address == NOWHERE
@@ -285,21 +318,32 @@ class Reachability:
             is_private(known.address[0]) for known in self._book.answered(by)
         )
 
-    def _dialled(self, by: NodeId | None, address: Address) -> None:
-        self._outside, self._voucher, self._doubted = address, by, False
+    def _set_outside(self, by: NodeId | None, address: Address) -> None:
+        """Sets the outside address and the witness that reported it, and ends any doubt about it."""
+        self._outside, self._last_witness, self._is_outside_in_doubt = address, by, False
 
     @property
     def _site(self) -> str:
-        hosts = [seen.host for seen in self._seen.values() if seen.host]
-        if self._owner_says or self._local.site or not hosts:
-            return self._owner_says or self._local.site or self._told.site
+        """This node's site: the configured one, or that of a member on its subnet, or else one named after
+        the router that witnesses see.
+
+        Without any result, the announced site stays. It is empty if witnesses see no router.
+        """
+        hosts = [seen.host for seen in self._results.values() if seen.host]
+        if self._configured_site or self._local.site or not hosts:
+            return self._configured_site or self._local.site or self._announced.site
         # A witness on another floor sees this node's own address, which says nothing about the router beyond.
         routers = [host for host in hosts if host != self._address[0] and not self._book.is_local(host)]
         return site_behind(routers[-1]) if routers else ""
 
-    def _announced_outside(self) -> Address:
-        """Release 0.4.0 prefers an announced address to one that has worked. If such a node may have come in through the
-        router, this node's private address would lock it out before anybody has learnt the public one."""
+    def _outside_to_announce(self) -> Address:
+        """The outside address to advertise. Our own private address is withheld if it could lock out a node
+        of 0.4.0.
+
+        That release prefers an advertised address to one that has worked. If such a node may have come in
+        through the router, it would switch to our private address before any node has learnt the public
+        one.
+        """
         if self._outside != self._address or _is_public(self._outside) or self._public:
             return self._outside
         older = (peer for peer in self._peers.values() if not peer.features & Feature.NETWORKS)
@@ -309,39 +353,50 @@ class Reachability:
             else self._outside
         )
 
-    def _tell(self) -> list[Effect]:
-        new = ReachChanged(self._site, self._announced_outside(), self._via, self.round_trip is not None)
-        if new == self._told:
+    def _announce_changes(self) -> list[Effect]:
+        """Emits `ReachChanged` if the site, the outside address, the relays or the ability to dial out have
+        changed."""
+        new = ReachChanged(self._site, self._outside_to_announce(), self._via, self.round_trip is not None)
+        if new == self._announced:
             return []
-        self._told = new
+        self._announced = new
         return [Notify(new)]
 
     # --- relays ---------------------------------------------------------------------------------------
 
     @property
-    def _is_shut(self) -> bool:
-        """Not even our neighbours can dial us."""
-        return self._neighbour is not None and self._neighbour.dialled != self._address
+    def _is_firewalled(self) -> bool:
+        """Whether even a neighbour has failed to dial our advertised address."""
+        return self._neighbour_result is not None and self._neighbour_result.dialled != self._address
 
     def _choose_relays(self) -> None:
-        """A node that all can dial needs none. Those chosen once stay while they can be dialled themselves."""
-        walled_in = self.round_trip is None and (self._unheard or bool(self._seen))
-        by_gateways = walled_in and any(map(self._is_gateway, self._peers))
+        """Chooses up to `KEPT_RELAYS` relays through which others reach this node.
+
+        It needs none if all nodes can dial it, or if no check has shown a problem yet. A node that cannot
+        dial out uses gateways if there are any. Chosen relays stay for as long as they qualify.
+        """
+        cannot_dial_out = self.round_trip is None and (self._has_failed_outbound or bool(self._results))
+        use_gateways = cannot_dial_out and any(map(self._is_gateway, self._peers))
         # A private address serves other floors, but not the sites that need a public one.
         is_open = _is_public(self._outside) or (self._outside != NOWHERE and not self._public)
-        if is_open or not (by_gateways or self._seen or self._is_shut):
+        if is_open or not (use_gateways or self._results or self._is_firewalled):
             self._via = ()
             return
-        able = self._is_gateway if by_gateways else self._can_relay
-        stay = list(filter(able, self._via))
-        if len(stay) < KEPT_RELAYS:
-            others = [node for node in self._peers if node not in stay and able(node)]
-            stay += sorted(others, key=self._merit, reverse=True)[: KEPT_RELAYS - len(stay)]
-        self._via = tuple(stay)
+        qualifies = self._is_gateway if use_gateways else self._can_relay
+        chosen = list(filter(qualifies, self._via))
+        if len(chosen) < KEPT_RELAYS:
+            others = [node for node in self._peers if node not in chosen and qualifies(node)]
+            chosen += sorted(others, key=self._relay_rank, reverse=True)[: KEPT_RELAYS - len(chosen)]
+        self._via = tuple(chosen)
+        # If no chosen relay is known to work and one has failed, swap that for a peer that we did reach.
         blocked = [node for node in self._unproven_relays() if node in self._got_through]
-        if blocked and (proven := [node for node, got in self._got_through.items() if got and able(node)]):
-            stay.remove(blocked[0])
-            self._via = (max(proven, key=self._merit), *stay)
+        if blocked and (
+            proven := [
+                node for node, got_through in self._got_through.items() if got_through and qualifies(node)
+            ]
+        ):
+            chosen.remove(blocked[0])
+            self._via = (max(proven, key=self._relay_rank), *chosen)
 
     def _unproven_relays(self) -> tuple[NodeId, ...]:
         """Our relays, unless one is known to work. Our own firewall may block a relay that other sites can dial."""
@@ -352,51 +407,65 @@ class Reachability:
         if node in self._peers:
             self._got_through[node] = got_through
 
-    def _willing(self, node: NodeId) -> PeerSeen | None:
+    def _willing_peer(self, node: NodeId) -> PeerSeen | None:
+        """The peer, if it is reachable and has not declined to be a relay."""
         peer = self._peers.get(node)
         return None if peer is None or node in self._away or peer.fitness == NEVER else peer
 
     def _can_relay(self, node: NodeId) -> bool:
-        peer = self._willing(node)
+        """Whether a willing peer can relay for us: it advertises an outside address, or we have dialled it
+        ourselves.
+
+        If any peer has a public address, only such peers qualify, unless this node has no outside address
+        at all and has dialled the peer.
+        """
+        peer = self._willing_peer(node)
         if peer is None:
             return False
         if self._public:
-            return node in self._public or (self._outside == NOWHERE and self._was_asked(node))
-        return peer.outside != NOWHERE or self._was_asked(node)
+            return node in self._public or (self._outside == NOWHERE and self._was_dialled_directly(node))
+        return peer.outside != NOWHERE or self._was_dialled_directly(node)
 
     def _is_gateway(self, node: NodeId) -> bool:
-        """Of this site, and in touch with others without a relay."""
-        peer = self._willing(node)
+        """Whether a willing peer is in our site, and has direct contact with other sites."""
+        peer = self._willing_peer(node)
         return (
-            peer is not None and peer.site == self._told.site and (peer.gets_out or peer.outside != NOWHERE)
+            peer is not None
+            and peer.site == self._announced.site
+            and (peer.gets_out or peer.outside != NOWHERE)
         )
 
-    def _was_asked(self, node: NodeId) -> bool:
-        """We have dialled it, from behind our router or firewall. Who was asked through a relay has seen no host."""
-        said = self._seen.get(node), self._neighbour if self._is_shut else None
-        return any(seen and seen.by == node and seen.host for seen in said)
+    def _was_dialled_directly(self, node: NodeId) -> bool:
+        """Whether a check has dialled the peer directly, from behind our router or firewall. A check through
+        a relay reports no host."""
+        results = self._results.get(node), self._neighbour_result if self._is_firewalled else None
+        return any(seen and seen.by == node and seen.host for seen in results)
 
-    def _merit(self, node: NodeId) -> tuple[bool, int, int]:
-        """One of our own site knows a short way to us; among equals chance decides, so that the load is spread."""
+    def _relay_rank(self, node: NodeId) -> tuple[bool, int, int]:
+        """The sort key for relays. Our own site comes first, because its route to us is short, and then
+        fitness. A hash breaks ties, to spread the load."""
         peer = self._peers[node]
-        return peer.site == self._told.site, peer.fitness, mixed(self._me, node)
+        return peer.site == self._announced.site, peer.fitness, mixed(self._me, node)
 
-    # --- asking ---------------------------------------------------------------------------------------
+    # --- reachability checks --------------------------------------------------------------------------
 
-    def _plan(self, event: Event | None, now: float) -> list[Effect]:
-        """Sets the timer for the next question, if there is anybody to ask. Where no timer was set there had been nobody, so when
-        a node comes only that one need be looked at."""
+    def _schedule_check(self, event: Event | None, now: float) -> list[Effect]:
+        """Sets the timer for the next check, unless one is pending or there is no useful witness.
+
+        Once there is a result, only outside peers are useful. If no timer is pending, there was no such
+        peer before this event, so an event about one peer needs to test only that peer.
+        """
         if self._timer or not self._peers:
             return []
-        newcomers: Iterable[PeerSeen] = self._peers.values()
+        candidates: Iterable[PeerSeen] = self._peers.values()
         if isinstance(event, PeerSeen | Met):
-            newcomers = [self._peers[event.node]] if event.node in self._peers else []
-        if (self._neighbour or self._seen) and not any(map(self._is_outside, newcomers)):
+            candidates = [self._peers[event.node]] if event.node in self._peers else []
+        if (self._neighbour_result or self._results) and not any(map(self._is_outside, candidates)):
             return []
         config = self._config
-        if isinstance(event, Unseen | TimerFired):  # somebody could not be asked, or is being asked
+        if isinstance(event, Unseen | TimerFired):  # a check has failed, or has just begun
             wait = config.retry
-        elif self._seen:
+        elif self._results:
             wait = self._pause
         else:
             wait = config.first
@@ -406,30 +475,39 @@ class Reachability:
         return [SetTimer(self._timer, now + wait)]
 
     def questions(self) -> list[AskToDial]:
-        """Whom to ask next, if anybody. Those that we can dial see the most; others tell at least whether they can dial us."""
+        """Chooses the witness for the next reachability check, and the addresses that it should dial. Returns
+        at most one check.
+
+        Without outside peers, a neighbour is asked until one has answered. Otherwise outside peers that we
+        can dial are preferred, because only they see our public address. The others can still report
+        whether they can dial us.
+        """
         outside = [peer for peer in self._peers.values() if self._is_outside(peer)]
         if not outside:
-            near = list(self._peers) if self._neighbour is None else []
-            return [AskToDial(self._rng.choice(near), (self._address,))] if near else []
+            neighbours = list(self._peers) if self._neighbour_result is None else []
+            return [AskToDial(self._rng.choice(neighbours), (self._address,))] if neighbours else []
         outside = [peer for peer in outside if peer.node not in self._away] or outside
-        asked = [peer for peer in outside if self._can_dial(peer)] or outside
-        fresh = [peer for peer in asked if peer.node not in self._seen] or asked
+        dialable = [peer for peer in outside if self._can_dial(peer)] or outside
+        preferred = [peer for peer in dialable if peer.node not in self._results] or dialable
+        # If no check has got through, try peers that have answered before. Otherwise try our untested relays.
         is_blocked = self._got_through and not any(self._got_through.values())
         promising = filter(self._book.answered, self._peers) if is_blocked else self._unproven_relays()
         untried = set(promising) - self._got_through.keys()
-        fresh = [peer for peer in asked if peer.node in untried] or fresh
-        if self._doubted:
-            fresh = [peer for peer in outside if peer.node == self._voucher] or fresh
-        # A router that hands on a port to one of us may do so with another.
-        ours = (peer.outside[0] for peer in self._peers.values() if peer.site == self._told.site)
-        places = dict.fromkeys((self._outside, *((host, self._address[1]) for host in ours)))
-        tried = tuple(place for place in places if place[0])
-        return [AskToDial(self._rng.choice(fresh).node, tried[:_PLACES])]
+        preferred = [peer for peer in dialable if peer.node in untried] or preferred
+        if self._is_outside_in_doubt:
+            # Ask the witness that could dial the address before.
+            preferred = [peer for peer in outside if peer.node == self._last_witness] or preferred
+        # A router that forwards a port to another node of our site may forward ours too.
+        site_hosts = (peer.outside[0] for peer in self._peers.values() if peer.site == self._announced.site)
+        places = dict.fromkeys((self._outside, *((host, self._address[1]) for host in site_hosts)))
+        addresses = tuple(place for place in places if place[0])
+        return [AskToDial(self._rng.choice(preferred).node, addresses[:_MAX_CHECKED_ADDRESSES])]
 
     def _is_outside(self, peer: PeerSeen) -> bool:
-        """Whether it sees us from where nodes of other sites do."""
-        private = is_private(peer.address[0]) != is_private(self._address[0])
-        return peer.site != self._told.site or private or self._is_behind_router(peer)
+        """Whether the peer sees us as nodes of other sites do: it is in another site, only one of us has a
+        private address, or a router is between us."""
+        differs_in_scope = is_private(peer.address[0]) != is_private(self._address[0])
+        return peer.site != self._announced.site or differs_in_scope or self._is_behind_router(peer)
 
     def _can_dial(self, peer: PeerSeen) -> bool:
         return (
@@ -444,12 +522,12 @@ class Reachability:
         )
 
     def check(self) -> None:
-        """The invariants. Raises AssertionError."""
+        """Raises AssertionError if an invariant is broken."""
         assert self._me not in self._peers, "nobody is his own peer"
         assert self._away <= self._peers.keys()
-        assert len(self._seen) <= MOST_WITNESSES
+        assert len(self._results) <= MOST_WITNESSES
         assert len(self._via) <= KEPT_RELAYS
-        assert self._told.via == self._via, "relays that nobody is told of"
+        assert self._announced.via == self._via, "relays that nobody is told of"
         assert not self._via or not _is_public(self._outside), "relays for a node that all can dial"
 
 

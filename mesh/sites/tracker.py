@@ -41,8 +41,8 @@ from mesh.wire.relays import MAX_LISTED, AddressList
 REVIEW_SECONDS = 5.0
 """The delay between a change of members and the next review of the book, which reads all of it."""
 SMALL_FARM = 16
-"""With up to so many peers, it costs little to inform all of them and to measure all links in advance."""
-_MAX_SOUGHT_IN_COMPANY = 24
+"""With up to this many peers, it costs little to inform all of them and to measure all links in advance."""
+_MAX_SOUGHT_WITH_PEERS = 24
 """A node that has found members searches for the missing ones at fewer addresses, because the others search too."""
 MAX_GUESSES = 2
 """How many untried relays one dial asks."""
@@ -72,7 +72,7 @@ class AddressTracker:
         self._me = me
         self.book = AddressBook()
         self._present: dict[NodeId, PeerSeen] = {}
-        """The members that are alive and in reach."""
+        """The members that are live and reachable."""
         self._gossiped: dict[NodeId, Address] = {}
         """The last address in each member's gossip record, also after it has gone."""
         self._own_list = AddressList(())
@@ -88,7 +88,8 @@ class AddressTracker:
         self._is_review_due = False
 
     def handle(self, event: AddressEvent, now: float) -> list[AddressEffect]:
-        """One step. `now` is monotonic, in seconds."""
+        """Record one event in the address book or the table of relays, and return its effects. `now` is
+        monotonic time in seconds."""
         match event:
             case AddressesKnown(entries=entries):
                 self.book.load(entries)
@@ -113,7 +114,7 @@ class AddressTracker:
                 return self._review_soon(now)
             case Met(node=node, address=address) if node != self._me:
                 self.book.record(node, address, DialOutcome.CONNECTED, now)
-                return self._inform(node)
+                return self._send_own_list(node)
             case DialFailed(node=None, address=address, outcome=outcome):
                 self.book.record_failed_greeting(address, outcome, now)
             case DialFailed(node=node, address=address, outcome=outcome) if node is not None:
@@ -141,7 +142,12 @@ class AddressTracker:
     # --- members --------------------------------------------------------------------------------------
 
     def _peer_seen(self, peer: PeerSeen, now: float) -> list[AddressEffect]:
-        node, before = peer.node, self._present.get(peer.node)
+        """Add the addresses in a peer's gossip record to the book.
+
+        If the peer has moved, its earlier results are void. If it is new or back, its failures are
+        cleared, and a review is scheduled.
+        """
+        node, previous = peer.node, self._present.get(peer.node)
         self._present[node] = peer
         if self._gossiped.get(node, peer.address) != peer.address:
             self.book.peer_moved(node, peer.address)
@@ -153,13 +159,15 @@ class AddressTracker:
             # In the book, a peer's own address would otherwise count as one that works from other sites.
             source = AddressSource.GOSSIP if peer.outside == peer.address else AddressSource.OBSERVED
             self.book.add(node, peer.outside, source)
-        if before is not None:
+        if previous is not None:
             return []
         self.book.peer_returned(node)
-        informing = self._inform(node) if self.book.works(node) else []
-        return informing + self._review_soon(now)
+        effects = self._send_own_list(node) if self.book.works(node) else []
+        return effects + self._review_soon(now)
 
     def _peer_gone(self, node: NodeId, now: float) -> list[AddressEffect]:
+        """Mark a peer as missing. Its addresses stay for the search, unless it is a worker or cloud machine,
+        which never returns."""
         peer = self._present.pop(node, None)
         self._informed.pop(node, None)
         self._relay_failures.pop(node, None)
@@ -188,6 +196,8 @@ class AddressTracker:
     # --- exchanging lists -----------------------------------------------------------------------------
 
     def _interfaces_changed(self, event: InterfacesChanged) -> list[AddressEffect]:
+        """Update this machine's addresses. If the list that it offers has changed, send that to the peers
+        that got the old one most recently."""
         self.book.set_local(event.local, event.listening)
         self.book.is_loopback_only = event.is_loopback_only
         usable = [
@@ -200,18 +210,20 @@ class AddressTracker:
         self._own_list = own_list
         recent = list(self._informed)[-SMALL_FARM:]  # the others get it at the next contact
         self._informed.clear()
-        return [effect for node in recent for effect in self._inform(node)]
+        return [effect for node in recent for effect in self._send_own_list(node)]
 
     def _list_received(self, sender: NodeId, listed: AddressList) -> list[AddressEffect]:
+        """Add a peer's own list of addresses to the book, note whether its links may be measured, and answer
+        with our list."""
         for address in listed.addresses:
             self.book.add(sender, address, AddressSource.LISTED)
         if listed.is_exclusive:
             self._measurable.discard(sender)
         else:
             self._measurable.add(sender)
-        return self._inform(sender)
+        return self._send_own_list(sender)
 
-    def _inform(self, node: NodeId) -> list[AddressEffect]:
+    def _send_own_list(self, node: NodeId) -> list[AddressEffect]:
         """Send this node's list once. The peer answers with its own."""
         peer = self._present.get(node)
         if peer is None or node in self._informed or not peer.features & Feature.NETWORKS:
@@ -226,10 +238,11 @@ class AddressTracker:
     # --- relays of last resort ------------------------------------------------------------------------
 
     def _relay_tried(self, event: RelayTried) -> list[AddressEffect]:
+        """Remember a relay that has led to a peer, or count its failure."""
         if event.has_worked:
             self._relay_of[event.node] = event.relay
             self._relay_failures.pop(event.node, None)
-            return self._inform(event.node)
+            return self._send_own_list(event.node)
         self._relay_failures.setdefault(event.node, Counter())[event.relay] += 1
         if self._relay_of.get(event.node) == event.relay:
             del self._relay_of[event.node]
@@ -286,7 +299,7 @@ class AddressTracker:
     def _review(self, now: float) -> list[AddressEffect]:
         """Drop outdated entries, and tell gossip where to search from now on."""
         self.book.tidy(now)
-        before, limit = self._sought, _MAX_SOUGHT_IN_COMPANY if self._present else MAX_SAVED
+        before, limit = self._sought, _MAX_SOUGHT_WITH_PEERS if self._present else MAX_SAVED
         self._sought = self.book.sought(self.is_missing, limit)
         added = tuple(address for address in self._sought if address not in before)
         dropped = tuple(address for address in before if address not in self._sought)

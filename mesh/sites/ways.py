@@ -13,7 +13,8 @@ from mesh.model.ids import NodeId
 from mesh.wire.effects import Address
 
 _GUESSED_HOPS = 1
-"""The further relays that a guessed relay may use. Each of them may guess too, so this bounds the calls for a dead node."""
+"""How many further relays a guessed relay may use. Each of them may guess too, so this bounds the calls
+for a dead node."""
 
 
 def without_proxy(_address: Address) -> Proxies:
@@ -29,7 +30,7 @@ class Directions:
     proxies: Callable[[Address], Proxies] = without_proxy
     """Returns the proxies through which an address is dialled."""
     can_dial_us: bool = True
-    """As far as is known."""
+    """Whether the node can dial this one, as far as is known."""
     fallbacks: tuple[Address, ...] = ()
     """Addresses that have failed, or that are unlikely to work from here."""
     guessed_relays: tuple[NodeId, ...] = ()
@@ -58,6 +59,8 @@ class CallBack:
 
 @dataclass(frozen=True, slots=True)
 class Through:
+    """Connect through a relay."""
+
     relay: NodeId
     hops: int
     """How many more relays may stand on either side of this one."""
@@ -97,7 +100,7 @@ def ways_to(
     else:
         usual = [*dials, *relayed]
     guessed = through(known.guessed_relays, min(hops - 1, _GUESSED_HOPS))
-    is_direct = all(isinstance(way, Dial) and way.proxy is None for way in usual)
+    is_direct = all(isinstance(route, Dial) and route.proxy is None for route in usual)
     decisive: list[Way] = [dial for dial in dials if is_direct and dial.address == known.decisive]
     return [*usual, *known.dials(known.fallbacks), *guessed], decisive
 
