@@ -1,5 +1,6 @@
-"""Who belongs to the mesh: signed statements of its admins, which every node has, and what follows from them.
+"""Who belongs to the mesh. Admins sign statements, and every node derives the membership from its replica of them.
 
-standing.py    what follows from a set of statements: one pure function, whatever order they came in
-roster.py      the machine that has everybody know them
+standing.py    evaluates a set of statements: one pure function, which does not depend on their order of arrival
+roster.py      the state machine that replicates the statements to every node
+inviting.py    decides whether an invite admits a node
 """

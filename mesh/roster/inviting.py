@@ -1,4 +1,4 @@
-"""Whom an invite lets in: one rule for every admin, over what the roster says."""
+"""Decides whether an invite admits a node. Every admin applies the same rule to the roster."""
 
 from __future__ import annotations
 
@@ -10,23 +10,26 @@ from mesh.wire.roster import Statement
 
 
 def check_invite(standing: Standing, key: bytes, joiner: NodeId, now_ms: int) -> Role:
-    """The role in which the invite of public key `key` lets `joiner` in. One that it has let in before may come again
-    without another use. Raises NotInvited, InviteExpired, InviteSpent."""
+    """Returns the role that the invite with the public key `key` gives to `joiner`.
+
+    A node that this invite has admitted before may join again without using it up further. Raises
+    NotInvited, InviteExpired or InviteSpent.
+    """
     invite = standing.invites.get(key)
     if invite is None or invite.role not in tuple(Role):
         raise NotInvited
     if now_ms >= invite.until_ms:
         raise InviteExpired
-    before = standing.admitted.get(joiner)
-    if (before is None or before.invite != key) and standing.uses(key) >= invite.uses:
+    admission = standing.admitted.get(joiner)
+    if (admission is None or admission.invite != key) and standing.uses(key) >= invite.uses:
         raise InviteSpent
     return Role(invite.role)
 
 
 def open_invites(standing: Standing, now_ms: int) -> list[Statement]:
-    """Those that still let somebody in, oldest first."""
+    """The invites that have neither expired nor been used up, oldest first."""
     return [
-        one
-        for key, one in standing.invites.items()
-        if one.until_ms > now_ms and standing.uses(key) < one.uses
+        invite
+        for key, invite in standing.invites.items()
+        if invite.until_ms > now_ms and standing.uses(key) < invite.uses
     ]

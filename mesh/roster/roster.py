@@ -1,12 +1,14 @@
-"""The roster machine: has every node of the mesh know every statement, soon and for good.
+"""The roster state machine: replicates every signed statement to every node.
 
-Whoever learns of statements tells a few others at once and a few more a moment later, which reaches nearly all nodes
-within seconds; whom rumours miss finds the difference when it compares digests with somebody. Knows no ciphers, disks or
-clocks. What is learned is told to the node before it is sent on, and the node writes it down in between.
+A node that learns a statement sends it to a few peers at once, and to a few more a moment later. That
+reaches nearly all nodes within seconds. The rest catch up by anti-entropy: each node periodically compares
+a digest with a random peer. The machine does no I/O. It emits `RosterChanged` before it forwards a
+statement, so the node stores it first.
 
-What an admin has signed may cease to count, and count again when whoever ended that admin has been ended too. So it is kept
-either way, or the order in which nodes hear of things would matter. Invites go some time after they have expired, by date
-alone, with what took them back: by then nothing would come of them, whoever still tells of them.
+An admin's statement can become void, and valid again if the admin who revoked its author is revoked in
+turn. Void statements are therefore kept too, or the result would depend on the order of arrival. Invites
+and their withdrawals are deleted some time after they expire, by date alone. By then they have no effect,
+even if a peer still sends them.
 """
 
 from __future__ import annotations
@@ -26,19 +28,22 @@ from mesh.wire.effects import Effect, MessageReceived, Notify, Send, SetTimer, T
 from mesh.wire.roster import MAX_STATEMENTS, MOST_TOLD, Deed, RosterKnown, RosterNews, RosterWanted, Statement
 
 _ROOM_FOR_ENDS = 1024
-"""Of the statements that a mesh remembers, so many are grants, removals and revocations, however many invites there are."""
+"""How many of the `MAX_STATEMENTS` are reserved for grants, removals and revocations, however many
+invites there are."""
 _MOST_VOID = 256
-"""Statements of one author that are kept though they do not count: the first by their dates, so that all keep the same."""
-_EXPIRED_MS = 7 * 24 * 3_600_000
-"""For so long after its end an invite is remembered: clocks differ."""
+"""How many void statements of one author are kept. The earliest are chosen, so that all nodes keep the
+same ones."""
+_KEEP_EXPIRED_MS = 7 * 24 * 3_600_000
+"""How long an invite is remembered after it has expired, because clocks differ."""
 _NEWEST_REMOVALS = 4
-_WEIGHTY = (Deed.GRANTED, Deed.REVOKED, Deed.REMOVED)
+_PRIORITY_DEEDS = (Deed.GRANTED, Deed.REVOKED, Deed.REMOVED)
+"""The kinds of statement that may use the reserved space."""
 
 
 @dataclass(frozen=True, slots=True)
 class RosterConfig:
     fanout: int = 5
-    """Nodes that are told at once, and once more after `repeat_after` seconds."""
+    """How many peers get a new statement: at once, and again after `repeat_after` seconds."""
     repeat_after: float = 1.0
     compare_every: float = 30.0
     """Seconds between two comparisons with a random node."""
@@ -49,28 +54,29 @@ class RosterConfig:
 
 @dataclass(frozen=True, slots=True)
 class Start:
-    """Begin to compare."""
+    """Starts the periodic anti-entropy."""
 
 
 @dataclass(frozen=True, slots=True)
 class Today:
-    """The time of day: what expired long ago may go."""
+    """The current wall-clock time, by which long-expired invites are deleted."""
 
     unix_ms: int
 
 
 @dataclass(frozen=True, slots=True)
 class Say:
-    """An admin of this node has signed this."""
+    """This node, as an admin, has signed a statement that is to be published."""
 
     statement: Statement
     rest: tuple[Statement, ...] = ()
-    """More parts of the same deed. They are taken in and told together, since the first alone voids what the others let stand."""
+    """Further parts of the same action. All are added and sent together, because the first alone would
+    void the statements that the others keep valid."""
 
 
 @dataclass(frozen=True, slots=True)
 class Met:
-    """`node` is there, for the first time or again."""
+    """`node` has come online, for the first time or again."""
 
     node: NodeId
 
@@ -80,16 +86,16 @@ class Met:
 
 @dataclass(frozen=True, slots=True)
 class RosterChanged:
-    """Keep `statements`, and go by `standing` from now on."""
+    """The roster has changed: store `statements`, and apply `standing` from now on."""
 
     standing: Standing
     statements: tuple[Statement, ...]
     news: tuple[Statement, ...]
-    """What is new of those that count."""
+    """The new statements that are valid."""
     out: tuple[NodeId, ...]
-    """Nodes that were removed."""
+    """The nodes that have just been removed."""
     back: bool
-    """Whether somebody is in again, whose removal turned out to be void."""
+    """Whether a node is a member again, because its removal has turned out to be void."""
 
 
 class Clock(Enum):
@@ -108,8 +114,11 @@ class Roster:
         rng: random.Random,
         features: Callable[[NodeId], int] = lambda _node: SUPPORTED,
     ) -> None:
-        """`root` is the public root key; `kept` what an earlier life kept; `alive` are the others in reach;
-        `is_signed(key, data, signature)` checks a signature; `features` returns those that a node has announced."""
+        """`root` is the public root key, and `kept` has the statements that the last run stored.
+
+        `alive` returns the reachable peers. `is_signed(key, data, signature)` verifies a signature.
+        `features` returns the features that a node has announced.
+        """
         self._features = features
         self._config = config
         self._root = root
@@ -117,167 +126,208 @@ class Roster:
         self._is_signed = is_signed
         self._rng = rng
         self._now_ms = 0
-        self._greeted = 0
+        self._peers_met = 0
         self._repeat: dict[bytes, None] = {}
-        """Statements to be told once more."""
+        """The names of the statements that are to be sent a second time."""
         self._known: dict[bytes, Statement] = {}
-        self._released: dict[bytes, Statement] = {}
+        self._readable_by_all: dict[bytes, Statement] = {}
         """The known statements that 0.1.0 can read."""
         self.standing = judge(root, {})
-        self._take({name_of(one): one for one in kept})
+        self._replace_statements({name_of(statement): statement for statement in kept})
 
     def handle(self, event: object, now: float) -> list[Effect]:
-        """One step; see `mesh/wire/effects.py` for the contract."""
+        """Handles one event, and returns its effects (see `mesh/wire/effects.py`)."""
         match event:
             case Start():
                 return [self._compare_later(now)]
             case Today(unix_ms=unix_ms):
                 self._now_ms = unix_ms
-                return self._change(self._known)
+                return self._update_and_notify(self._known)
             case Say(statement, rest):
                 return self._learn([statement, *rest], None, now)
             case MessageReceived(sender=sender, message=RosterNews(statements=statements)):
                 return self._learn(statements, sender, now)
             case MessageReceived(sender=sender, message=RosterKnown() as theirs):
-                return self._compare(sender, theirs)
+                return self._answer_comparison(sender, theirs)
             case MessageReceived(sender=sender, message=RosterWanted(names=names)):
                 return self._send(sender, names)
             case Met(node=node):
-                return self._greet(node)
+                return self._on_peer_met(node)
             case TimerFired(Clock.REPEAT):
-                told, self._repeat = self._repeat, {}
-                return self._tell(told, None)
+                repeated, self._repeat = self._repeat, {}
+                return self._forward(repeated, None)
             case TimerFired(Clock.COMPARE):
                 others = self._alive()
-                asked = [self._ask(self._rng.choice(others))] if others else []
-                return [*asked, self._compare_later(now)]
+                requests = [self._start_comparison(self._rng.choice(others))] if others else []
+                return [*requests, self._compare_later(now)]
             case _:
                 return []
 
     def begin_anew(self, now: float) -> list[Effect]:
-        """After `handle` has raised: what is known is judged again."""
-        self._take(self._known)
+        """Recovers after `handle` has raised: evaluates the known statements again, and restarts
+        anti-entropy."""
+        self._replace_statements(self._known)
         return [self._compare_later(now)]
 
     @property
     def statements(self) -> tuple[Statement, ...]:
-        """All that count."""
-        return tuple(one for name, one in self._known.items() if name in self.standing.counting)
+        """All valid statements."""
+        return tuple(statement for name, statement in self._known.items() if name in self.standing.counting)
 
     def signed_in_vain(self, author: bytes) -> tuple[bytes, ...]:
-        """Names of what an issuing key has signed that does not count."""
+        """The names of the void statements that the issuing key `author` has signed."""
         counting = self.standing.counting
         return tuple(
-            name for name, one in self._known.items() if one.author == author and name not in counting
+            name
+            for name, statement in self._known.items()
+            if statement.author == author and name not in counting
         )
 
     def newest_removals(self) -> Iterator[RosterNews]:
-        """Of the few nodes that this one heard last to be out. They go before a mesh key: who had the key first would give it to
-        these very nodes."""
-        removals = {name: one.subject for name, one in self._known.items() if one.deed is Deed.REMOVED}
+        """Messages with the removals of the few nodes that this node most recently learned to be removed.
+
+        They are sent before a mesh key. A peer that got the key first might pass it on to exactly those
+        nodes.
+        """
+        removals = {
+            name: statement.subject
+            for name, statement in self._known.items()
+            if statement.deed is Deed.REMOVED
+        }
         newest = list(removals.values())[-_NEWEST_REMOVALS:]
-        return _messages(self._released, (name for name, node in removals.items() if node in newest))
+        return _messages(self._readable_by_all, (name for name, node in removals.items() if node in newest))
 
     def check(self) -> None:
-        """Raises AssertionError where an invariant is broken."""
+        """Raises AssertionError if an invariant is broken."""
         assert self._known.keys() >= self.standing.counting, "something counts that is not known"
         assert self.standing == judge(self._root, self._known), "the standing is not that of the statements"
         assert len(self._known) <= MAX_STATEMENTS, "more is remembered than can be told"
 
-    def _greet(self, node: NodeId) -> list[Effect]:
-        """A few of those who are there compare with whoever comes, and it with the first it meets."""
-        self._greeted += 1
-        fanout = self._config.fanout
-        if self._greeted > fanout and self._rng.random() * len(self._alive()) > fanout:
-            return []
-        return [self._ask(node)]
+    def _on_peer_met(self, node: NodeId) -> list[Effect]:
+        """Decides whether to compare rosters with a node that has just come online.
 
-    def _learn(self, told: Iterable[Statement], sender: NodeId | None, now: float) -> list[Effect]:
-        """Takes in what is signed, new, and worth keeping."""
-        heard = {name: one for one in told if (name := name_of(one)) not in self._known}
-        genuine = {name: one for name, one in heard.items() if self._is_genuine(one)}
-        before = self._known
-        effects = self._change(before | genuine) if genuine else []
-        news = [name for name in genuine if name in self._known]
-        if news:
-            self._repeat |= dict.fromkeys(news)
-            again = SetTimer(Clock.REPEAT, now + self._config.repeat_after)
-            effects += [*self._tell(news, sender), again]
-        # What a new admin signed may come before word that there is one.
+        A node compares with the first few peers that it meets. After that it does so at random, so that
+        about `fanout` nodes of the mesh compare with each newcomer.
+        """
+        self._peers_met += 1
+        fanout = self._config.fanout
+        if self._peers_met > fanout and self._rng.random() * len(self._alive()) > fanout:
+            return []
+        return [self._start_comparison(node)]
+
+    def _learn(self, statements: Iterable[Statement], sender: NodeId | None, now: float) -> list[Effect]:
+        """Adds the statements that are new and correctly signed, and forwards those that were kept: now, and
+        again shortly.
+
+        `sender` is None for this node's own statements.
+        """
+        unknown = {
+            name: statement for statement in statements if (name := name_of(statement)) not in self._known
+        }
+        genuine = {name: statement for name, statement in unknown.items() if self._is_genuine(statement)}
+        known = self._known
+        effects = self._update_and_notify(known | genuine) if genuine else []
+        added = [name for name in genuine if name in self._known]
+        if added:
+            self._repeat |= dict.fromkeys(added)
+            repeat_timer = SetTimer(Clock.REPEAT, now + self._config.repeat_after)
+            effects += [*self._forward(added, sender), repeat_timer]
+        # A new admin's statement may arrive before its grant. A comparison with the sender fetches both.
         authors = {self._root, *self.standing.issuers, *self.standing.ended}
-        if sender is not None and any(one.author not in authors for one in genuine.values()):
-            effects.append(self._ask(sender))
+        if sender is not None and any(statement.author not in authors for statement in genuine.values()):
+            effects.append(self._start_comparison(sender))
         return effects
 
-    def _change(self, statements: Mapping[bytes, Statement]) -> list[Effect]:
-        """Goes by what is worth keeping of these, and says so where that makes a difference."""
-        known, standing = self._known, self.standing
-        self._take(statements)
-        if self._known.keys() == known.keys():
+    def _update_and_notify(self, statements: Mapping[bytes, Statement]) -> list[Effect]:
+        """Replaces the roster with what is kept of `statements`, and emits `RosterChanged` if the set has
+        changed."""
+        old_known, old_standing = self._known, self.standing
+        self._replace_statements(statements)
+        if self._known.keys() == old_known.keys():
             return []
-        out = self.standing.removed.keys() - standing.removed.keys()
-        counting = self.standing.counting - known.keys()
+        newly_removed = self.standing.removed.keys() - old_standing.removed.keys()
+        newly_valid = self.standing.counting - old_known.keys()
         changed = RosterChanged(
             self.standing,
             tuple(self._known.values()),
-            tuple(one for name, one in self._known.items() if name in counting),
-            tuple(sorted(out)),
-            back=not standing.removed.keys() <= self.standing.removed.keys(),
+            tuple(statement for name, statement in self._known.items() if name in newly_valid),
+            tuple(sorted(newly_removed)),
+            back=not old_standing.removed.keys() <= self.standing.removed.keys(),
         )
         return [Notify(changed)]
 
-    def _take(self, statements: Mapping[bytes, Statement]) -> None:
-        """Keeps of these what is worth it."""
-        recent = {name: one for name, one in statements.items() if not self._is_over(one)}
+    def _replace_statements(self, statements: Mapping[bytes, Statement]) -> None:
+        """Evaluates `statements`, and makes those that are worth keeping the new roster.
+
+        It keeps the valid ones, and a limited number of void ones from each current or former admin.
+        Long-expired invites are dropped. If the roster is nearly full, some new statements may not fit.
+        """
+        recent = {
+            name: statement for name, statement in statements.items() if not self._is_long_expired(statement)
+        }
         standing = judge(self._root, recent)
-        kept = {name: one for name, one in recent.items() if name in standing.counting}
+        kept = {name: statement for name, statement in recent.items() if name in standing.counting}
         void: dict[bytes, list[bytes]] = {}
         for name in sorted(recent.keys() - kept.keys(), key=lambda name: (recent[name].at_ms, name)):
             if recent[name].author in standing.issuers.keys() | standing.ended:
                 void.setdefault(recent[name].author, []).append(name)
         kept |= {name: recent[name] for names in void.values() for name in names[:_MOST_VOID]}
         if len(kept) > MAX_STATEMENTS - _ROOM_FOR_ENDS:
-            kept = self._as_many_as_fit(kept)
+            kept = self._trim_to_limit(kept)
             standing = judge(self._root, kept)
         self._known, self.standing = kept, standing
-        self._released = {
-            name: one for name, one in kept.items() if name in self._released or not features_of(one)
+        self._readable_by_all = {
+            name: statement
+            for name, statement in kept.items()
+            if name in self._readable_by_all or not features_of(statement)
         }
 
-    def _is_over(self, one: Statement) -> bool:
-        """Whether it is about an invite that expired long ago."""
-        return one.deed in (Deed.INVITED, Deed.WITHDRAWN) and 0 < one.until_ms < self._now_ms - _EXPIRED_MS
+    def _is_long_expired(self, statement: Statement) -> bool:
+        """Whether the statement creates or withdraws an invite that expired long ago."""
+        return (
+            statement.deed in (Deed.INVITED, Deed.WITHDRAWN)
+            and 0 < statement.until_ms < self._now_ms - _KEEP_EXPIRED_MS
+        )
 
-    def _is_genuine(self, one: Statement) -> bool:
-        return self._is_signed(one.author, unsigned(one), one.signature)
+    def _is_genuine(self, statement: Statement) -> bool:
+        return self._is_signed(statement.author, unsigned(statement), statement.signature)
 
-    def _as_many_as_fit(self, kept: dict[bytes, Statement]) -> dict[bytes, Statement]:
-        """What was known before stays. Invites leave room for what ends an admin who makes too many."""
-        fitting = {name: one for name, one in kept.items() if name in self._known}
-        news = [name for name in kept if name not in fitting]
-        for weighty, room in ((True, MAX_STATEMENTS), (False, MAX_STATEMENTS - _ROOM_FOR_ENDS)):
-            light = [name for name in news if (kept[name].deed in _WEIGHTY) is weighty]
-            fitting |= {name: kept[name] for name in light[: max(0, room - len(fitting))]}
+    def _trim_to_limit(self, kept: dict[bytes, Statement]) -> dict[bytes, Statement]:
+        """Trims `kept` to the size limit. Statements that were known before always stay.
+
+        New grants, revocations and removals come first and may use the reserved space. An admin who floods
+        the roster with invites can therefore still be removed.
+        """
+        fitting = {name: statement for name, statement in kept.items() if name in self._known}
+        new_names = [name for name in kept if name not in fitting]
+        for is_priority, limit in ((True, MAX_STATEMENTS), (False, MAX_STATEMENTS - _ROOM_FOR_ENDS)):
+            candidates = [name for name in new_names if (kept[name].deed in _PRIORITY_DEEDS) is is_priority]
+            fitting |= {name: kept[name] for name in candidates[: max(0, limit - len(fitting))]}
         return fitting
 
-    def _tell(self, names: Collection[bytes], sender: NodeId | None) -> list[Effect]:
-        """Tells a few others of these statements, as far as they still count."""
+    def _forward(self, names: Collection[bytes], sender: NodeId | None) -> list[Effect]:
+        """Sends the named statements, if they are still kept, to `fanout` random peers other than `sender`."""
         others = [node for node in self._alive() if node != sender]
         chosen = self._rng.sample(others, min(self._config.fanout, len(others)))
         return [effect for node in chosen for effect in self._send(node, names)]
 
     def _readable(self, node: NodeId) -> Mapping[bytes, Statement]:
         """The statements that `node` may be sent. Digests cover only these, or two releases would never agree."""
-        return self._known if self._features(node) & Feature.EXTENSIBLE_RECORDS else self._released
+        return self._known if self._features(node) & Feature.EXTENSIBLE_RECORDS else self._readable_by_all
 
     def _send(self, node: NodeId, names: Iterable[bytes]) -> list[Effect]:
         return [Send(node, message) for message in _messages(self._readable(node), names)]
 
-    def _ask(self, node: NodeId) -> Send:
-        """Starts a comparison."""
+    def _start_comparison(self, node: NodeId) -> Send:
+        """Starts a comparison by sending `node` our digest."""
         return Send(node, RosterKnown(_digest(self._readable(node))))
 
-    def _compare(self, sender: NodeId, theirs: RosterKnown) -> list[Effect]:
+    def _answer_comparison(self, sender: NodeId, theirs: RosterKnown) -> list[Effect]:
+        """Answers a peer's digest. Nothing happens if it equals ours.
+
+        A bare digest is answered with the names of all our statements. If the peer has sent its names, we
+        send the statements that it lacks, and ask for those that we lack.
+        """
         mine = self._readable(sender)
         if theirs.digest == _digest(mine):
             return []
@@ -293,12 +343,13 @@ class Roster:
 
 
 def _messages(statements: Mapping[bytes, Statement], names: Iterable[bytes]) -> Iterator[RosterNews]:
-    """The named statements, grants first: a statement counts only once its author's grant is known."""
-    found = [one for name in names if (one := statements.get(name)) is not None]
-    found.sort(key=lambda one: one.deed is not Deed.GRANTED)
+    """Packs the named statements into messages, grants first, because a statement counts only once its
+    author's grant is known."""
+    found = [statement for name in names if (statement := statements.get(name)) is not None]
+    found.sort(key=lambda statement: statement.deed is not Deed.GRANTED)
     rest = iter(found)
-    while part := tuple(islice(rest, MOST_TOLD)):
-        yield RosterNews(part)
+    while batch := tuple(islice(rest, MOST_TOLD)):
+        yield RosterNews(batch)
 
 
 def _digest(names: Iterable[bytes]) -> bytes:
