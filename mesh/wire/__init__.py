@@ -1,1 +1,1 @@
-"""What nodes say to each other: messages, their encoding, and the effects and events of the machines."""
+"""The messages that nodes exchange, their encoding, and the events and effects of the state machines."""

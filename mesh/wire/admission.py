@@ -1,13 +1,13 @@
-"""What a joiner and the door say to each other before the joiner is a member (`mesh/net/services/join_endpoint.py`).
+"""The messages between a joining node and a member's join endpoint (`mesh/net/services/join_endpoint.py`).
 
-    joiner -> JoinHello      which invite, and the key that wants a certificate
-    door   -> JoinChallenge  a nonce
-    joiner -> JoinProof      the nonce and both keys, signed by the invite's key and by the joiner's own
-    door   -> JoinWelcome    certificates, gossip keys and where others are
-           or JoinRefused
+    joiner   -> JoinHello      the invite, and the key that needs a certificate
+    endpoint -> JoinChallenge  a nonce
+    joiner   -> JoinProof      the nonce and both keys, signed by the invite's key and by the joiner's own
+    endpoint -> JoinWelcome    certificates, gossip keys and the addresses of other members
+             or JoinRefused
 
-All of it runs inside TLS whose server certificate the joiner has checked against the root fingerprint in
-its invite code. What members ask of an admin, to renew their certificate or to admit a joiner, is here too
+The exchange runs inside TLS. The joiner checks the server's certificate against the root fingerprint in its invite
+code. This module also has the requests that members send to an admin, to renew their certificate or to admit a joiner
 (`mesh/net/services/admin_requests.py`).
 """
 
@@ -34,33 +34,33 @@ Host = Annotated[str, AtMost(255, HOST_FORM)]
 
 class JoinRefusal(StrEnum):
     NOT_INVITED = "not-invited"
-    """No invite of that key, or a proof that does not hold."""
+    """There is no invite with that key, or the proof is invalid."""
     EXPIRED = "expired"
     SPENT = "spent"
     BUSY = "busy"
-    """Too many tries just now."""
+    """There have been too many attempts just now."""
     NO_ISSUER = "no-issuer"
-    """This node is no admin's, and none that can admit this one was reached."""
+    """This node is not an admin, and could not reach one that can admit the joiner."""
     REMOVED = "removed"
-    """The joiner's key was removed from the mesh, and stays out."""
+    """The joiner's key was removed from the mesh, and cannot join again."""
 
 
 @dataclass(frozen=True, slots=True)
 class GossipKey:
-    """A symmetric key that seals datagrams, and the number datagrams name it by."""
+    """A symmetric key that encrypts datagrams, and the number by which datagrams refer to it."""
 
     number: Annotated[int, Range(0, 2**32 - 1)]
     secret: Annotated[bytes, AtMost(32)] = field(repr=False)
     signature: Signature
-    """An issuer's, so that it can be passed on."""
+    """An issuer's signature, so that the key can be forwarded to other nodes."""
 
 
 @dataclass(frozen=True, slots=True)
 class JoinHello(Message):
     invite: Key
-    """Public key derived from the invite code."""
+    """The public key that is derived from the invite code."""
     joiner: Key
-    """Public key that wants a certificate."""
+    """The public key that needs a certificate."""
     name: Annotated[str, AtMost(64)]
 
 
@@ -68,7 +68,7 @@ class JoinHello(Message):
 class JoinChallenge(Message):
     nonce: Annotated[bytes, AtMost(32)]
     issuer: Certificate
-    """Of the door's own certificate."""
+    """The issuer of the endpoint's own certificate."""
     root: Certificate
 
 
@@ -80,7 +80,7 @@ class JoinProof(Message):
 
 @dataclass(frozen=True, slots=True)
 class Peer:
-    """A member somebody knows of, and where it listens."""
+    """A member that the endpoint knows, and the address at which it listens."""
 
     node: NodeId
     host: Host
@@ -97,7 +97,7 @@ class JoinWelcome(Message):
     """Newest first."""
     peers: Annotated[tuple[Peer, ...], AtMost(32)]
     grants: Annotated[tuple[Statement, ...], AtMost(32)]
-    """Who may sign for the mesh. All else that admins have done is learned as a member."""
+    """The statements that appoint admins. The joiner learns the rest of the roster once it is a member."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,7 +107,8 @@ class JoinRefused(Message):
 
 @dataclass(frozen=True, slots=True)
 class AdmitRequest(Message):
-    """Somebody is at my door, and I am no admin: what it said, and the nonce that I gave it."""
+    """A node that is not an admin forwards a joiner's messages to an admin, with the nonce that it gave the
+    joiner."""
 
     hello: JoinHello
     nonce: Annotated[bytes, AtMost(32)]
@@ -116,7 +117,7 @@ class AdmitRequest(Message):
 
 @dataclass(frozen=True, slots=True)
 class RenewRequest(Message):
-    """Renew the certificate that I showed when this connection was made."""
+    """Asks an admin to renew the certificate that the sender presented on this connection."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""The root of all messages. Knows no encoding.
+"""The base class of all messages. It does not depend on their encoding.
 
 A message is a frozen slotted dataclass deriving from `Message`, listed in `wire/messages.py` under a
 number that is never reused. The codec reads the fields' types: int, float, bool, str, bytes, enums, ids,
@@ -13,4 +13,4 @@ from mesh.lazy.dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Message:
-    """Anything a node may say to another."""
+    """The base class of everything that one node sends to another."""

@@ -1,11 +1,11 @@
-"""How nodes ask each other for blocks.
+"""The messages with which nodes fetch blocks from each other.
 
-    BlockRequest -> BlockData ..., BlockMissing      what a node has
-    PullThrough  -> BlockData ..., BlockMissing      what it has, or gets from another site for all of its own;
-                    BlocksComing meanwhile           as long as it is at it
-    BlocksHeld                                       what a node has by now of a blob that others fetch too
+    BlockRequest -> BlockData ..., BlockMissing      for blocks that the receiver has
+    PullThrough  -> BlockData ..., BlockMissing      also for blocks that it first fetches from another site,
+                    BlocksComing meanwhile           on behalf of its own
+    BlocksHeld                                       which blocks a node has so far, of a blob that others fetch too
 
-Blocks travel on bulk connections, never beside gossip; what is said about them never waits behind them.
+Blocks use separate bulk connections, so gossip and the other messages here never wait behind them.
 """
 
 from __future__ import annotations
@@ -19,9 +19,9 @@ from mesh.model.ids import Digest, NodeId
 from mesh.wire.base import Message
 
 REQUEST_MAX = 64
-"""Blocks in one request."""
+"""The maximum number of blocks in one request."""
 BLOCK_DATA_MAX = 1 << 20
-"""Bytes of one block, in either form: what zstd does not shorten travels plain."""
+"""The maximum bytes of one block in either form. A block that zstd does not shrink is sent uncompressed."""
 HELD_MAX = 1024
 SOURCES_MAX = 16
 
@@ -34,14 +34,14 @@ class BlockForm(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class BlockRequest(Message):
-    """Send me these blocks. Each is answered by its own BlockData, or named in a BlockMissing."""
+    """Requests blocks. Each is answered by its own `BlockData`, or is listed in a `BlockMissing`."""
 
     digests: Annotated[tuple[Digest, ...], AtMost(REQUEST_MAX)]
 
 
 @dataclass(frozen=True, slots=True)
 class BlockData(Message):
-    """One block. Its name is checked against its plain bytes by whoever gets it."""
+    """One block. The receiver verifies the digest against the uncompressed bytes."""
 
     digest: Digest
     form: BlockForm
@@ -50,15 +50,16 @@ class BlockData(Message):
 
 @dataclass(frozen=True, slots=True)
 class BlockMissing(Message):
-    """I do not have these blocks now; ask somebody else."""
+    """The sender does not have these blocks now, so the requester should try another node."""
 
     digests: Annotated[tuple[Digest, ...], AtMost(REQUEST_MAX)]
 
 
 @dataclass(frozen=True, slots=True)
 class PullThrough(Message):
-    """Send me these blocks of `blob`, each as soon as you have it. Those you lack, get from `sources`, which are further away
-    than you are, and keep them: others near us will ask you as well."""
+    """Requests blocks of `blob`, each as soon as the receiver has it. The receiver fetches those that it
+    lacks from `sources`, which are further away. It keeps them, because other nodes nearby will ask for
+    them too."""
 
     blob: Digest
     digests: Annotated[tuple[Digest, ...], AtMost(REQUEST_MAX)]
@@ -67,13 +68,16 @@ class PullThrough(Message):
 
 @dataclass(frozen=True, slots=True)
 class BlocksComing(Message):
-    """I am still getting what you have me pull through."""
+    """The sender is still fetching the blocks of a `PullThrough`."""
 
 
 @dataclass(frozen=True, slots=True)
 class BlocksHeld(Message):
-    """I fetch `blob` too, and have these blocks of it by now. Those that are `coming` I have asked for, from a node that has all
-    of it, so nobody else needs to. Whoever hears this from a node for the first time answers with all that it has itself."""
+    """The sender is fetching `blob` too, and has these blocks so far.
+
+    It has requested those in `coming` from a node with the whole blob, so no other node needs to. A node
+    that gets this message from a peer for the first time answers with all blocks that it has itself.
+    """
 
     blob: Digest
     digests: Annotated[tuple[Digest, ...], AtMost(HELD_MAX)]

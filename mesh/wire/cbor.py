@@ -22,7 +22,7 @@ def dumps(plain: Sequence[Any]) -> bytes:
 
 
 def loads(data: bytes | memoryview) -> tuple[Any, ...]:
-    """The array in `data`. Raises Misfit."""
+    """Decodes `data`, which must be exactly one array. Raises Misfit."""
     source = io.BytesIO(data)
     decoder = cbor2.CBORDecoder(
         source,

@@ -22,27 +22,27 @@ from mesh.wire.scalars import Misfit
 
 MAX_RECORD = 64 << 20
 LONG = 1 << 16
-"""A value of so many bytes or more has a head of one form: its length in four bytes."""
+"""From this size in bytes, a value's CBOR header always has the same form, with the length in four bytes."""
 BUNDLE_HEAD = 3
-"""Bytes that `bundle` adds, at most."""
+"""The maximum number of bytes that `bundle` adds."""
 
 Record = TypeVar("Record")
 
 
 class CodecError(Exception):
-    """Bytes and values that do not go together."""
+    """Encoding or decoding has failed."""
 
 
 class BadMessage(CodecError):
-    """What was received is not a message, or not a record: its writer's fault."""
+    """The received bytes are not a valid message or record. The sender is at fault."""
 
 
 class UnknownMessage(BadMessage):
-    """A well-formed array under a type number this version does not know: a newer node speaks."""
+    """A well-formed array has a type number that this release does not know, so it comes from a newer node."""
 
 
 class Unencodable(CodecError):
-    """What was to be sent does not fit its own declaration: our fault."""
+    """A value does not fit the declared type or bounds of its field. Our own code is at fault."""
 
 
 class Codec:
@@ -60,20 +60,23 @@ class Codec:
         return dumps(self._pack(message))
 
     def decode(self, data: bytes | memoryview, limit: int) -> Message:
-        """The message in `data`. Raises BadMessage, also when `data` is longer than `limit` bytes, and
-        UnknownMessage for a type number from the future."""
+        """The message in `data`. Raises BadMessage, also if `data` is longer than `limit` bytes, and
+        UnknownMessage for a type number of a later release."""
         return self._unpack(_loads(data, limit))
 
     def encode_apart(self, message: Message) -> tuple[bytes, bytes]:
-        """The message without its last field, and that field as it is, where it is a block of LONG bytes or more: so CBOR
-        copies none. Else the whole message, and nothing."""
+        """Encodes a message in two parts, so that a large block is not copied by the CBOR encoder.
+
+        If the last field has LONG bytes or more, it returns the message without that field, and the field
+        unchanged. Otherwise it returns the whole message and empty bytes.
+        """
         plain = self._pack(message)
         if type(plain[-1]) is bytes and len(plain[-1]) >= LONG:
             return dumps(plain[:-1]), plain[-1]
         return dumps(plain), b""
 
     def decode_apart(self, data: bytes, block: bytes, limit: int) -> Message:
-        """The message that `encode_apart` took apart. Raises BadMessage and UnknownMessage."""
+        """Decodes the two parts from `encode_apart`. Raises BadMessage and UnknownMessage."""
         return self._unpack((*_loads(data, limit), block))
 
     def encode_all(self, messages: Iterable[Message]) -> bytes:
@@ -99,6 +102,8 @@ class Codec:
             raise Unencodable(str(misfit)) from None
 
     def _unpack(self, plain: Any) -> Message:
+        """Builds a message from the decoded array `[type number, field, ...]`. Raises BadMessage and
+        UnknownMessage."""
         if type(plain) is not tuple or not plain or type(plain[0]) is not int:
             raise BadMessage("not an array that begins with a type number")
         cls = self._classes.get(plain[0])
@@ -112,12 +117,12 @@ class Codec:
 
 
 def bundle(encoded: Sequence[bytes]) -> bytes:
-    """What `decode_all` reads, from at most 65,535 messages that are encoded already."""
+    """Joins at most 65,535 encoded messages into the array that `decode_all` reads."""
     return b"".join((array_head(len(encoded)), *encoded))
 
 
 def encode_record(record: object) -> bytes:
-    """The bytes of any dataclass whose fields can travel. Raises Unencodable."""
+    """Encodes any dataclass whose field types the codec supports. Raises Unencodable."""
     try:
         return dumps(coder_of(type(record)).pack(record))
     except Misfit as misfit:
@@ -143,7 +148,7 @@ def digest_of(record: object) -> Digest:
 
 
 def job_id(manifest: Manifest) -> JobId:
-    """The name of the job that `manifest` describes."""
+    """A job's ID, which is the digest of its manifest."""
     return JobId(digest_of(manifest))
 
 

@@ -1,7 +1,7 @@
-"""Coders: from a dataclass to plain values and back, compiled once for each class from its type hints.
+"""Converts dataclasses to plain values and back. The coder of a class is compiled once from its type hints.
 
-Plain values are what CBOR's core knows: int, float, bool, str, bytes, None and tuples. Nothing here knows
-of bytes on the wire. Single values are checked by `mesh/wire/scalars.py`.
+Plain values are those of core CBOR: int, float, bool, str, bytes, None and tuples. This module does not
+deal with encoded bytes. Single values are checked by `mesh/wire/scalars.py`.
 """
 
 from __future__ import annotations
@@ -45,10 +45,12 @@ _coders: dict[type[Any], Coder] = {}
 
 
 def coder_of(cls: type[Any]) -> Coder:
-    """The coder of a dataclass, a tuple of its fields in order; compiled at its first use.
+    """The coder that converts a dataclass to and from the sequence of its fields. It is compiled on first
+    use.
 
-    Missing elements get their defaults. Further elements are kept by an `Extensible` record and ignored by any other.
-    Raises TypeError for a class or a field that cannot travel, which is a bug in our own code.
+    Missing elements get their defaults. Extra elements are kept by an `Extensible` record, and ignored by
+    any other. Raises TypeError for a class or a field that cannot be encoded, which is a bug in our own
+    code.
     """
     coder = _coders.get(cls)
     if coder is None:
@@ -57,6 +59,7 @@ def coder_of(cls: type[Any]) -> Coder:
 
 
 def _compile(cls: type[Any]) -> Coder:
+    """Builds the coder of a dataclass's known fields. Fields without a default are required when decoding."""
     if not dataclasses.is_dataclass(cls):
         raise TypeError(f"{cls.__name__} is not a dataclass")
     fields = known_fields(cls)
@@ -79,7 +82,7 @@ def _compile(cls: type[Any]) -> Coder:
         try:
             return list(map(call, packs, values))
         except Misfit:
-            _name_field(cls, names, packs, values)
+            _raise_with_field_name(cls, names, packs, values)
 
     def unpack(plain: Any) -> Any:
         if type(plain) is not tuple or len(plain) < required:
@@ -87,7 +90,7 @@ def _compile(cls: type[Any]) -> Coder:
         try:
             return cls(*map(call, unpacks, plain))
         except Misfit:
-            _name_field(cls, names, unpacks, plain)
+            _raise_with_field_name(cls, names, unpacks, plain)
 
     return Coder(pack, unpack)
 
@@ -99,8 +102,11 @@ def _values_of(names: list[str]) -> Callable[[Any], tuple[Any, ...]]:
     return lambda value: tuple(getattr(value, name) for name in names)
 
 
-def _name_field(cls: type[Any], names: list[str], checks: list[Check], values: tuple[Any, ...]) -> NoReturn:
-    """Runs the checks again, slowly, to raise the Misfit with the name of its field."""
+def _raise_with_field_name(
+    cls: type[Any], names: list[str], checks: list[Check], values: tuple[Any, ...]
+) -> NoReturn:
+    """Finds the field that caused a Misfit, and raises it again with that field's name. The fast path does
+    not track fields."""
     for name, check, value in zip(names, checks, values, strict=False):
         try:
             check(value)
@@ -125,7 +131,7 @@ def _coder(hint: Any, bound: AtMost | Range | None = None) -> Coder:
             raise TypeError(f"{hint} needs one Range or AtMost")
         return _coder(inner, bounds[0])
     if hint in _IDS:
-        return _both(exact_bytes(DIGEST_SIZE))
+        return _symmetric(exact_bytes(DIGEST_SIZE))
     if isinstance(hint, typing.NewType):
         return _coder(hint.__supertype__, bound)
     if get_origin(hint) in (typing.Union, types.UnionType):
@@ -135,16 +141,16 @@ def _coder(hint: Any, bound: AtMost | Range | None = None) -> Coder:
     if get_origin(hint) is tuple:
         return _tuple(get_args(hint), bound)
     if hint is bool:
-        return _both(boolean)
+        return _symmetric(boolean)
     if hint in (int, float):
         limits = bound or (DEFAULT_RANGE if hint is int else Range(-math.inf, math.inf))
         if not isinstance(limits, Range):
             raise TypeError(f"{hint.__name__} takes a Range")
-        return _both(integer(limits) if hint is int else real(limits))
+        return _symmetric(integer(limits) if hint is int else real(limits))
     if hint is str and isinstance(bound, AtMost) and bound.form:
-        return _both(formed(bound.length, bound.form))
+        return _symmetric(formed(bound.length, bound.form))
     if hint in (str, bytes):
-        return _both((text if hint is str else at_most_bytes)(_length(bound)))
+        return _symmetric((text if hint is str else at_most_bytes)(_length(bound)))
     if isinstance(hint, type) and issubclass(hint, Enum):
         return enumerated(hint)
     if dataclasses.is_dataclass(hint):
@@ -158,11 +164,12 @@ def _length(bound: AtMost | Range | None) -> int:
     return DEFAULT_LENGTH if bound is None else bound.length
 
 
-def _both(check: Check) -> Coder:
+def _symmetric(check: Check) -> Coder:
+    """A coder for a value that needs no conversion, so that the same check serves both directions."""
     return Coder(check, check)
 
 
-# --- frame sets: the only sequences of numbers, travel as ranges --------------------------------------
+# --- frame sets: the only `Sequence` fields, encoded as ranges ----------------------------------------
 
 
 def _pack_frames(value: Any) -> Any:
@@ -182,17 +189,20 @@ def _unpack_frames(plain: Any) -> Any:
 
 
 def _tuple(items: tuple[Any, ...], bound: AtMost | Range | None) -> Coder:
+    """The coder of `tuple[T, ...]`, whose length is bounded, or of a tuple with a fixed number of items."""
     if len(items) == 2 and items[1] is Ellipsis:
         item = _coder(items[0])
         length = _length(bound)
-        return Coder(_many(item.pack, length), _many(item.unpack, length))
+        return Coder(_variable_tuple(item.pack, length), _variable_tuple(item.unpack, length))
     if bound is not None:
         raise TypeError("a tuple of fixed length takes no bound")
     coders = [_coder(hint) for hint in items]
-    return Coder(_row([coder.pack for coder in coders]), _row([coder.unpack for coder in coders]))
+    return Coder(
+        _fixed_tuple([coder.pack for coder in coders]), _fixed_tuple([coder.unpack for coder in coders])
+    )
 
 
-def _many(item: Check, length: int) -> Check:
+def _variable_tuple(item: Check, length: int) -> Check:
     def check(value: Any) -> Any:
         if type(value) is tuple and len(value) <= length:
             return tuple(map(item, value))
@@ -201,7 +211,7 @@ def _many(item: Check, length: int) -> Check:
     return check
 
 
-def _row(items: list[Check]) -> Check:
+def _fixed_tuple(items: list[Check]) -> Check:
     def check(value: Any) -> Any:
         if type(value) is tuple and len(value) == len(items):
             return tuple(map(call, items, value))
@@ -211,8 +221,11 @@ def _row(items: list[Check]) -> Check:
 
 
 def _union(choices: tuple[Any, ...], bound: AtMost | Range | None) -> Coder:
-    """`T | None`, or `A | B | ...` of dataclasses, which travel as (place in the union, fields): the
-    order of a union is part of the protocol, and new members go to its end."""
+    """The coder of `T | None`, or of a union of dataclasses.
+
+    A dataclass is encoded as (index in the union, fields). The order of a union is therefore part of the
+    protocol, and new members go at its end.
+    """
     members = [choice for choice in choices if choice is not type(None)]
     coder = _coder(members[0], bound) if len(members) == 1 else _tagged(members)
     if len(members) == len(choices):
@@ -228,6 +241,7 @@ def _union(choices: tuple[Any, ...], bound: AtMost | Range | None) -> Coder:
 
 
 def _tagged(members: list[Any]) -> Coder:
+    """The coder of a union of dataclasses, which prefixes the fields with the index of the class."""
     if not all(dataclasses.is_dataclass(member) for member in members):
         raise TypeError("only dataclasses, or one type and None, can make a union")
     unpacks = [coder_of(member).unpack for member in members]

@@ -1,4 +1,4 @@
-"""The messages by which second copies of pixels and scenes are made, and released."""
+"""The messages that create and release second copies of results and scenes."""
 
 from __future__ import annotations
 
@@ -12,23 +12,23 @@ from mesh.wire.base import Message
 from mesh.wire.fields import PartMask, Seconds, Size
 
 MAX_BLOCK = 8192
-"""Bytes of a block that travels with the request to copy it."""
+"""The maximum bytes of a block that is included in the request to copy it."""
 MAX_ROOTS = 2048
 
 
 @dataclass(frozen=True, slots=True)
 class CopyPixels(Message):
-    """Hold these pixels too: what is in `block`, or else what `holders` have. Answered by
-    PixelsCopied."""
+    """Asks the receiver to store a copy of a result, from `block` or else from `holders`. Answered by
+    `PixelsCopied`."""
 
     job: JobId
     pixels: Digest
     size: Size
     holders: Annotated[tuple[NodeId, ...], AtMost(8)]
     entry: bool
-    """Write a HolderFact when they are copied: the result is in the ledger already."""
+    """The result is already in the ledger, so the receiver writes a HolderFact once it has the copy."""
     block: Annotated[bytes, AtMost(MAX_BLOCK)] = b""
-    """The root of the pixels' blob, where that is all of it: saves asking for a few bytes."""
+    """The blob's root block, if that is the whole blob. This saves a request for a few bytes."""
     is_unlisted: bool = added(False)
     """The result was published without the receiver, which writes a HolderFact even if it already has the pixels."""
 
@@ -44,7 +44,8 @@ class CopyProgress(Message):
 
 @dataclass(frozen=True, slots=True)
 class PixelsCopied(Message):
-    """They are on the sender's disk; or, not `copied`, it could not get or store them, or has lost them since."""
+    """With `copied`, the result is on the sender's disk. Otherwise the sender could not fetch or store it, or
+    has lost it since."""
 
     job: JobId
     pixels: Digest

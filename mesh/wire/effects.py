@@ -1,8 +1,8 @@
-"""What a sans-I/O machine may ask of the world, and what the world may tell it.
+"""The events that a sans-I/O state machine receives, and the effects that it returns.
 
 A machine is a synchronous class with `handle(event, now) -> list[Effect]`. `now` is a monotonic time in
-seconds. Two interpreters carry effects out: the node (`mesh/node`) with real I/O, and `tools/simulate.py`
-in virtual time. Machines never see bytes, sockets, clocks or disks.
+seconds. Two interpreters carry out the effects: the node (`mesh/node`) with real I/O, and
+`tools/simulate.py` in virtual time. Machines never see encoded bytes, sockets, clocks or disks.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ Token = Hashable
 """Names a timer. Timers are never cancelled: a machine drops the tokens it no longer expects."""
 
 Attempt = NewType("Attempt", int)
-"""Tells one try at rendering a unit from the next on the same node."""
+"""Distinguishes the attempts at rendering a unit on one node."""
 
 
 # --- events -----------------------------------------------------------------------------------------
@@ -41,17 +41,18 @@ class TimerFired:
 
 @dataclass(frozen=True, slots=True)
 class DatagramReceived:
-    """Gossip from an address that could unseal and be unsealed; loss, reordering and repeats happen."""
+    """A gossip datagram that was encrypted with a mesh key. Datagrams may be lost, reordered or duplicated."""
 
     source: Address
     messages: tuple[Message, ...]
     old_seal: bool = False
-    """It was sealed under a key that is no longer in use."""
+    """It was encrypted with a key that is no longer in use."""
 
 
 @dataclass(frozen=True, slots=True)
 class MessageReceived:
-    """A message over the peer's authenticated connection; in order within a connection, never doubled."""
+    """A message from the peer's authenticated connection. Messages of one connection arrive in order, and
+    never twice."""
 
     sender: NodeId
     message: Message
@@ -59,7 +60,7 @@ class MessageReceived:
 
 @dataclass(frozen=True, slots=True)
 class SendFailed:
-    """`message` surely or possibly never reached `to`: no connection could be made, or it broke."""
+    """`message` may not have reached `to`: no connection could be made, or it broke."""
 
     to: NodeId
     message: Message
@@ -81,16 +82,19 @@ class RenderWorking:
     unit: Unit
     attempt: Attempt
     kernel_seconds: float = 0.0
-    """It has just spent so long compiling kernels, which says nothing about its speed."""
+    """The time that it has just spent compiling kernels, which says nothing about its speed."""
     is_progress: bool = False
     """It has finished a step that no fraction shows, or the unit waits for a device."""
 
 
 @dataclass(frozen=True, slots=True)
 class RenderEnded:
-    """The engine is free for what it was given next; the unit's pixels, `size` bytes, are on their way to the
-    disk. RenderDone, or RenderFailed where the disk will not have them, follows. `seconds` is what rendering
-    took; 0 where it was not measured."""
+    """The engine has finished the unit and is free for the next. The result, of `size` bytes, is still being
+    written.
+
+    RenderDone follows, or RenderFailed if the write fails. `seconds` is the render time, or 0 if it was
+    not measured.
+    """
 
     job: JobId
     unit: Unit
@@ -105,8 +109,10 @@ class RenderEnded:
 
 @dataclass(frozen=True, slots=True)
 class RenderDone:
-    """The unit's pixels are on this node's disk as the blob `pixels` (`size` bytes), fsynced. Where the blob
-    is nothing but its root, `block` is that root, to be sent along with whatever asks for a copy."""
+    """The unit's result is on this node's disk as the blob `pixels`, of `size` bytes, and has been fsynced.
+
+    If the blob consists only of its root, `block` is that root, to be included in requests for a copy.
+    """
 
     job: JobId
     unit: Unit
@@ -126,7 +132,8 @@ class RenderDone:
 
 @dataclass(frozen=True, slots=True)
 class RenderFailed:
-    """`retryable` is false where another node would fail alike, such as a scene the engine refuses."""
+    """An attempt has failed. `retryable` is false if another node would fail too, as with a scene that the
+    engine refuses."""
 
     job: JobId
     unit: Unit
@@ -135,14 +142,14 @@ class RenderFailed:
     log: Digest | None = None
     retryable: bool = True
     scene_gone: bool = False
-    """A part of the scene that was here could not be read from this disk: no fault of the unit's."""
+    """A part of the scene could no longer be read from this disk. That is no failure of the unit."""
     unstored: bool = False
-    """This node's disk took nothing, or lost a piece of what is to be finished: it is begun anew, here once there is room or
-    elsewhere, and nobody has failed."""
+    """This node's disk could not store the result, or has lost an input of the post-processing. That is
+    no failure of the unit. It is started again, here once there is space, or on another node."""
     scene_needs: int = 0
-    """Bytes of memory that the scene takes at least, where that is why."""
+    """If memory was the cause: the minimum bytes that the scene needs."""
     unit_needs: int = 0
-    """Bytes that this unit takes, with a scene that could be opened, where that is why."""
+    """If the scene opened but the unit ran out of memory: the bytes that the unit needs."""
     no_room: bool = False
     """The scene's files do not fit onto this node's disk."""
     missing: tuple[str, ...] = ()
@@ -166,7 +173,8 @@ class BlobReady:
 
 @dataclass(frozen=True, slots=True)
 class BlobComing:
-    """The rest of `root` takes so many seconds, at the rate so far. It is reported every few seconds."""
+    """The estimated seconds until the rest of `root` has arrived, at the rate so far. It is reported every
+    few seconds."""
 
     root: Digest
     seconds: float
@@ -174,7 +182,7 @@ class BlobComing:
 
 @dataclass(frozen=True, slots=True)
 class BlobFailed:
-    """`root` could not be had from anybody for now; asking again later is allowed."""
+    """No node could supply `root` for now. It may be requested again later."""
 
     root: Digest
     reason: str
@@ -186,7 +194,7 @@ class BlobFailed:
 
 @dataclass(frozen=True, slots=True)
 class Compared:
-    """What `Compare` found."""
+    """The result of `Compare`."""
 
     job: JobId
     renderer: NodeId
@@ -217,8 +225,8 @@ class MergeFailed:
 
 @dataclass(frozen=True, slots=True)
 class Together:
-    """Several events that are there at once, in order. A machine takes them in one by one, and looks at what
-    follows from them once."""
+    """A batch of events, in order. A machine applies them one by one, and works out their consequences only
+    once."""
 
     events: tuple[Any, ...]
 
@@ -243,7 +251,7 @@ Event = (
 )
 
 RenderEvent = RenderProgress | RenderWorking | RenderEnded | RenderDone | RenderFailed
-"""What an engine says of a unit."""
+"""The events that an engine reports about a unit."""
 
 
 # --- effects ----------------------------------------------------------------------------------------
@@ -251,8 +259,8 @@ RenderEvent = RenderProgress | RenderWorking | RenderEnded | RenderDone | Render
 
 @dataclass(frozen=True, slots=True)
 class Send:
-    """Send over the authenticated connection to `to`, dialling it if need be. Bulk types (blocks) use a
-    connection of their own. Where it fails, `SendFailed` comes back."""
+    """Send over the authenticated connection to `to`, and dial it if necessary. Bulk messages (blocks) use a
+    separate connection. A failure is reported by `SendFailed`."""
 
     to: NodeId
     message: Message
@@ -260,7 +268,7 @@ class Send:
 
 @dataclass(frozen=True, slots=True)
 class SendDatagram:
-    """Seal and send `messages` in one datagram; the machine keeps it under the packet limit."""
+    """Encrypt and send `messages` in one datagram. The machine must keep it within the packet limit."""
 
     to: Address
     messages: tuple[Message, ...]
@@ -276,36 +284,43 @@ class SetTimer:
 
 @dataclass(frozen=True, slots=True)
 class Notify:
-    """Tell the rest of this node: other machines, the event log, the person watching."""
+    """Report an event to the rest of this node: other machines, the event log and the user."""
 
     event: object
 
 
 @dataclass(frozen=True, slots=True)
 class Fetch:
-    """Get every block under `root`; `holders` are nodes that are believed to have it, best first, and `fellows` nodes that
-    want it too. Answered by BlobReady or BlobFailed, also when all is here already."""
+    """Fetch every block under `root`. Answered by BlobReady or BlobFailed, even if the blob is already here.
+
+    `holders` are the nodes that are believed to have it, best first. `fellows` are nodes that are fetching
+    it too.
+    """
 
     root: Digest
     holders: tuple[NodeId, ...]
     fellows: tuple[NodeId, ...] = ()
     tentative: bool = False
-    """The caller may take the request back with DropBlob."""
+    """The caller may cancel the request with DropBlob."""
     selection: FileSelection | None = field(default=None, compare=False)
     """Fetch only these files of a scene. `root` is then the selection's key."""
 
 
 @dataclass(frozen=True, slots=True)
 class DropBlob:
-    """Takes a tentative Fetch back. Blocks that have come stay. No answer follows, unless somebody else waits for the blob."""
+    """Cancel a tentative Fetch. Blocks that have arrived stay. No answer follows, unless another request
+    waits for the blob."""
 
     root: Digest
 
 
 @dataclass(frozen=True, slots=True)
 class StoreBlob:
-    """Store the blob `root`, all of which is said to be in its root block, durably; keep it on behalf of
-    `job`. Answered by BlobReady, or by BlobFailed where the bytes are not what they should be."""
+    """Durably store the blob `root`, which is said to consist only of its root `block`, and keep it for
+    `job`.
+
+    Answered by BlobReady, or by BlobFailed if the bytes do not match.
+    """
 
     job: JobId
     root: Digest
@@ -314,17 +329,21 @@ class StoreBlob:
 
 @dataclass(frozen=True, slots=True)
 class Render:
-    """Render on this node's engine, after what it was given before; the scene is here. Answered by
-    RenderWorking and RenderProgress (several) and RenderDone or RenderFailed, unless StopRender comes first."""
+    """Queue a unit on this node's engine. The scene is already here.
+
+    Answered by any number of RenderWorking and RenderProgress, and then by RenderDone or RenderFailed,
+    unless StopRender comes first.
+    """
 
     job: JobId
     manifest: Manifest
     unit: Unit
     attempt: Attempt
     submitter: NodeId
-    """Who has signed the job."""
+    """The node that signed the job."""
     pieces: tuple[Digest, ...] = ()
-    """Where the unit is a frame's last step alone: the pixels that it is made of, in order. They were fetched here."""
+    """If the unit is only a frame's post-processing: the results that it combines, in order. They are
+    already here."""
     piece_frames: tuple[int, ...] = ()
     """For a job with inputs, `pieces` are results of its source, and these are their frames."""
     parts: int = ALL_PARTS
@@ -337,9 +356,11 @@ class Render:
 
 @dataclass(frozen=True, slots=True)
 class Shorten:
-    """Buckets from `stop` on are no longer wanted of this unit: its back was given to another node. The
-    engine renders in ascending order; RenderDone then carries the shorter unit, or the whole one where
-    the word came too late. RenderProgress and RenderFailed may go on naming the unit as it was begun."""
+    """Stop a unit before the bucket `stop`, because the rest was granted to another node.
+
+    The engine renders in ascending order. RenderDone then carries the shorter unit, or the whole one if
+    this came too late. RenderProgress and RenderFailed may still name the original unit.
+    """
 
     job: JobId
     unit: Unit
@@ -356,9 +377,11 @@ class StopRender:
 
 @dataclass(frozen=True, slots=True)
 class Compare:
-    """Whether the blob `pixels`, which `renderer` published for `unit`, says the same of `piece`, a part of
-    it, within `tolerance`, as the blob `again`, which was rendered here. Both are on this disk. Answered by Compared, unless one
-    of them is gone."""
+    """Audit a result: check whether two blobs on this disk agree on the buckets `piece`, within `tolerance`.
+
+    `renderer` published the blob `pixels` for `unit`, and `piece` is a part of that unit. This node
+    rendered the blob `again`. Answered by Compared, unless one of the blobs is gone.
+    """
 
     job: JobId
     renderer: NodeId
@@ -367,7 +390,7 @@ class Compare:
     again: Digest
     piece: Unit
     most: int
-    """Bytes beyond which `pixels` is false."""
+    """The maximum size in bytes of a correct result."""
     tolerance: Tolerance = EXACT
 
 
@@ -408,9 +431,11 @@ class Unpin:
 
 @dataclass(frozen=True, slots=True)
 class Persist:
-    """Write one record of a job durably, replacing the record of the same key; `record` None deletes it,
-    and with an empty key all records of the job. Records are wire dataclasses and are read back at start-up
-    in key order."""
+    """Durably write one record of a job, and replace any record with the same key.
+
+    A `record` of None deletes it, or all records of the job if the key is empty. Records are wire
+    dataclasses, and are read back at start-up in key order.
+    """
 
     job: JobId
     key: tuple[str, ...]

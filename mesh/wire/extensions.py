@@ -11,13 +11,18 @@ from mesh.wire import cbor
 from mesh.wire.scalars import Coder, Misfit, misfit
 
 _MAX_DEPTH = 6
-"""Of unknown fields. With this limit a record fits into every message that carries it."""
+"""The maximum nesting of unknown fields. With this limit a record fits into every message that carries
+it."""
 
 
 def extended(cls: type[Any], known: Coder) -> Coder:
-    """Wraps the coder of a dataclass's known fields. Raises TypeError if an added field precedes a released one."""
+    """Wraps the coder of a dataclass's known fields, so that releases can exchange it.
+
+    Trailing added fields that have their default are not encoded. An `Extensible` record keeps the fields
+    of later releases, and encodes them again. Raises TypeError if an added field precedes a released one.
+    """
     fields = known_fields(cls)
-    released = sum(not is_added(one) for one in fields)
+    released = sum(not is_added(field) for field in fields)
     if any(map(is_added, fields[:released])):
         raise TypeError(f"{cls.__name__}: every field after an added field must be added too")
     keeps_unknown = issubclass(cls, Extensible)
@@ -29,8 +34,8 @@ def extended(cls: type[Any], known: Coder) -> Coder:
         plain: list[Any] = known.pack(value)
         if keeps_unknown and value.unknown != b"":
             return [*plain, *_decode_unknown(value.unknown, cls.MAX_UNKNOWN)]
-        for one in added_last_first:
-            if getattr(value, one.name) != one.default:
+        for field in added_last_first:
+            if getattr(value, field.name) != field.default:
                 break
             plain.pop()
         return plain
@@ -61,6 +66,8 @@ def _decode_unknown(data: Any, limit: int) -> tuple[Any, ...]:
 
 
 def _check_plain(value: Any, depth: int) -> None:
+    """Raises Misfit unless `value` consists only of scalars, finite floats and tuples nested at most `depth`
+    deep."""
     if type(value) is tuple:
         if not depth:
             raise Misfit("unknown fields are nested too deeply")

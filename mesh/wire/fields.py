@@ -1,8 +1,8 @@
-"""Types of fields that messages share, with their bounds.
+"""The field types that messages share, with their bounds.
 
-A job's buckets are numbered through in render order (`mesh/sched/ledger/layout.py`): a *position*. A set of
-positions travels as `Spans`: start, stop, start, stop, ... ascending. Ages and lengths of time are in
-seconds; no message carries a clock reading.
+A job's buckets are numbered consecutively in render order (`mesh/sched/ledger/layout.py`), and such a
+number is a *position*. A set of positions is encoded as `Spans`: start, stop, start, stop and so on,
+ascending. Ages and durations are in seconds. No message carries a reading of a node's monotonic clock.
 """
 
 from __future__ import annotations
@@ -27,6 +27,6 @@ Key = Annotated[bytes, AtMost(512)]
 Nodes = Annotated[tuple[NodeId, ...], AtMost(64)]
 Host = Annotated[str, AtMost(MAX_HOST_BYTES, HOST_FORM)]
 HostPort = tuple[Host, Annotated[int, Range(0, 65535)]]
-"""Where somebody listens; an empty host and port 0 stand for nowhere."""
+"""An address at which a node listens. An empty host and port 0 mean that there is none."""
 PartMask = Annotated[bytes, AtMost(MAX_PARTS // 8)]
 """Parts of a scene, as `pack_parts` writes them."""

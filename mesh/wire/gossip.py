@@ -1,7 +1,8 @@
-"""What nodes tell each other about who is alive. Datagrams unless said otherwise; `mesh/gossip` decides.
+"""The messages of the membership protocol in `mesh/gossip`. They are sent as datagrams unless stated
+otherwise.
 
-Nodes are named by a `Handle`, the first 96 bits of their NodeId, to keep datagrams small: finding a second
-key with the handle of a given node costs 2^96 tries.
+To keep datagrams small, a node is named by its `Handle`, the first 96 bits of its NodeId. Finding a second
+key with the handle of a given node takes 2^96 tries.
 """
 
 from __future__ import annotations
@@ -22,19 +23,19 @@ Handle = NewType("Handle", bytes)
 
 HANDLE_SIZE = 12
 ENTRY_SIZE = 12
-"""Bytes of one member in a `Sync` digest."""
+"""The bytes per member in a `Sync` digest."""
 
 MAX_CLAIM = 960
-"""Bytes of an encoded claim; leaves a record room in one datagram."""
+"""The maximum bytes of an encoded claim, chosen so that its record fits into one datagram."""
 
 MOST_BUILDS = 16
-"""Of renderers on one node."""
+"""The maximum number of renderer builds on one node."""
 
 MOST_VIA = 3
 MOST_CUT_OFF = 16
 
 SYNC_RECORDS = 256
-"""Most records in one `SyncRecords`."""
+"""The maximum number of records in one `SyncRecords` or `Bulletin`."""
 
 SYNC_ACCUSATIONS = 4 * SYNC_RECORDS
 
@@ -50,17 +51,18 @@ def handle_of(node: bytes) -> Handle:
     return Handle(node[:HANDLE_SIZE])
 
 
-# --- what a node says of itself -----------------------------------------------------------------------
+# --- member records and accusations -------------------------------------------------------------------
 
 
 @dataclass(frozen=True, slots=True)
 class EngineBuild:
-    """A renderer it can run. Names are text, not an enum: a newer node may have an engine we do not know."""
+    """A renderer that a node can run. The name is text, because a newer node may have an engine that we do
+    not know."""
 
     name: Annotated[str, AtMost(24)]
     build: Annotated[str, AtMost(48)]
     offers: Annotated[tuple[Annotated[str, AtMost(24)], ...], AtMost(8)] = ()
-    """What the machine has for it, such as `cuda`: jobs may need that."""
+    """What the machine provides for it and jobs may require, such as `cuda`."""
     more_offers: Annotated[tuple[Annotated[str, AtMost(96)], ...], AtMost(32)] = added(())
     """The offers that exceed the bounds of `offers`. Only jobs with `Feature.ADDONS` need them."""
 
@@ -71,7 +73,8 @@ class EngineBuild:
 
 @dataclass(frozen=True, slots=True)
 class Activity:
-    """One unit being rendered: buckets `start <= b < stop` of a frame; `fraction` done, of 255."""
+    """A unit that is being rendered: the buckets `start <= b < stop` of a frame. `fraction` is its progress,
+    out of 255."""
 
     job: JobId
     frame: Count
@@ -98,39 +101,43 @@ class Transfer:
 
 @dataclass(frozen=True, slots=True)
 class Meta:
-    """What a node offers and does. Rumoured to everyone, so small; where it outgrows a datagram, the
-    activities are left out."""
+    """A node's metadata: what it offers and what it is doing.
+
+    It is gossiped to all nodes, so it must be small. If it outgrows a datagram, the activities are left
+    out.
+    """
 
     site: Annotated[str, AtMost(96, SITE_FORM)] = ""
     tags: Annotated[tuple[Annotated[str, AtMost(32)], ...], AtMost(8)] = ()
     engines: Annotated[tuple[EngineBuild, ...], AtMost(MOST_BUILDS)] = ()
     slots: Annotated[int, Range(0, 4096)] = 0
-    """Render threads it offers."""
+    """The number of render threads that it offers."""
     load: Byte = 0
-    """Busy share of the machine, of 255."""
+    """The busy share of the machine, out of 255."""
     doing: Annotated[tuple[Activity, ...], AtMost(4)] = ()
     frames_done: Count = 0
     buckets_done: Count = 0
     memory: Count = 0
-    """MiB; 0 where unknown."""
+    """In MiB, or 0 if unknown."""
     exclusive: bool = False
-    """Renders only for jobs that ask for it, by name or by tags."""
+    """It renders only for jobs that ask for it, by name or by tags."""
     confined: Byte = 0
-    """How its renderers are, as `Confined.to_byte` says it; 0 where they are not."""
+    """How its renderers are sandboxed, as `Confined.to_byte` encodes it, or 0 if they are not."""
     stage: Byte = 0
-    """What it is at before its first pixels: a `Stage`, or what a newer node knows beside those."""
+    """What it is doing before its first pixels: a `Stage`, or a later release's stage."""
     outside: HostPort = ("", 0)
-    """Where nodes of other sites can dial it, as one of them has tried; a port of 0 where they cannot."""
+    """The address at which a node of another site has dialled it. The port is 0 if other sites cannot
+    dial it."""
     via: Annotated[tuple[AnyHandle, ...], AtMost(MOST_VIA)] = ()
-    """Relays that it keeps connections to, through which others reach it."""
+    """The relays that it stays connected to, through which others reach it."""
     fitness: Byte = 0
-    """How well it would do as a relay, as it has measured itself (`mesh/sites`); 0 where it may not be one."""
+    """Its own rating of itself as a relay (`mesh/sites/fitness.py`), or 0 if it declines to be one."""
     cut_off: Annotated[tuple[Annotated[bytes, AtMost(4)], ...], AtMost(MOST_CUT_OFF)] = ()
-    """As a relay: marks of the groups (`mesh/model/sites.py`) of which it reaches no relay."""
+    """As a relay: the hashes (`mark_of` in `mesh/model/sites.py`) of the groups that it cannot reach."""
     root_key: bool = False
-    """The key that makes admins is on its disk: so nobody throws out the last one."""
+    """The root key is on its disk. This is published so that the last such machine is not removed."""
     merits: Byte = 0
-    """What its fitness is made of, for people (`mesh/sites/fitness.py`)."""
+    """A breakdown of its fitness, for display (`mesh/sites/fitness.py`)."""
     gets_out: bool = False
     """It has dialled a node of another site without a relay."""
     features: Features = added(0)
@@ -161,22 +168,30 @@ class Meta:
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """The body of a `Record`, signed as bytes: what a newer node adds survives those that do not know it."""
+    """What a node states about itself: the body of a `Record`.
+
+    It is signed and forwarded as bytes, so the fields of a newer release survive nodes that do not know
+    them.
+    """
 
     name: Annotated[str, AtMost(64)]
     address: HostPort
     boot: Boot
     incarnation: Count
-    """Grows with every claim of one boot; a larger one refutes what was said of a smaller."""
+    """Rises with every record of one boot. A higher incarnation refutes the accusations of lower ones."""
     left: bool = False
-    """Said goodbye."""
+    """The node has left gracefully."""
     meta: Meta = Meta()
 
 
 @dataclass(frozen=True, slots=True)
 class Record(Message):
-    """A claim only its owner can make: the NodeId is the hash of `public_key`. `warrant` is an issuer's word that
-    the key is a member's (`mesh/identity/warrants.py`), without which nobody learns the record. Rumoured."""
+    """A claim with its owner's signature. The owner's NodeId is the hash of `public_key`. It spreads as a
+    rumour.
+
+    `warrant` is an issuer's signature which certifies that the key belongs to a member
+    (`mesh/identity/warrants.py`). A record without a valid one is ignored.
+    """
 
     claim: Annotated[bytes, AtMost(MAX_CLAIM)]
     public_key: Annotated[bytes, AtMost(32)]
@@ -186,7 +201,7 @@ class Record(Message):
 
 @dataclass(frozen=True, slots=True)
 class Accusation(Message):
-    """`accuser` could not reach `target` in the life and incarnation named. Rumoured."""
+    """`accuser` could not reach `target` in this boot and incarnation. It spreads as a rumour."""
 
     target: AnyHandle
     boot: Boot
@@ -200,19 +215,22 @@ class Accusation(Message):
 
 @dataclass(frozen=True, slots=True)
 class Ping(Message):
-    """Are you `target`, in the life `boot`? An empty target asks whoever is there for their record."""
+    """Asks `target`, which is expected to be in the run `boot`, for an Ack. An empty target asks any node for
+    its record."""
 
     probe: Probe
     sender: AnyHandle
     target: AnyHandle
     boot: Boot
     life: Boot = Boot(0)
-    """The sender's own, where it says: whoever knows of another shows it that."""
+    """The sender's own boot number, or 0. A receiver that knows another boot of the sender answers with
+    that record."""
 
 
 @dataclass(frozen=True, slots=True)
 class Ack(Message):
-    """`sender` (or whom it probed for us) answers in the life `boot`."""
+    """`sender` is alive in the run `boot`. A helper forwards the Ack of an indirect probe with the target as
+    `sender`."""
 
     probe: Probe
     sender: AnyHandle
@@ -221,7 +239,7 @@ class Ack(Message):
 
 @dataclass(frozen=True, slots=True)
 class PingRequest(Message):
-    """Probe `target` on my behalf; say Nack where it does not answer in time."""
+    """Asks a helper to probe `target` indirectly, and to send a Nack if no Ack comes in time."""
 
     probe: Probe
     sender: AnyHandle
@@ -231,7 +249,7 @@ class PingRequest(Message):
 
 @dataclass(frozen=True, slots=True)
 class Nack(Message):
-    """I hear you, but not whom you asked about."""
+    """The helper `sender` got the `PingRequest`, but did not reach the target."""
 
     probe: Probe
     sender: AnyHandle
@@ -242,14 +260,18 @@ class Nack(Message):
 
 @dataclass(frozen=True, slots=True)
 class Sync(Message):
-    """Opens a push-pull: my record, and an entry of ENTRY_SIZE bytes for everything I know. Answered by
-    `SyncRecords` with what differs and `SyncWanted` for what is unknown."""
+    """Opens a push-pull with the sender's record and a digest, which has ENTRY_SIZE bytes for each member
+    that it knows.
+
+    It is answered by `SyncRecords` with the records that differ, and by `SyncWanted` for the entries that
+    the receiver lacks.
+    """
 
     record: Record
     digest: Annotated[bytes, AtMost(ENTRY_SIZE * 65536)]
     across: bool = False
-    """Between sites: entries differ only where somebody came, died, left or speaks for others, not where it merely renders
-    something else by now, as most do."""
+    """The digest is the coarse one that is used between sites. Its entries change when a member joins,
+    dies, leaves or changes as a relay, but not with the frequent progress updates."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -260,14 +282,15 @@ class SyncRecords(Message):
 
 @dataclass(frozen=True, slots=True)
 class SyncWanted(Message):
-    """Entries of your digest that I should like to have as records."""
+    """Asks for the records behind these entries of the receiver's digest."""
 
     entries: Annotated[bytes, AtMost(ENTRY_SIZE * 65536)]
 
 
 @dataclass(frozen=True, slots=True)
 class Bulletin(Message):
-    """What a relay tells another group of members: their newest records, and who accuses them. Over connections."""
+    """A relay's batch of updates for another group: members' newest records and accusations. It is sent over
+    TLS."""
 
     records: Annotated[tuple[Record, ...], AtMost(SYNC_RECORDS)]
     accusations: Annotated[tuple[Accusation, ...], AtMost(SYNC_ACCUSATIONS)]
@@ -278,7 +301,7 @@ class Bulletin(Message):
 
 @dataclass(frozen=True, slots=True)
 class MeshKeyNews(Message):
-    """The newest key that seals datagrams, signed by an issuer. Over connections only."""
+    """The newest key that encrypts datagrams, signed by an issuer. It is sent only over TLS."""
 
     number: Annotated[int, Range(1, 2**32 - 1)]
     secret: Annotated[bytes, AtMost(32)] = field(repr=False)

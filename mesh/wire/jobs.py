@@ -1,4 +1,4 @@
-"""What schedulers say of jobs as such: here is one, these are its edits, which do you know?"""
+"""The messages with which schedulers announce jobs, spread their edits, and compare their lists of jobs."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ from mesh.wire.fields import Counter, Key, Nodes
 
 MAX_EDITS = 1024
 MOST_REPLACED = 32
-"""Edits of a job that a node remembers for people though newer ones have taken their place."""
+"""How many superseded edits of a job a node keeps for the job's history."""
 UNSIGNED = b"format 1"
 """Stands for the signature of a job or edit that this node migrated from data format 1. It is never sent or accepted."""
 
 
 class EditName(OpenEnum):
-    """A register of a job; the newest write wins. The comment says which field of Edit holds the value."""
+    """A last-writer-wins register of a job. Each comment says which field of Edit holds the value."""
 
     CANCELLED = "cancelled"  # number: 1
     PAUSED = "paused"  # number: 0 or 1
@@ -31,11 +31,11 @@ class EditName(OpenEnum):
     CATEGORY = "category"  # words: one
     TAGS = "tags"  # words
     ON = "on"  # nodes
-    RETRY = "retry"  # nothing: failures from before this write are forgiven
+    RETRY = "retry"  # nothing: failures from before this write no longer count
     EXCLUDED = "excluded"  # subject: a node; number: value of Participation
-    LIMIT = "limit"  # words: one frame set, outside of which nothing new is begun; none for no limit
+    LIMIT = "limit"  # words: one frame set, outside which no work starts; none for no limit
     AFTER = "after"  # words: the jobs that must be done first, in hex; none for no wait
-    KEEPERS = "keepers"  # nodes: who keeps the whole ledger
+    KEEPERS = "keepers"  # nodes: the nodes that keep the whole ledger
     DELIVERED = "delivered", Feature.DELIVERY  # see `mesh/sched/ledger/delivery.py`
     DURATION = "duration", Feature.DELIVERY  # number: see `mesh/sched/sync/durations.py`
     WANTED = "wanted", Feature.DELIVERY  # nothing: delivered frames are needed, and no online node has them
@@ -98,7 +98,7 @@ BOOKKEEPING = frozenset(
 
 
 class Participation(Enum):
-    """What people have decided of one node's part in a job."""
+    """What users have decided about one node's part in a job."""
 
     JUDGED = 0
     """It takes part until too many of its units fail."""
@@ -109,8 +109,10 @@ class Participation(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Edit(Extensible):
-    """One write to a register (name, subject); the larger (counter, author) wins. What a register may hold, and which
-    counters are believed, `mesh/sched/ledger/edits.py` knows."""
+    """One write to the register (name, subject). The larger (counter, author) wins.
+
+    `mesh/sched/ledger/edits.py` defines which values a register may hold, and which counters are accepted.
+    """
 
     name: EditName
     subject: Annotated[bytes, AtMost(32)]
@@ -120,7 +122,7 @@ class Edit(Extensible):
     words: Annotated[tuple[str, ...], AtMost(64)] = ()
     nodes: Nodes = ()
     proof: Annotated[bytes, AtMost(96)] = b""
-    """That `author` wrote it: `mesh/node/membership/rights.py`."""
+    """The proof that `author` wrote it (`mesh/node/membership/rights.py`)."""
 
 
 Edits = Annotated[tuple[Edit, ...], AtMost(MAX_EDITS + 11)]
@@ -129,7 +131,8 @@ Edits = Annotated[tuple[Edit, ...], AtMost(MAX_EDITS + 11)]
 
 @dataclass(frozen=True, slots=True)
 class JobOffer(Message):
-    """Here is a job. Sent to every node, through a few; the receiver passes it on the first time."""
+    """Announces a job. It reaches every node through a broadcast tree, and a receiver forwards it only the
+    first time."""
 
     job: JobId
     manifest: Manifest
@@ -139,12 +142,13 @@ class JobOffer(Message):
     edits: Edits
     low: Key = b""
     high: Key = b""
-    """The receiver tells all nodes between these keys (`mesh/sched/sync/broadcast_tree.py`)."""
+    """The receiver is responsible for the nodes between `low` and `high`
+    (`mesh/sched/sync/broadcast_tree.py`)."""
 
 
 @dataclass(frozen=True, slots=True)
 class JobEdits(Message):
-    """All edits of a job that the sender knows; passed on when they tell the receiver something new."""
+    """All edits of a job that the sender knows. The receiver forwards them if any was new to it."""
 
     job: JobId
     edits: Edits
@@ -154,18 +158,18 @@ class JobEdits(Message):
 class JobBrief:
     job: JobId
     edits: Counter
-    """Differs where edits differ, nearly always."""
+    """A checksum of the job's edits."""
 
 
 @dataclass(frozen=True, slots=True)
 class JobsKnown(Message):
-    """The jobs I know. The receiver offers what is missing, asks for what it misses, and with `answer`
-    tells what it knows itself."""
+    """The sender's list of jobs. The receiver offers those that the sender lacks, and asks for those that it
+    lacks itself. With `answer`, it also sends its own list."""
 
     jobs: Annotated[tuple[JobBrief, ...], AtMost(4096)]
     answer: bool
     convictions: Counter = 0
-    """Differs where what is known of nodes caught with false pixels differs (`mesh/wire/trust.py`)."""
+    """A checksum of the bans for incorrect results that the sender knows (`mesh/wire/trust.py`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -177,13 +181,13 @@ class JobsChecksum(Message):
 
 @dataclass(frozen=True, slots=True)
 class JobWanted(Message):
-    """I heard of this job and do not know it: offer it to me."""
+    """Asks for the `JobOffer` of a job that the sender has heard of but does not have."""
 
     job: JobId
 
 
 @dataclass(frozen=True, slots=True)
 class JobForgotten(Message):
-    """You offered me a job that I knew to be over, and have forgotten since."""
+    """Answers the offer of a job that the sender knew to have ended, and has since forgotten."""
 
     job: JobId

@@ -170,7 +170,7 @@ class JournalIndex(Message):
 class JournalEntries(Message):
     entries: Entries
     repair: bool
-    """These answer a `JournalIndex`. They are old news to most nodes, so they are not passed on."""
+    """These answer a `JournalIndex`. Most nodes already have them, so they are not forwarded."""
 
 
 # --- who sends a notification -------------------------------------------------------------------------

@@ -1,7 +1,7 @@
-"""What schedulers say of a job's progress: facts, logs of them, claims, and how to find what another lacks.
+"""The records and messages about a job's progress: facts, the logs that hold them, claims, and anti-entropy.
 
-Every message about a node's own state carries that node's boot, so that words from an earlier life are
-recognised.
+Every message about a node's own state carries that node's boot number, so that messages from an earlier
+run are recognised.
 """
 
 from __future__ import annotations
@@ -21,9 +21,9 @@ from mesh.wire.base import Message
 from mesh.wire.fields import Counter, PartMask, Seconds, Sentence, Size, Spans
 
 MAX_RUN = 512
-"""Entries in one run of a delta."""
+"""The maximum number of entries in one run of a delta."""
 MAX_ENTRY = 6 << 10
-"""Bytes of an entry; the longest say what is out of reach, and where."""
+"""The maximum bytes of an entry. The longest ones list unreachable results and their holders."""
 NOTHING = Digest(bytes(32))
 """The digest of a log without entries."""
 MAX_RUNS = 512
@@ -31,9 +31,9 @@ MAX_UPLOADS = 16
 MAX_CLAIMS = 512
 MAX_HEIGHTS = 4096
 MAX_AWAY = 64
-_NAME = 8
-"""Bytes of a digest."""
-_MOST_NAMES = 640
+_PREFIX_BYTES = 8
+"""How many bytes of a digest identify a piece."""
+_MAX_NAMES = 640
 
 MAX_MISSING = 64
 MAX_MISSING_BYTES = 4 << 10
@@ -43,17 +43,19 @@ MissingPath = Annotated[str, AtMost(1024, r"[^\x00-\x1f\x7f-\x9f]*")]
 
 BuildName = Annotated[str, AtMost(48, r"[A-Za-z0-9_.-]*")]
 
-PieceNames = Annotated[bytes, AtMost(_NAME * _MOST_NAMES)]
-"""Which pieces a last step was made of: the beginning of each one's digest, enough to tell those of one frame apart."""
+PieceNames = Annotated[bytes, AtMost(_PREFIX_BYTES * _MAX_NAMES)]
+"""The pieces that post-processing combined. Each is a digest prefix, which is enough to tell one frame's
+pieces apart."""
 
 
 def names_of(pieces: Sequence[Digest]) -> bytes:
-    """Of more than fit, the others cannot be found among them."""
-    return b"".join(piece[:_NAME] for piece in pieces[:_MOST_NAMES])
+    """Encodes pieces as `PieceNames`. Those beyond the limit are left out, so `is_named` does not find them."""
+    return b"".join(piece[:_PREFIX_BYTES] for piece in pieces[:_MAX_NAMES])
 
 
 def is_named(piece: Digest, names: bytes) -> bool:
-    return any(names.startswith(piece[:_NAME], at) for at in range(0, len(names), _NAME))
+    """Whether `piece` is among the encoded `names`."""
+    return any(names.startswith(piece[:_PREFIX_BYTES], at) for at in range(0, len(names), _PREFIX_BYTES))
 
 
 MAX_SUM_RANGES = 256
@@ -73,7 +75,7 @@ class MergedSum:
 
 @dataclass(frozen=True, slots=True)
 class ResultFact:
-    """The author rendered `unit`; the pixels are durable with the author and with `holders`."""
+    """The author rendered `unit`. The result is stored durably by the author and by `holders`."""
 
     unit: Unit
     pixels: Digest
@@ -104,7 +106,8 @@ class FailureFact:
     epoch: Counter
     """The counter of the RETRY register when it failed, or the frame's epoch if that is later."""
     memory: Size = 0
-    """Bytes that the scene takes at least, where that is why: it fails alike on every node that has fewer."""
+    """If memory was the cause: the minimum bytes that the scene needs. It would fail on every node that
+    has less."""
     no_room: bool = False
     """The scene's files do not fit onto the author's disk."""
     missing: Annotated[tuple[MissingPath, ...], AtMost(MAX_MISSING)] = added((), Feature.ADDED_FILES)
@@ -117,7 +120,7 @@ class FailureFact:
 
     @property
     def of_scene(self) -> bool:
-        """The scene does not fit there, whatever the unit: that is no failure of it."""
+        """Whether the scene does not fit the author's disk or memory. That is no failure of the unit."""
         return self.no_room or self.memory > 0
 
 
@@ -128,13 +131,16 @@ class HolderFact:
     pixels: Digest
     held: bool
     after: Counter = 0
-    """How many AwayFacts it knew of that name the author and these pixels."""
+    """How many AwayFacts about the author and this result the author knew."""
 
 
 @dataclass(frozen=True, slots=True)
 class AwayFact:
-    """The author found none of `nodes` here, which hold `pixels`, for long or when people said retry. What they held
-    does not count until they come back and say so."""
+    """The author found all `nodes`, which hold `pixels`, offline for a long time or when a user asked for a
+    retry.
+
+    Their copies do not count until they return and confirm them.
+    """
 
     pixels: Annotated[tuple[Digest, ...], AtMost(MAX_AWAY)]
     nodes: Annotated[tuple[NodeId, ...], AtMost(64)]
@@ -146,7 +152,7 @@ class SceneFact:
 
     held: bool
     too_far: Seconds = 0.0
-    """Where it has stopped fetching, since the job would be over first: how long the rest would have taken."""
+    """If the author stopped fetching because the job would end first: how long the rest would have taken."""
     transfer: Seconds = added(0.0)
     """How long the author took to fetch it. This and the next two fields are used only for the job's history."""
     load: Seconds = added(0.0)
@@ -166,18 +172,20 @@ class AuditFact(Extensible):
 
     renderer: NodeId
     pixels: Digest
-    """Of the result."""
+    """The digest of the audited result."""
     unit: Unit
     equal: bool
     after: Counter = 0
-    """What people had last said of the renderer's part in the job, by the counter of that edit."""
+    """The counter of the latest edit about the renderer's participation in the job, as the auditor knew
+    it."""
     proof: Annotated[bytes, AtMost(169)] = b""
-    """That the author, a member, found it: `mesh/node/membership/rights.py`."""
+    """The proof that the author, a member, made this finding (`mesh/node/membership/rights.py`)."""
 
 
 @dataclass(frozen=True, slots=True)
 class SpeculationFact:
-    """The author takes too long for `unit`, which it goes on rendering: `helper` was to start it as well."""
+    """The author is a straggler on `unit`. It keeps rendering it, and has asked `helper` to render it
+    speculatively."""
 
     unit: Unit
     helper: NodeId
@@ -211,7 +219,7 @@ class WorkerFact:
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """One line of an author's log; exactly one field is set."""
+    """One entry of an author's log. Exactly one field is set."""
 
     result: ResultFact | None = None
     failure: FailureFact | None = None
@@ -240,15 +248,16 @@ class LogRun:
     first: Annotated[int, Range(1, 2**48)]
     entries: Annotated[tuple[Annotated[bytes, AtMost(MAX_ENTRY)], ...], AtMost(MAX_RUN)]
     before: Digest = NOTHING
-    """The log's digest up to there."""
+    """The digest of the log before `first`."""
     proof: Annotated[bytes, AtMost(169)] = b""
-    """The author's signature of the `LogHead` at the last of these entries; none while nobody else has been told of them."""
+    """The author's signature of the `LogHead` at the last of these entries. It is empty until they are
+    first sent to another node."""
 
 
 @dataclass(frozen=True, slots=True)
 class LogHead:
-    """What an author signs of its log. The digest is of all entries up to `height`, in their order: so one signature
-    vouches for all of them."""
+    """The part of a log that its author signs. The digest covers all entries up to `height` in order, so one
+    signature authenticates them all."""
 
     job: JobId
     boot: Boot
@@ -271,7 +280,7 @@ class Activity:
     unit: Unit
     fraction: Annotated[float, Range(0, 1)]
     age: Seconds
-    """Since it was started."""
+    """The time since it was started."""
     is_overdue: bool = added(False)
     """It has shown no progress for so long that an idle node should try it too."""
     stalled_for: Seconds = added(0.0)
@@ -290,8 +299,11 @@ class Upload:
 
 @dataclass(frozen=True, slots=True)
 class ClaimSet:
-    """Everything `node` means to finish by itself in this job: replaces what it said before, if
-    (boot, stamp) is larger. `age`: how old the statement was when it was sent on."""
+    """All positions of this job that `node` intends to finish itself.
+
+    It replaces the node's earlier claim if (boot, stamp) is larger. `age` is how old the claim was when it
+    was forwarded.
+    """
 
     node: NodeId
     boot: Boot
@@ -299,9 +311,9 @@ class ClaimSet:
     age: Seconds
     spans: Spans
     spare: Size
-    """How many of these positions are not begun: what a thief may hope for."""
+    """How many of these positions have not been started, and so could be stolen."""
     speed: Annotated[float, Range(0, 1e9)]
-    """Buckets a second; 0 while unknown."""
+    """Buckets per second, or 0 if unknown."""
     activities: Annotated[tuple[Activity, ...], AtMost(16)] = ()
     seat: Counter = added(0, Feature.JOB_CONTROLS)
     """The number of the node's seat in a job with a machine limit, or 0."""
@@ -315,8 +327,10 @@ class ClaimSet:
 
 @dataclass(frozen=True, slots=True)
 class LedgerDelta(Message):
-    """News for somebody who keeps the ledger or watches it. Runs that leave a gap are dropped by the
-    receiver, which then asks by LedgerVector."""
+    """New log entries and claims, for a keeper or a watcher of the ledger.
+
+    The receiver drops runs that would leave a gap, and asks for what it lacks with a `LedgerVector`.
+    """
 
     job: JobId
     runs: Annotated[tuple[LogRun, ...], AtMost(MAX_RUNS)]
@@ -325,7 +339,7 @@ class LedgerDelta(Message):
 
 @dataclass(frozen=True, slots=True)
 class LedgerPulse(Message):
-    """How much of the ledger I have, in a nutshell. A receiver who has another sum sends its vector."""
+    """A checksum of the sender's ledger. A receiver whose own differs answers with its `LedgerVector`."""
 
     job: JobId
     count: Counter
@@ -334,9 +348,11 @@ class LedgerPulse(Message):
 
 @dataclass(frozen=True, slots=True)
 class LedgerVector(Message):
-    """How much of each log I have. The receiver sends what is missing: of the logs named, and of every
-    log whose author lies in `low <= author < high` and is not named. With `answer` it also says what of
-    the logs named it lacks itself."""
+    """A version vector: how many entries of each log the sender has.
+
+    The receiver sends what the sender lacks of the listed logs, and of every unlisted log with `low <=
+    author < high`. With `answer`, it also reports what it lacks itself of the listed logs.
+    """
 
     job: JobId
     heights: Annotated[tuple[LogHeight, ...], AtMost(MAX_HEIGHTS)]
@@ -344,18 +360,18 @@ class LedgerVector(Message):
     high: Annotated[bytes, AtMost(33)]
     answer: bool
     watch: bool
-    """Send me news from now on, for the watching time of the receiver's settings."""
+    """Subscribes the sender to new entries, for as long as the receiver's settings specify."""
 
 
 @dataclass(frozen=True, slots=True)
 class Hint:
-    """A node that was lately known to have work to give."""
+    """A node that recently had work to spare."""
 
     job: JobId
     node: NodeId
     spare: Size
     speed: Annotated[float, Range(0, 1e9)] = 0.0
-    """Its buckets a second; 0 while unknown."""
+    """Its buckets per second, or 0 if unknown."""
 
 
 Hints = Annotated[tuple[Hint, ...], AtMost(16)]
@@ -363,19 +379,20 @@ Hints = Annotated[tuple[Hint, ...], AtMost(16)]
 
 @dataclass(frozen=True, slots=True)
 class JobSummary(Message):
-    """From a keeper of the ledger to a node that only works on the job."""
+    """A job's progress, from a keeper to a node that works on the job without keeping its ledger."""
 
     job: JobId
     done: Size
     failed: Size
-    """In positions."""
+    """`done` and `failed` count positions."""
     complete: bool
     done_spans: Spans
-    """Of what the receiver claims, what others have rendered already."""
+    """The positions in the receiver's claim that other nodes have already rendered."""
     hints: Hints = ()
-    """Whom the receiver might ask for work."""
+    """Nodes that the receiver might steal from."""
     seconds_left: Seconds | None = None
-    """Until the job is done, for a receiver that lacks its scene; None where nobody can tell."""
+    """The estimated time until the job is done, for a receiver that lacks its scene. None if there is no
+    estimate."""
     rerenders: Counter = added(0, Feature.RERENDER)
     """The `Rerenders.stamp` of the sender. A receiver with another stamp ignores the summary."""
     longest_frame: Seconds = added(0.0)

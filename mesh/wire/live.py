@@ -20,9 +20,9 @@ from mesh.wire.base import Message
 from mesh.wire.fields import Counter, Seconds, Sentence, Size
 
 MAX_BAND = 512 << 10
-"""The most bytes of pixels in one message, before compression."""
+"""The maximum bytes of pixels in one message, before compression."""
 MAX_QUEUED = 8
-"""The most tasks that a worker holds for one session."""
+"""The maximum number of tasks that a worker holds for one session."""
 
 _Machines = Annotated[tuple[NodeId, ...], AtMost(MAX_MACHINES)]
 _Notes = Annotated[tuple[Sentence, ...], AtMost(MAX_NOTES)]

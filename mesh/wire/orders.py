@@ -118,7 +118,8 @@ class MachineProfile(Extensible):
     processor: Annotated[str, AtMost(16, r"[a-z0-9_]*")] = added("")
     """With `auto_install`, how the names of those builds would end, such as `arm64`."""
     more_offers: Annotated[tuple[_Offers, ...], AtMost(MOST_BUILDS)] = added(())
-    """That field of each of `engines`. Release 0.2.0 would drop it there, and then reject the signature."""
+    """The `more_offers` of each of `engines`. Release 0.2.0 would drop them there, and then reject the
+    signature."""
     cards: Annotated[tuple[Annotated[str, AtMost(MAX_CARD_NAME)], ...], AtMost(MAX_CARD_NAMES)] = added(())
     """As in `NodeStatus`."""
 
@@ -126,7 +127,7 @@ class MachineProfile(Extensible):
     def all_engines(self) -> tuple[EngineBuild, ...]:
         """`engines`, with all their offers."""
         pairs = zip(self.engines, chain(self.more_offers, repeat(())), strict=False)
-        return tuple(replace(one, more_offers=more) for one, more in pairs)
+        return tuple(replace(engine, more_offers=offers) for engine, offers in pairs)
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""What a scheduler keeps on disk of a job, through `Persist`, and reads back at its next start."""
+"""The records of a job that a scheduler stores with `Persist`, and reads back at its next start."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from mesh.wire.ledger import BuildName, LogRun, MergedSum, PieceNames, ResultFac
 from mesh.wire.trust import MAX_CONVICTIONS, Conviction
 
 OF_MESH = JobId(bytes(32))
-"""Stands for the job where a record is of none."""
+"""The job ID under which records that belong to no job are stored."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,19 +50,19 @@ class Tombstone:
 
 @dataclass(frozen=True, slots=True)
 class EndedRecord:
-    """When the job had ended, as this node knew it; deleted where it goes on after all. Without the job's other records, it
-    is what is left of one that was forgotten."""
+    """When the job ended, as far as this node knows. It is deleted if the job resumes. It is all that remains
+    of a forgotten job."""
 
     unix_ms: Counter
     forgotten: bool = False
-    """Others said so, who have forgotten it."""
+    """Other nodes have reported that the job ended, and have already forgotten it."""
     tombstone: Tombstone | None = added(None, Feature.DELETE)
     is_scene_evictable: bool = added(False)
 
 
 @dataclass(frozen=True, slots=True)
 class StoredRecord:
-    """A unit rendered and on disk here, not yet in the ledger."""
+    """A unit that this node has rendered and stored, but not yet entered into the ledger."""
 
     unit: Unit
     pixels: Digest
@@ -99,7 +99,7 @@ class StoredRecord:
 
 @dataclass(frozen=True, slots=True)
 class CopyRecord:
-    """A second copy of somebody's pixels that is kept here; `holders` are the others."""
+    """A copy of another node's result that this node keeps. `holders` are the other nodes that have it."""
 
     pixels: Digest
     size: Size
@@ -134,5 +134,6 @@ RECORDS: dict[str, type[object]] = {
     "imported": ImportedRecord,
     "convictions": ConvictionsRecord,
 }
-"""By the first word of the key: ("job",), ("edits",), ("ended",), ("log", author, boot, first), ("stored", unit),
-("copy", pixels) and ("imported", unit, pixels); ("convictions",) of the mesh."""
+"""The record type for the first element of each key. The keys are ("job",), ("edits",), ("ended",),
+("log", author, boot, first), ("stored", unit), ("copy", pixels) and ("imported", unit, pixels).
+("convictions",) is stored under `OF_MESH`."""

@@ -1,16 +1,16 @@
-"""What nodes of different sites ask of each other, so that all of them can be reached.
+"""The messages with which nodes of different sites find routes to each other.
 
-Two that cannot dial each other get a stream through a relay (`mesh/net/relaying/relay.py`):
+Two nodes that cannot dial each other get a stream through a relay (`mesh/net/relaying/relay.py`):
 
-    caller -> CallThrough    a stream that will show this `call` is to be joined with one to `to`
-    relay  -> Called         to whom is called, over the connection that it keeps to its relays: dial me, and show `call`
+    caller -> CallThrough    asks the relay to join the stream that presents `call` with a stream to `to`
+    relay  -> Called         asks the callee, over its standing connection, to dial the relay and present `call`
 
-Both then speak TLS with each other through the relay, which can neither read nor alter what it passes on.
+The two then run TLS with each other through the relay, which can neither read nor alter what it forwards.
 
-Who wants to know how it is seen from outside asks (`mesh/net/services/reachability.py`):
+A reachability check shows a node how it is seen from outside (`mesh/net/services/reachability.py`):
 
-    node   -> LookAtMe       can you dial me?
-    other  -> Sight
+    node    -> LookAtMe      asks the witness to dial it back
+    witness -> Sight         reports the result
 
 Two nodes exchange an `AddressList` once one has dialled the other (`mesh/sites/tracker.py`).
 """
@@ -27,13 +27,13 @@ from mesh.wire.fields import Host, HostPort
 
 CALL_SIZE = 16
 MOST_HOPS = 4
-"""Relays between two nodes, at most."""
+"""The maximum number of relays between two nodes."""
 
 MOST_PLACES = 4
 MAX_LISTED = 8
 
 CallNumber = Annotated[bytes, AtMost(CALL_SIZE)]
-"""Random, and good for one stream from each side."""
+"""A random number that is valid for one stream from each side."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +41,7 @@ class CallThrough(Message):
     call: CallNumber
     to: NodeId
     hops: Annotated[int, Range(0, MOST_HOPS)]
-    """Further relays that may be on the way."""
+    """How many further relays the route may use."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,20 +51,26 @@ class Called(Message):
 
 @dataclass(frozen=True, slots=True)
 class LookAtMe(Message):
+    """Requests a reachability check: the receiver tries to dial the sender back, and answers with `Sight`."""
+
     places: Annotated[tuple[HostPort, ...], AtMost(MOST_PLACES)]
-    """To be tried: where my owner says that I am reached, and where others of my site are."""
+    """The addresses to try: the one that the user has configured, and those derived from other nodes of
+    the sender's site."""
     port: Annotated[int, Range(0, 65535)]
-    """Of mine, to be tried at the host that I am seen to come from; 0 where I come through a relay."""
+    """The sender's port, to be tried at the host that it connects from. It is 0 if the request comes
+    through a relay."""
     at: HostPort
-    """Where I have just dialled you; none where I have not."""
+    """The address at which the sender has just dialled the receiver, or none."""
 
 
 @dataclass(frozen=True, slots=True)
 class Sight(Message):
+    """The result of a reachability check."""
+
     host: Host
-    """That you come from; empty where that is not known."""
+    """The host that the requester connected from, or empty if that is unknown."""
     dialled: HostPort
-    """Where I could dial you back."""
+    """The address at which dialling back succeeded, or none."""
 
 
 @dataclass(frozen=True, slots=True)

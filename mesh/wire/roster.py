@@ -1,6 +1,7 @@
-"""What admins have done to the mesh itself: who may sign for it, who was let in by what, who is out.
+"""The roster's statements and messages: who is an admin, who was admitted with which invite, and who was
+removed.
 
-Each deed is a statement signed by an issuing key, or by the root key. Every node has all of them (`mesh/roster`).
+Each statement is signed by an issuing key or by the root key. Every node has all of them (`mesh/roster`).
 """
 
 from __future__ import annotations
@@ -13,9 +14,9 @@ from mesh.model.extensible import Extensible, OpenEnum
 from mesh.wire.base import Message
 
 MAX_STATEMENTS = 8192
-"""In a mesh; one message can name them all."""
+"""The maximum number of statements in a mesh. One message can name them all."""
 MOST_TOLD = 32
-"""In one message, which a connection carries however long they are."""
+"""The maximum number of statements in one message, which fits a connection's limit however long they are."""
 MOST_STANDING = 1024
 
 Id = Annotated[bytes, AtMost(32)]
@@ -24,15 +25,15 @@ Name = Annotated[bytes, AtMost(16)]
 
 
 class Deed(OpenEnum):
-    """What was done to the subject. The comment says which other fields count."""
+    """What a statement does to its subject. Each comment says which other fields apply."""
 
     GRANTED = "granted"  # a node may sign for the mesh, with key; certificate, standing. By the root key only
     REVOKED = "revoked"  # an issuing key no longer counts; standing
-    REMOVED = "removed"  # a node is no member any more, and never again; standing, where it was an admin
-    INVITED = "invited"  # whoever knows this key's other half may join; role, uses, until_ms
+    REMOVED = "removed"  # a node is removed for good; standing, if it was an admin
+    INVITED = "invited"  # the holder of this key's private half may join; role, uses, until_ms
     WITHDRAWN = "withdrawn"  # that invite no longer counts
-    ADMITTED = "admitted"  # a node was let in; key, role, invite. With certificate, the subject is a pool
-    ROTATED = "rotated"  # the mesh key was replaced by the one of number uses
+    ADMITTED = "admitted"  # a node was admitted; key, role, invite. With certificate, the subject is a pool
+    ROTATED = "rotated"  # the mesh key was replaced; uses is the new key's number
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,24 +43,26 @@ class Statement(Extensible):
     author: Id
     """The public key that signed it."""
     at_ms: Time
-    """By the author's clock, for people."""
+    """The time by the author's clock."""
     name: Annotated[str, AtMost(256)] = ""
-    """Of the subject, for people."""
+    """The subject's name, for display."""
     key: Id = b""
     """The subject's public key."""
     invite: Id = b""
-    """Public key of the invite that let the subject in."""
+    """The public key of the invite that admitted the subject."""
     role: Annotated[str, AtMost(16)] = ""
     uses: Annotated[int, Range(0, 2**32 - 1)] = 0
     until_ms: Time = 0
     certificate: Annotated[bytes, AtMost(4096)] = b""
     """X.509, DER."""
     standing: Annotated[tuple[Name, ...], AtMost(MOST_STANDING)] = ()
-    """Where an issuing key ends: what it had signed until then, as far as known, that goes on counting. Where one is
-    granted: the revocations that this takes back."""
+    """If this terminates an issuing key: the statements by that key that the author knew, which stay
+    valid. In a grant: the revocations that it cancels, and the void statements that the key signed
+    meanwhile."""
     signature: Annotated[bytes, AtMost(64)] = b""
     behind: Id = b""
-    """For people, the public key of a machine: where the root key was when it signed this, or whose invite let the subject in."""
+    """For display, the public key of a machine: the one on which the root key signed this, or the one
+    whose invite admitted the subject."""
 
     @property
     def is_pool(self) -> bool:
@@ -69,14 +72,14 @@ class Statement(Extensible):
 
 @dataclass(frozen=True, slots=True)
 class RosterNews(Message):
-    """Statements that the receiver may not know. It checks each by itself."""
+    """Statements that the receiver may lack. It verifies each one."""
 
     statements: Annotated[tuple[Statement, ...], AtMost(MOST_TOLD)]
 
 
 @dataclass(frozen=True, slots=True)
 class RosterKnown(Message):
-    """What I know: a digest of it, and the names of all statements where that was another than the receiver's."""
+    """A digest of the sender's statements. In the reply to a digest that differs, `names` lists them all."""
 
     digest: Name
     names: Annotated[tuple[Name, ...], AtMost(MAX_STATEMENTS)] | None = None
@@ -84,7 +87,7 @@ class RosterKnown(Message):
 
 @dataclass(frozen=True, slots=True)
 class RosterWanted(Message):
-    """Statements of yours that I should like to have."""
+    """Asks for the statements with these names."""
 
     names: Annotated[tuple[Name, ...], AtMost(MAX_STATEMENTS)]
 

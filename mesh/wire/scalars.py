@@ -1,6 +1,6 @@
-"""Checks of single values: numbers, text, bytes and enums, each within its bounds. Knows no dataclasses.
+"""Checks single values against their types and bounds: numbers, text, bytes and enums.
 
-The same check runs in both directions, so that what we send is what others accept.
+The same check runs when encoding and when decoding, so a node sends only what others accept.
 """
 
 from __future__ import annotations
@@ -15,7 +15,8 @@ from mesh.model.bounds import Range
 from mesh.model.extensible import OpenEnum
 
 WIDEST_RANGE = Range(-(2**64), 2**64 - 1)
-"""What CBOR's major types 0 and 1 hold; beyond lie bignums, which we neither write nor read."""
+"""The range of CBOR's major types 0 and 1. Larger integers would be bignums, which we neither write nor
+read."""
 
 
 class Misfit(ValueError):
@@ -27,14 +28,14 @@ Check = Callable[[Any], Any]
 
 @dataclass(frozen=True, slots=True)
 class Coder:
-    """`pack` makes a plain value of a field's value, `unpack` the reverse; both raise Misfit."""
+    """`pack` converts a field's value to a plain value, and `unpack` does the reverse. Both raise Misfit."""
 
     pack: Check
     unpack: Check
 
 
 def misfit(expected: str, value: object) -> Misfit:
-    """The error that says what was expected and what came."""
+    """Builds the error that states what was expected and what was found."""
     size = f" of {len(value)}" if isinstance(value, (bytes, str, tuple)) else ""
     return Misfit(f"expected {expected}, got {type(value).__name__}{size}")
 
@@ -46,6 +47,7 @@ def boolean(value: Any) -> Any:
 
 
 def integer(limits: Range) -> Check:
+    """A check for an int within `limits`."""
     low, high = limits.low, limits.high
     if low < WIDEST_RANGE.low or high > WIDEST_RANGE.high:
         raise TypeError("integers beyond 64 bits cannot travel")
@@ -59,9 +61,11 @@ def integer(limits: Range) -> Check:
 
 
 def real(limits: Range) -> Check:
+    """A check for a finite float within `limits`. An int is converted if a float represents it exactly."""
     low, high = limits.low, limits.high
 
     def check(value: Any) -> Any:
+        # `value - value` is NaN for infinities and NaN.
         if type(value) is float and low <= value <= high and value - value == 0.0:
             return value
         if type(value) is int and low <= value <= high and abs(value) <= 2**53:
@@ -90,6 +94,8 @@ def at_most_bytes(length: int) -> Check:
 
 
 def text(length: int) -> Check:
+    """A check for a str of at most `length` bytes in UTF-8."""
+
     def check(value: Any) -> Any:
         if type(value) is str and len(value) <= length:
             if value.isascii():
@@ -105,7 +111,7 @@ def text(length: int) -> Check:
 
 
 def formed(length: int, form: str) -> Check:
-    """Text that matches a regular expression."""
+    """A check for text of at most `length` bytes that matches the regular expression `form`."""
     bounded, matches = text(length), re.compile(form).fullmatch
 
     def check(value: Any) -> Any:
@@ -120,7 +126,8 @@ _open_value = formed(32, "[a-z][a-z0-9-]*")
 
 
 def enumerated(cls: type[Enum]) -> Coder:
-    """Enums travel as their values, which must be int or str. An `OpenEnum` also accepts values of later releases."""
+    """The coder of an enum, which is encoded as its int or str value. An `OpenEnum` also accepts values of
+    later releases."""
     members: dict[Any, Enum] = {member.value: member for member in cls}
     if not all(type(value) in (int, str) for value in members):
         raise TypeError(f"the values of {cls.__name__} are neither int nor str")

@@ -1,6 +1,6 @@
-"""The type numbers of everything that schedulers say to each other.
+"""The type numbers of all messages between schedulers.
 
-The messages are in `jobs.py`, `ledger.py`, `stealing.py`, `copies.py` and `trust.py`, by what they are about.
+The messages are defined in `jobs.py`, `ledger.py`, `stealing.py`, `copies.py` and `trust.py`, by topic.
 """
 
 from __future__ import annotations
@@ -61,4 +61,5 @@ SCHED_MESSAGES: dict[int, type[Message]] = {
     72: JobsChecksum,
     73: CopyProgress,
 }
-"""Type numbers, never reused: 40 to 79 are the scheduler's. 58 told a convicted node alone, 59 shared samples."""
+"""The scheduler has the numbers 40 to 79. They are never reused: 58 once notified a banned node, and 59
+shared samples."""

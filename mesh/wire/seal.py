@@ -1,18 +1,21 @@
-"""Sealing of datagrams under the mesh key: 29 bytes each, keys that rotate without downtime, no replays.
+"""Encrypts and authenticates (*seals*) datagrams with the mesh key, rejects replays, and supports key
+rotation.
 
-A sealed datagram is `key id (1) | epoch (6) | sequence (6) | ciphertext | tag (16)`, ChaCha20-Poly1305
-(RFC 8439) with `epoch | sequence` as its nonce and the key id as associated data.
+A sealed datagram is `key id (1) | epoch (6) | sequence (6) | ciphertext | tag (16)`, which adds 29 bytes.
+The cipher is ChaCha20-Poly1305 (RFC 8439), with `epoch | sequence` as its nonce and the key id as
+associated data.
 
-An epoch names one sealer in one life: 48 random bits drawn when it starts, under which sequence numbers
-only grow. So no nonce is used twice under a key as long as no two sealers of one mesh draw the same epoch
-(10,000 lives under one key: 1 in 5 million), and a receiver can refuse what it has seen: per epoch it
-remembers the highest sequence and the 1024 before it (the window of RFC 6479, for reordering). Only who
-has the key can begin an epoch at a receiver, and the receiver remembers a bounded number of them, dropping
-the one that it has not heard for longest. What is replayed from a dropped epoch passes here, and is stopped by
-the machines' own order of boots, incarnations and probe numbers.
+An epoch identifies one run of one sender. It is 48 random bits, and its sequence numbers only grow. No
+nonce is used twice with a key unless two runs in one mesh draw the same epoch. For 10,000 runs with one
+key, that chance is 1 in 5 million.
 
-Rotation: `add` the new key on every node, then `use` it on every node, then `drop` the old one. Knows
-nothing of messages, sockets or clocks.
+For each epoch, a receiver remembers the highest sequence number and a window of 1024 before it, which
+allows for reordering (RFC 6479). Only a holder of the key can make a receiver track a new epoch. The
+number of epochs is bounded, and the least recently heard one is dropped. A replay from a dropped epoch
+passes here, and is stopped by the state machines' checks of boots, incarnations and probe numbers.
+
+To rotate without downtime, `add` the new key on every node, then `use` it on every node, and then `drop`
+the old one.
 """
 
 from __future__ import annotations
@@ -28,35 +31,36 @@ from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 from mesh.lazy.dataclasses import dataclass
 
 KeyId = NewType("KeyId", int)
-"""Number of a mesh key, 0 to 255: the count of rotations, modulo 256."""
+"""The number of a mesh key, from 0 to 255: the count of rotations, modulo 256."""
 
 OVERHEAD = 29
 KEY_SIZE = 32
 EPOCH_SIZE = 6
 WINDOW = 1024
-"""Sequence numbers behind the highest that may still come, once each."""
+"""How far behind the highest sequence number a datagram may still be accepted, once."""
 
 _HEAD = 13
 _MAX_SEQUENCE = 2**48 - 1
 
 
 class BadSeal(Exception):
-    """The datagram is not sealed under a key we have, or was changed, or is no datagram of ours at all."""
+    """The datagram uses a key that we lack, was altered, or does not come from a node at all."""
 
 
 class Replayed(BadSeal):
-    """The datagram was opened before, or is too old to tell."""
+    """The datagram has been received before, or is too old to tell."""
 
 
 @dataclass(slots=True)
 class _Window:
-    """Which sequence numbers of one epoch were seen: bit n of `seen` is `highest - n`."""
+    """The replay window of one epoch. Bit n of `seen` is set if the sequence number `highest - n` has been
+    seen."""
 
     highest: int
     seen: int = 1
 
     def admit(self, sequence: int) -> bool:
-        """Notes `sequence` as seen; whether it had not been."""
+        """Marks `sequence` as seen. Returns False if it was seen before, or is too old for the window."""
         if sequence > self.highest:
             shift = sequence - self.highest
             self.seen = ((self.seen << shift) | 1) & ((1 << WINDOW) - 1) if shift < WINDOW else 1
@@ -80,13 +84,13 @@ class MeshKey(Protocol):
 
 
 class Sealer:
-    """One node's end, for one life."""
+    """Seals and unseals the datagrams of one run of a node."""
 
     def __init__(
         self, keys: Sequence[MeshKey], epoch: bytes | None = None, remembered_epochs: int = 16_384
     ) -> None:
-        """Seals under the first of `keys` and opens under all. `epoch` is drawn at random by default, and
-        never to be used in two lives."""
+        """Seals with the first of `keys`, and accepts all of them. `epoch` is random by default, and must
+        never be used for two runs."""
         if not keys:
             raise ValueError("a mesh has at least one key")
         if epoch is not None and len(epoch) != EPOCH_SIZE:
@@ -106,7 +110,7 @@ class Sealer:
 
     @property
     def keys(self) -> tuple[KeyId, ...]:
-        """Keys whose datagrams are opened, oldest first."""
+        """The keys that are accepted, in the order in which they were added."""
         return tuple(self._ciphers)
 
     @property
@@ -115,25 +119,26 @@ class Sealer:
         return len(self._windows)
 
     def add(self, key: MeshKey) -> None:
-        """Opens what others seal under this key from now on."""
+        """Accepts datagrams that are sealed with this key from now on."""
         if len(key.secret) != KEY_SIZE:
             raise ValueError(f"a mesh key has {KEY_SIZE} bytes")
         self._ciphers[KeyId(key.number % 256)] = ChaCha20Poly1305(key.secret)
 
     def use(self, key_id: KeyId) -> None:
-        """Seals under this key from now on. Raises KeyError where it was not added."""
+        """Seals with this key from now on. Raises KeyError if it was not added."""
         if key_id not in self._ciphers:
             raise KeyError(key_id)
         self._current = key_id
 
     def drop(self, key_id: KeyId) -> None:
-        """Opens nothing under this key any more. Raises ValueError for the one in use."""
+        """Stops accepting this key. Raises ValueError for the key in use."""
         if key_id == self._current:
             raise ValueError("the key in use cannot be dropped")
         self._ciphers.pop(key_id, None)
 
     def seal(self, plain: bytes, under: KeyId | None = None) -> bytes:
-        """`plain` and OVERHEAD bytes, sealed under the key in use or another that we have."""
+        """Encrypts `plain` with the key `under` if we have it, or else with the key in use. This adds
+        OVERHEAD bytes."""
         if self._sequence == _MAX_SEQUENCE:
             raise OverflowError("an epoch is used up")
         self._sequence += 1
@@ -143,7 +148,7 @@ class Sealer:
         return key_id + nonce + self._ciphers[chosen].encrypt(nonce, plain, key_id)
 
     def unseal(self, sealed: bytes) -> bytes:
-        """What was sealed. Raises BadSeal, or Replayed where it was seen before."""
+        """Verifies and decrypts a datagram. Raises BadSeal, or Replayed if it has been seen before."""
         if len(sealed) < OVERHEAD:
             raise BadSeal("too short")
         cipher = self._ciphers.get(KeyId(sealed[0]))
@@ -160,10 +165,12 @@ class Sealer:
 
     @staticmethod
     def key_of(sealed: bytes) -> KeyId:
-        """Which key something unsealed was sealed under."""
+        """The key that a datagram was sealed with. Call it only after `unseal` has succeeded."""
         return KeyId(sealed[0])
 
     def _admit(self, epoch: bytes, sequence: int) -> bool:
+        """Checks a sequence number against its epoch's replay window. A new epoch may evict the least
+        recently used one."""
         window = self._windows.get(epoch)
         if window is None:
             self._windows[epoch] = _Window(sequence)

@@ -1,4 +1,4 @@
-"""How work goes from one node to another: requests, grants, refusals, and work that comes back."""
+"""The messages of work stealing: requests, grants, refusals, and returned work."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from mesh.wire.ledger import Hint, Hints
 class Want:
     job: JobId
     speed: Annotated[float, Range(0, 1e9)]
-    """The thief's buckets a second; 0 while unknown."""
+    """The thief's buckets per second, or 0 if unknown."""
     lanes: Annotated[int, Range(1, 2**32)] = added(1)
     """This and the following fields are as in `mesh.sched.state.pace.Pace`."""
     sending_pace: Seconds = added(0.0)
@@ -30,38 +30,41 @@ class Want:
 
 @dataclass(frozen=True, slots=True)
 class StealRequest(Message):
-    """Give me work of one of these jobs, the first preferred; their scenes are here."""
+    """A thief asks for work of one of these jobs, in order of preference. It already has their scenes."""
 
     request: Counter
     boot: Boot
     wants: Annotated[tuple[Want, ...], AtMost(64)]
     wait: bool
-    """Nobody had any: remember me, and give me some or tell me who has when there is some. Else answer at once."""
+    """No node had work, so the victim keeps the request, and answers with a grant or a hint once there is
+    some. Otherwise it answers at once."""
     idle: bool
-    """Nothing is being rendered; otherwise the thief only looks ahead, and last crumbs are for others."""
+    """The thief is rendering nothing. Otherwise it only asks ahead, and the last small pieces of work are
+    left for others."""
 
 
 @dataclass(frozen=True, slots=True)
 class StealGrant(Message):
-    """These positions are yours. Valid only for the boot and request it answers: otherwise the receiver
-    sends WorkReturned."""
+    """Grants these positions to the thief. It is valid only for the boot and request that it answers;
+    otherwise the thief sends `WorkReturned`."""
 
     job: JobId
     request: Counter
     boot: Boot
-    """The thief's."""
+    """The thief's boot number."""
     spans: Spans
     pace: Seconds
-    """The victim's seconds a bucket; 0 while unknown."""
+    """The victim's seconds per bucket, or 0 if unknown."""
     speculative: bool = False
-    """The victim goes on rendering them: whoever is done first publishes (`mesh/sched/stealing/speculation.py`)."""
+    """The victim keeps rendering them too, and the first to finish publishes
+    (`mesh/sched/stealing/speculation.py`)."""
     is_overdue: bool = added(False)
     """The victim shows no progress on them. They may never finish, so the thief returns them as soon as it has other work."""
 
 
 @dataclass(frozen=True, slots=True)
 class StealRefused(Message):
-    """Nothing to give; `hints` name nodes that may have."""
+    """The victim has no work to spare. `hints` name nodes that may have some."""
 
     request: Counter
     boot: Boot
@@ -70,19 +73,20 @@ class StealRefused(Message):
 
 @dataclass(frozen=True, slots=True)
 class WorkHint(Message):
-    """To a node whose request waits here: somebody has work. It asks there."""
+    """Tells a thief whose request is waiting here that another node has work, so that it asks there."""
 
     request: Counter
     boot: Boot
-    """Of the node that waits."""
+    """The thief's boot number."""
     hint: Hint
     late: bool
-    """Takes too long for a unit, and has nothing to give: wait there, to be given a part in it."""
+    """That node has no spare work, but is a straggler on a unit. The thief should wait there for a
+    speculative grant."""
 
 
 @dataclass(frozen=True, slots=True)
 class GrantTaken(Message):
-    """The thief owns what it was granted: from now on its claims speak for it."""
+    """The thief has accepted a grant. From now on its own claim covers those positions."""
 
     job: JobId
     request: Counter
@@ -90,8 +94,7 @@ class GrantTaken(Message):
 
 @dataclass(frozen=True, slots=True)
 class WorkReturned(Message):
-    """The sender does not have, or gives up, these positions; the receiver owns them where they are
-    still missing."""
+    """The sender gives up these positions, or never had them. The receiver owns those that are still missing."""
 
     job: JobId
     spans: Spans
@@ -114,24 +117,26 @@ class Piece:
 
 @dataclass(frozen=True, slots=True)
 class FinishFrame(Message):
-    """From a keeper of the ledger: all buckets of a frame are rendered, and the receiver is to do its last step, at
-    `position`. It sends WorkReturned where it cannot; else its claims say that it has it.
+    """A keeper assigns the post-processing of a frame whose buckets are all rendered. It is the work at
+    `position`.
 
-    For a job with inputs, `position` is a whole unit and `pieces` are the results that it reads."""
+    The receiver sends `WorkReturned` if it cannot do it, and otherwise adds it to its claim. For a job
+    with inputs, `position` is a whole unit and `pieces` are the results that it reads.
+    """
 
     job: JobId
     position: Annotated[int, Range(0, 2**56 - 1)]
-    """That after it can be named as well, where the step is sent back."""
+    """The bound leaves room for `position + 1`, which ends the span if the work is returned."""
     pieces: Annotated[tuple[Piece, ...], AtMost(MAX_PIECES)]
-    """They have the frame between them, in order."""
+    """The results that together cover the frame, in order."""
     epoch: Counter = added(0, Feature.RERENDER)
     """The frame's epoch as the sender knows it. A receiver that knows another sends the step back."""
 
 
 @dataclass(frozen=True, slots=True)
 class WorkAdopted(Message):
-    """To the submitter and to those who watch: the sender has adopted `buckets` of work in `frames` frames
-    that `gone` had not finished, or that nobody held."""
+    """Tells the submitter and the job's watchers that the sender has adopted `buckets` of work in `frames`
+    frames. The node `gone` had not finished that work, or no node had claimed it."""
 
     job: JobId
     gone: NodeId | None

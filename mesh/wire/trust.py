@@ -1,7 +1,8 @@
-"""What nodes tell all others of those that were caught with false pixels.
+"""The messages that spread bans of nodes that have returned incorrect results.
 
-A conviction is its own evidence: the findings of those who rendered a result again, each signed by its auditor, so
-that whoever hears of it judges for itself (`mesh/sched/ledger/verdicts.py`) and need not believe the one who passed it on.
+A ban (`Conviction`) carries its own evidence: the findings of the auditors that rendered the result again,
+each signed by its auditor. Every receiver evaluates them itself (`mesh/sched/ledger/verdicts.py`), and
+need not trust the node that forwarded them.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from mesh.wire.ledger import AuditFact
 
 MAX_FINDINGS = 8
 MAX_CONVICTIONS = 128
-"""Remembered by each node, and said in one message: some 2 KB each at most."""
+"""How many bans a node remembers, and sends in one message. Each takes at most about 2 KB."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,18 +29,19 @@ class Finding:
 
 @dataclass(frozen=True, slots=True)
 class Conviction:
-    """All findings about one result, those that speak for the node among them."""
+    """All findings about one result, including those in the renderer's favour."""
 
     job: JobId
     submitter: NodeId
-    """Of the job, who may pardon; signed by the auditors."""
+    """The job's submitter, who may lift the ban. The auditors' signatures cover it."""
     findings: Annotated[tuple[Finding, ...], AtMost(MAX_FINDINGS)]
     pardon: Edit | None = None
-    """People have let the node back into the job that it was caught in, and so into all."""
+    """The edit with which a user has included the node in that job again. This lifts the ban for all
+    jobs."""
 
 
 @dataclass(frozen=True, slots=True)
 class Convictions(Message):
-    """All that the sender knows. The receiver checks each by itself."""
+    """All bans that the sender knows. The receiver verifies each one."""
 
     convictions: Annotated[tuple[Conviction, ...], AtMost(MAX_CONVICTIONS)]
