@@ -66,16 +66,38 @@ class GossipReceiver:
         for message in event.messages:
             if isinstance(message, Record):
                 self._registrar.learn(message, now)
+        accused, corrections = self._on_accusations(event, now)
+        self._on_probe_messages(event, accused, now)
+        if corrections:
+            self._outbox.datagram(event.source, corrections[:_MAX_CORRECTIONS], now)
+        # This node has not done a push-pull yet, so it tries to join through the sender.
+        if not self._syncer.has_compared:
+            self._seeker.ask(event.source, now)
+            self._syncer.soon(now)  # the sender may be new to the mesh too
+
+    def _on_accusations(self, event: DatagramReceived, now: float) -> tuple[bool, list[Message]]:
+        """Handles the accusations in a datagram.
+
+        Returns whether another member accuses this node, and the newer records that refute outdated
+        accusations.
+        """
         accused = False
         corrections: dict[Handle, Message] = {}
         for message in event.messages:
-            if isinstance(message, Accusation) and message.accuser == message.target == self._table.me:
+            if not isinstance(message, Accusation):
+                continue
+            # Only another process with our key accuses us in our own name.
+            if message.accuser == message.target == self._table.me:
                 self._registrar.disowned(message, event.source)
-            elif isinstance(message, Accusation):
-                accused |= message.target == self._table.me
-                self._detector.accused(message, now)
-                if (record := self._detector.refutation(message)) is not None:
-                    corrections[message.target] = record
+                continue
+            accused |= message.target == self._table.me
+            self._detector.accused(message, now)
+            if (record := self._detector.refutation(message)) is not None:
+                corrections[message.target] = record
+        return accused, list(corrections.values())
+
+    def _on_probe_messages(self, event: DatagramReceived, accused: bool, now: float) -> None:
+        """Handles each Ping, Ack, PingRequest and Nack in a datagram. `accused` says whether it accused this node."""
         for message in event.messages:
             match message:
                 case Ping():
@@ -90,12 +112,6 @@ class GossipReceiver:
                     self._prober.nacked(message)
                 case _:
                     pass
-        if corrections:
-            self._outbox.datagram(event.source, list(corrections.values())[:_MAX_CORRECTIONS], now)
-        # This node has not done a push-pull yet, so it tries to join through the sender.
-        if not self._syncer.has_compared:
-            self._seeker.ask(event.source, now)
-            self._syncer.soon(now)  # the sender may be new to the mesh too
 
     def message(self, event: MessageReceived, now: float) -> None:
         """Handles a message that came over TLS. Messages of other protocols are ignored.

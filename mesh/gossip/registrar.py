@@ -81,17 +81,27 @@ class Registrar:
         if handle == self._table.me:
             self._on_own_record(known, now)
             return
-        # Ignore a different node with the same handle, and a record that is not newer.
-        if old is not None and (old.node != known.node or known.version <= old.version):
-            return
-        if old is None and len(self._table) >= self._config.max_members:
-            return
-        if handle in self._tombstones and known.version <= self._tombstones[handle][1]:
+        if not self._should_store(old, known):
             return
         # An unknown worker that has left gets only a tombstone, or new workers would pass it on for ever.
         if old is None and known.pooled and known.claim.left:
             self._tombstones[handle] = (now, known.version)
             return
+        self._store(old, known, now, rumour=rumour)
+
+    def _should_store(self, old: Known | None, known: Known) -> bool:
+        """Whether `known` is newer than the member's record `old` and its tombstone, and the table has room for it."""
+        handle = known.handle
+        # A different node with the same handle must not replace the member.
+        if old is not None and (old.node != known.node or known.version <= old.version):
+            return False
+        if old is None and len(self._table) >= self._config.max_members:
+            return False
+        return handle not in self._tombstones or known.version > self._tombstones[handle][1]
+
+    def _store(self, old: Known | None, known: Known, now: float, *, rumour: bool) -> None:
+        """Replaces a member's record `old` by `known`, ends its suspicion, and spreads and reports the change."""
+        handle = known.handle
         self._tombstones.pop(handle, None)
         state, was_alone = self._table.state(handle), self._table.live_here == 1
         self._suspicions.dismiss(handle)
@@ -105,7 +115,7 @@ class Registrar:
         author_is_here = self._table.is_live(handle) and self._table.is_here(handle)
         # A rumour is of use only if the site has a member other than this node and the record's author.
         if rumour and self._table.live_here > 1 + author_is_here:
-            self._outbox.rumour(record, now)
+            self._outbox.rumour(known.record, now)
         # This is our first peer in the site. So far, only other sites may have our record.
         if was_alone and self._table.live_here > 1:
             self._outbox.rumour(self._table.own.record, now)

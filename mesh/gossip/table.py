@@ -164,11 +164,7 @@ class Table:
         old_state, old_record = self.state(handle), self._known.get(handle)
         new_state = after(old_state, fact)
         if known is not None:
-            self._known[handle] = known
-            if known.pooled:
-                self.workers[handle] = None
-            else:
-                self.workers.pop(handle, None)
+            self._store_record(known)
         current = self._known[handle]
         affects_election = (
             new_state is not old_state
@@ -189,11 +185,7 @@ class Table:
             self._remove_live(old_record)
             was_live = False
         if new_state is None:
-            del self._known[handle]
-            self.workers.pop(handle, None)
-            self._news.pop(handle, None)
-            self._states.pop(handle, None)
-            self.down_since.pop(handle, None)
+            self._delete(handle)
             return
         if new_state is NodeState.ALIVE:
             self._states.pop(handle, None)
@@ -202,10 +194,25 @@ class Table:
         if is_live and not was_live:
             self.down_since.pop(handle, None)
             self._add_live(current)
-        # Inserting it again keeps `down_since` sorted by time.
         elif not is_live and new_state is not old_state:
+            # Inserting it again keeps `down_since` sorted by time.
             self.down_since.pop(handle, None)
             self.down_since[handle] = now
+
+    def _store_record(self, known: Known) -> None:
+        self._known[known.handle] = known
+        if known.pooled:
+            self.workers[known.handle] = None
+        else:
+            self.workers.pop(known.handle, None)
+
+    def _delete(self, handle: Handle) -> None:
+        """Drops a member that is no longer in the ring or among the live members of any site."""
+        del self._known[handle]
+        self.workers.pop(handle, None)
+        self._news.pop(handle, None)
+        self._states.pop(handle, None)
+        self.down_since.pop(handle, None)
 
     def load(self, others: list[Known]) -> None:
         """Adds many live members at once, to a table that holds only this node."""
