@@ -10,9 +10,10 @@ Within a site it spreads as an ordinary rumour.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import field
 
-from mesh.gossip.claims import node_of
+from mesh.gossip.claims import Known, node_of
 from mesh.gossip.config import GossipConfig
 from mesh.gossip.election import Elections
 from mesh.gossip.events import Clock
@@ -148,11 +149,9 @@ class Courier:
         self._enqueue_for_groups(news, via, now)
 
     def _enqueue_for_groups(self, news: dict[Handle, News], via: str | None, now: float) -> None:
-        """Queues each update for the groups that this relay must forward it to.
+        """Queues each update for the siblings of every group that this node is a relay for.
 
-        This is done for each group that this node is a relay for. An update of one of the group's own
-        members goes to the neighbours for which this relay is responsible. An update of any other member
-        is forwarded only if it has just arrived from outside the group, from the site `via`.
+        `via` is the site from which the updates arrived, or None if they came from our own site.
         """
         for group in self._elections.offices():
             parent = parent_of(group)
@@ -165,18 +164,20 @@ class Courier:
                 known = self._table.get(handle)
                 if known is None:
                     continue
-                if is_in(group, known.site):
-                    destinations = [
-                        to
-                        for to in self._routes.told_by(group, group)
-                        if self._is_responsible(group, to, handle)
-                    ]
-                elif source is not None:
-                    destinations = list(self._routes.told_by(group, source))
-                else:
-                    continue
-                for to in destinations:
+                for to in self._destinations(group, source, known):
                     self._put(to, handle, update, now)
+
+    def _destinations(self, group: str, source: str | None, member: Known) -> Sequence[str]:
+        """The siblings of `group` to which this relay forwards an update of `member`.
+
+        An update of one of the group's own members goes to the siblings for which this relay is responsible.
+        An update of any other member is forwarded only if it has just arrived from outside the group, so
+        that `source` is set.
+        """
+        if is_in(group, member.site):
+            siblings = self._routes.told_by(group, group)
+            return [to for to in siblings if self._is_responsible(group, to, member.handle)]
+        return () if source is None else self._routes.told_by(group, source)
 
     def _is_responsible(self, group: str, to: str, handle: Handle) -> bool:
         """Whether this node is the relay of `group` that forwards updates of the member `handle` to the group

@@ -84,9 +84,10 @@ class Siblings:
             if hub in (group, source):
                 continue
             if source == group or source not in self.hubs:
-                destinations += [hub] * self.joined(group, hub)
-            # The link between those two hubs is down, and this hub is the one that bridges it.
+                if self.joined(group, hub):
+                    destinations.append(hub)
             elif not self.joined(source, hub) and group == self._bridge(source, hub):
+                # The link between those two hubs is down, and this hub is the one that bridges it.
                 destinations.append(hub)
         return tuple(destinations)
 
