@@ -133,44 +133,19 @@ class Reachability:
                 self._address, self._configured_site = address, site
                 self._announced = ReachChanged(site, NOWHERE, ())
             case Moved(address=address, subnet=subnet):
-                self._address = address
-                if self._local.site:  # it was the site of the previous network
-                    self._announced = replace(self._announced, site="")
-                    effects.append(Notify(self._announced))
-                self._local = LocalSite("" if self._configured_site else subnet)
-                self._start_over()
-                effects += self._dial_neighbours(self._peers.values())
+                effects += self._on_moved(address, subnet)
             case PeerSeen(node=node):
                 if node == self._me or (self._peers.get(node) == event and node not in self._away):
                     return []  # most new records only report rendering progress
-                self._peers[node] = event
-                self._away.discard(node)
-                self._public.pop(node, None)
-                if _is_public(event.outside):
-                    self._public[node] = None
-                self._adopt_inbound_address(node)
-                self._local.follow(event)
-                self._discard_neighbour_evidence(event)
-                effects += self._dial_neighbours((event,))
+                effects += self._on_peer_seen(event)
             case PeerAway(node=node) if node in self._peers:
                 self._away.add(node)
             case PeerGone(node=node):
-                # The result of its check from outside stays valid without it.
-                self._peers.pop(node, None)
-                self._away.discard(node)
-                self._public.pop(node, None)
-                self._got_through.pop(node, None)
-                self._inbound_addresses.pop(node, None)
-                if self._neighbour_result is not None and self._neighbour_result.by == node:
-                    self._neighbour_result = None
+                self._forget_peer(node)
             case Met(node=node, address=address) if node in self._peers:
                 self._local.met(self._peers[node], address)
             case ReachedAt(by=by, address=address) if by in self._peers:
-                # A true neighbour dialling our private address is not remembered: it may later move to
-                # another site, and the old call would then pass for one from outside.
-                if address != self._address or not is_private(address[0]) or self.seems_outside(by):
-                    self._inbound_addresses[by] = address
-                    self._adopt_inbound_address(by)
+                self._on_inbound_call(by, address)
             case Seen(by=by) if (peer := self._peers.get(by)) is not None and not self._is_outside(peer):
                 self._neighbour_result = event
             case Seen():
@@ -182,10 +157,7 @@ class Reachability:
                 self._has_failed_outbound |= self.seems_outside(by)
                 self._last_witness = None if by == self._last_witness else self._last_witness
             case TimerFired(token=token) if token == self._timer:
-                self._timer = 0
-                effects += self.questions()
-                if candidates := list(filter(self._local.is_candidate, self._peers.values())):
-                    effects.append(Notify(DialNeighbour(self._rng.choice(candidates).address)))
+                effects += self._on_timer()
             case _:
                 pass
         if self._local.site not in ("", self._announced.site):
@@ -199,6 +171,59 @@ class Reachability:
         self._neighbour_result = None
         self._timer = 0
         return self._schedule_check(None, now)
+
+    def _on_moved(self, address: Address, subnet: str) -> list[Effect]:
+        """Starts again on another network: withdraws a site that was found on the old subnet, and dials possible
+        neighbours on the new one."""
+        effects: list[Effect] = []
+        self._address = address
+        if self._local.site:
+            self._announced = replace(self._announced, site="")
+            effects.append(Notify(self._announced))
+        self._local = LocalSite("" if self._configured_site else subnet)
+        self._start_over()
+        return effects + self._dial_neighbours(self._peers.values())
+
+    def _on_peer_seen(self, peer: PeerSeen) -> list[Effect]:
+        """Stores a new or changed peer, and reconsiders the evidence that depends on whether it is outside."""
+        node = peer.node
+        self._peers[node] = peer
+        self._away.discard(node)
+        self._public.pop(node, None)
+        if _is_public(peer.outside):
+            self._public[node] = None
+        self._adopt_inbound_address(node)
+        self._local.follow(peer)
+        self._discard_neighbour_evidence(peer)
+        return self._dial_neighbours((peer,))
+
+    def _forget_peer(self, node: NodeId) -> None:
+        """Forgets a peer that has gone. The result of its check from outside stays valid without it."""
+        self._peers.pop(node, None)
+        self._away.discard(node)
+        self._public.pop(node, None)
+        self._got_through.pop(node, None)
+        self._inbound_addresses.pop(node, None)
+        if self._neighbour_result is not None and self._neighbour_result.by == node:
+            self._neighbour_result = None
+
+    def _on_inbound_call(self, by: NodeId, address: Address) -> None:
+        """Notes that `by` has dialled us at `address`, which may be our outside address.
+
+        A true neighbour that dials our private address is ignored. It may later move to another site, and the
+        old call would then pass for one from outside.
+        """
+        if address != self._address or not is_private(address[0]) or self.seems_outside(by):
+            self._inbound_addresses[by] = address
+            self._adopt_inbound_address(by)
+
+    def _on_timer(self) -> list[Effect]:
+        """Starts the next check, and dials one random peer whose site this node might take."""
+        self._timer = 0
+        effects: list[Effect] = [*self.questions()]
+        if candidates := list(filter(self._local.is_candidate, self._peers.values())):
+            effects.append(Notify(DialNeighbour(self._rng.choice(candidates).address)))
+        return effects
 
     def _start_over(self) -> None:
         """Forgets the results of all checks and the outside address, so that a new check comes soon."""
