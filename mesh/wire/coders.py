@@ -140,22 +140,29 @@ def _coder(hint: Any, bound: AtMost | Range | None = None) -> Coder:
         return Coder(_pack_frames, _unpack_frames)
     if get_origin(hint) is tuple:
         return _tuple(get_args(hint), bound)
-    if hint is bool:
-        return _symmetric(boolean)
-    if hint in (int, float):
-        limits = bound or (DEFAULT_RANGE if hint is int else Range(-math.inf, math.inf))
-        if not isinstance(limits, Range):
-            raise TypeError(f"{hint.__name__} takes a Range")
-        return _symmetric(integer(limits) if hint is int else real(limits))
-    if hint is str and isinstance(bound, AtMost) and bound.form:
-        return _symmetric(formed(bound.length, bound.form))
-    if hint in (str, bytes):
-        return _symmetric((text if hint is str else at_most_bytes)(_length(bound)))
+    if hint in (bool, int, float, str, bytes):
+        return _symmetric(_scalar_check(hint, bound))
     if isinstance(hint, type) and issubclass(hint, Enum):
         return enumerated(hint)
     if dataclasses.is_dataclass(hint):
         return coder_of(typing.cast("type[Any]", hint))
     raise TypeError(f"{hint} cannot travel")
+
+
+def _scalar_check(hint: Any, bound: AtMost | Range | None) -> Check:
+    """The check of a bool, a number, text or bytes. Raises TypeError for the wrong kind of bound."""
+    if hint is bool:
+        return boolean
+    if hint in (int, float):
+        limits = bound or (DEFAULT_RANGE if hint is int else Range(-math.inf, math.inf))
+        if not isinstance(limits, Range):
+            raise TypeError(f"{hint.__name__} takes a Range")
+        return integer(limits) if hint is int else real(limits)
+    if hint is bytes:
+        return at_most_bytes(_length(bound))
+    if isinstance(bound, AtMost) and bound.form:
+        return formed(bound.length, bound.form)
+    return text(_length(bound))
 
 
 def _length(bound: AtMost | Range | None) -> int:
