@@ -97,7 +97,10 @@ class GossipReceiver:
         return accused, list(corrections.values())
 
     def _on_probe_messages(self, event: DatagramReceived, accused: bool, now: float) -> None:
-        """Handles each Ping, Ack, PingRequest and Nack in a datagram. `accused` says whether it accused this node."""
+        """Handles each Ping, Ack, PingRequest and Nack in a datagram.
+
+        `accused` says whether the same datagram has accused this node.
+        """
         for message in event.messages:
             match message:
                 case Ping():

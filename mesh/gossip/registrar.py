@@ -90,7 +90,7 @@ class Registrar:
         self._store(old, known, now, rumour=rumour)
 
     def _should_store(self, old: Known | None, known: Known) -> bool:
-        """Whether `known` is newer than the member's record `old` and its tombstone, and the table has room for it."""
+        """Whether `known` is newer than the member's record `old` and its tombstone, and fits into the table."""
         handle = known.handle
         # A different node with the same handle must not replace the member.
         if old is not None and (old.node != known.node or known.version <= old.version):
@@ -100,7 +100,10 @@ class Registrar:
         return handle not in self._tombstones or known.version > self._tombstones[handle][1]
 
     def _store(self, old: Known | None, known: Known, now: float, *, rumour: bool) -> None:
-        """Replaces a member's record `old` by `known`, ends its suspicion, and spreads and reports the change."""
+        """Replaces a member's record `old` by `known`, and ends its suspicion.
+
+        The change is reported to the rest of the node, and with `rumour` it is spread through the site.
+        """
         handle = known.handle
         self._tombstones.pop(handle, None)
         state, was_alone = self._table.state(handle), self._table.live_here == 1

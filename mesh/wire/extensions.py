@@ -31,6 +31,7 @@ def extended(cls: type[Any], known: Coder) -> Coder:
     added_last_first = fields[released:][::-1]
 
     def pack(value: Any) -> list[Any]:
+        """Appends the unknown fields if there are any, and otherwise drops trailing defaults."""
         plain: list[Any] = known.pack(value)
         if keeps_unknown and value.unknown != b"":
             return [*plain, *_decode_unknown(value.unknown, cls.MAX_UNKNOWN)]
