@@ -16,7 +16,7 @@ MUTANTS = (
     Mutant(
         "forgotten-sites-seem-back",
         "gossip/lookout",
-        "left < 2 * self._config.silence",
+        "remaining < 2 * self._config.silence",
         "False",
         "tests/gossip/test_sites.py -k cut-for-good",
     ),

@@ -39,16 +39,20 @@ MUTANTS = (
         "if False:\n            self._awareness",
         _PROBING,
     ),
-    Mutant("deaf-node-blames-others", "gossip/probing", "if cut_off and", "if False and", _PROBING),
+    Mutant("deaf-node-blames-others", "gossip/probing", "if is_isolated and", "if False and", _PROBING),
     Mutant(
         "nacks-ignored",
         "gossip/probing",
-        "blames_us = probe.asked - len(probe.answered) if",
-        "blames_us = probe.asked if",
+        "probe.helpers_asked - len(probe.nacked_by) if",
+        "probe.helpers_asked if",
         _PROBING,
     ),
     Mutant(
-        "helper-keeps-the-answer", "gossip/probing", "if ack.sender == help_.target:", "if False:", _PROBING
+        "helper-keeps-the-answer",
+        "gossip/probing",
+        "if ack.sender == indirect.target:",
+        "if False:",
+        _PROBING,
     ),
     Mutant(
         "no-second-try",
@@ -109,16 +113,24 @@ MUTANTS = (
         _TRUST,
     ),
     Mutant(
-        "one-accuser-kills", "gossip/formulas", "return max(1, min(most, electorate))", "return 1", _TRUST
+        "one-accuser-kills",
+        "gossip/formulas",
+        "return max(1, min(configured, electorate))",
+        "return 1",
+        _TRUST,
     ),
     Mutant(
-        "no-appeal", "gossip/suspicions", "if self._config.appeal and not case.appealed:", "if False:", _TRUST
+        "no-appeal",
+        "gossip/suspicions",
+        "if self._config.appeal and not suspicion.appealed:",
+        "if False:",
+        _TRUST,
     ),
     Mutant(
         "late-verdict",
         "gossip/detector",
-        "if firing is Firing.LATE or behind:",
-        "if behind:",
+        "if firing is Firing.LATE or has_backlog:",
+        "if has_backlog:",
         _PROBING,
     ),
     Mutant(
@@ -159,7 +171,7 @@ MUTANTS = (
     Mutant(
         "returned-but-never-probed",
         "gossip/table",
-        "            self._take_in(present)\n",
+        "            self._add_live(current)\n",
         "",
         f"{_STORIES} -k join",
     ),
@@ -177,15 +189,15 @@ MUTANTS = (
         "return longest + 0 * share",
         _FORMULAS,
     ),
-    Mutant("rumours-without-end", "gossip/rumours", "if rumour.told >= limit:", "if limit < 0:", _FUZZ),
+    Mutant("rumours-without-end", "gossip/rumours", "if rumour.transmits >= limit:", "if limit < 0:", _FUZZ),
     Mutant(
         "rumours-without-bound", "gossip/rumours", "if len(self._rumours) > self._limit:", "if False:", _FUZZ
     ),
     Mutant(
         "packets-without-limit",
         "gossip/outbox",
-        "room = min(self._config.packet - ARRAY_HEAD, int(self._allow(now)))",
-        "room = 4000",
+        "free_bytes = min(self._config.packet - ARRAY_HEAD, int(self._refill_allowance(now)))",
+        "free_bytes = 4000",
         _FUZZ,
     ),
     Mutant(
@@ -204,15 +216,21 @@ MUTANTS = (
     ),
     Mutant("nobody-knocks", "gossip/knocking", "        if dead:\n", "        if False:\n", _PROBING),
     Mutant("seeds-asked-once", "gossip/seeking", "if event.keep and len", "if False and len", _PROBING),
-    Mutant("answers-nobody-asked-for", "gossip/seeking", "if not self._expected:", "if False:", _PROBING),
     Mutant(
-        "quarantine-by-one", "gossip/formulas", "return max(2, min(most, others // 2))", "return 1", _FORMULAS
+        "answers-nobody-asked-for", "gossip/seeking", "if not self._unanswered_hellos:", "if False:", _PROBING
+    ),
+    Mutant(
+        "quarantine-by-one",
+        "gossip/formulas",
+        "return max(2, min(configured, others // 2))",
+        "return 1",
+        _FORMULAS,
     ),
     Mutant(
         "quarantine-for-ever",
         "gossip/quarantine",
-        "return [handle for handle in over if self._troubles.pop(handle).quarantined]",
-        "return [] if over else []",
+        "return [handle for handle in expired if self._histories.pop(handle).quarantined]",
+        "return [] if expired else []",
         _PROBING,
     ),
     Mutant(
@@ -241,8 +259,8 @@ MUTANTS = (
     Mutant(
         "neighbours-never-change",
         "gossip/table",
-        "if half < NEAR or way <= ",
-        "if half < NEAR and way <= ",
+        "half < NEAR\n            or distance <= ",
+        "half < NEAR\n            and distance <= ",
         _NEIGHBOURS,
     ),
     Mutant("keys-of-anybody", "gossip/keyring", " and self._is_genuine(news)", "", _KEYRING),
@@ -298,7 +316,7 @@ MUTANTS = (
     Mutant(
         "new-network-old-patience",
         "gossip/seeking",
-        "sought.interval, sought.next_at = self._config.seek_interval, now",
+        "seed.interval, seed.next_at = self._config.seek_interval, now",
         "pass",
         _MOVING,
     ),
