@@ -76,6 +76,9 @@ from mesh.services.movies.service import NodeMovies
 from mesh.services.payloads import Payloads
 from mesh.services.plain_pixels import plain
 from mesh.services.previews.service import NodePreviews
+from mesh.services.problems.collector import ProblemCollector
+from mesh.services.problems.open_jobs import OpenJobs
+from mesh.services.problems.sources import farm_sources
 from mesh.services.projects.service import ProjectUploads
 from mesh.services.requests import views as request_views
 from mesh.services.requests.errors import NotBegun, NothingToFollow
@@ -128,8 +131,13 @@ class NodeService:
         self.monitoring.journal.read_thumbnail = self.previews.thumbnail
         self.extensions = ExtensionBuilds(builds_folder(node.paths.home))
         self.live = NodeLive(node, self._opening, self.previews.decoder)
+        self.problems: ProblemCollector = ProblemCollector(
+            farm_sources(node), OpenJobs(node.jobs, node.listeners, self._job_status), self.requests.statuses
+        )
         self.feed = StatusFeed(
-            lambda: NodeSource(node, self.requests, self.machines, self._describe, self.live.sessions)
+            lambda: NodeSource(
+                node, self.requests, self.machines, self._describe, self.live.sessions, self.problems
+            )
         )
         self.projects: ProjectUploads = ProjectUploads(node)
         self.exports: Exports = Exports(node, self.projects)
@@ -147,15 +155,20 @@ class NodeService:
     def status(self) -> MeshStatus:
         status = mesh_status(self._node)
         mounts = set(resources.mount_points())
-        jobs = (*(self._describe(job, mounts) for job in status.jobs), *self.requests.statuses())
+        jobs = (*(self._describe(job, mounts) for job in status.jobs), *self.problems.requests())
         jobs = tuple(sorted(jobs, key=lambda job: -job.submitted_ms))
-        return replace(status, jobs=jobs, live=self.live.sessions())
+        return replace(status, jobs=jobs, live=self.live.sessions(), problems=self.problems.of_farm())
 
     def farm_status(self) -> MeshStatus:
-        return replace(mesh_status(self._node, with_jobs=False), live=self.live.sessions())
+        status = mesh_status(self._node, with_jobs=False)
+        return replace(status, live=self.live.sessions(), problems=self.problems.of_farm())
 
     def _describe(self, status: JobStatus, mounts: Container[str] = ()) -> JobStatus:
-        return self.previews.describe(self.deliveries.describe(status, mounts))
+        return self.problems.completed(self.previews.describe(self.deliveries.describe(status, mounts)))
+
+    def _job_status(self, job: JobId) -> JobStatus | None:
+        view = self._node.jobs.job(job, shares=False)
+        return view and self._describe(job_status(self._node, view))
 
     def sites(self) -> SitesStatus:
         return sites_status(self._node)
@@ -211,7 +224,8 @@ class NodeService:
     def job(self, job: JobId) -> JobDetail:
         job = self.requests.dependencies.target(job)  # a request may have started during a command
         if request := self.requests.listed(job):
-            return self.requests.detail(request)
+            detail = self.requests.detail(request)
+            return replace(detail, status=self.problems.completed(detail.status))
         view = self._view(job)
         self._node.feed(sched.Watch(job))
         done, failed = map(format_frames, self._node.jobs.ended_frames(job))

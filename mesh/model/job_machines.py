@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.problems.fix import Fix
 
 MAX_LISTED = 20
 """The number of machines that one record names."""
@@ -25,30 +26,6 @@ class UnableMachines:
     nodes: tuple[str, ...]
     """The IDs that belong to `names`. Both list at most 20 machines."""
     text: str
-
-
-@dataclass(frozen=True, slots=True)
-class Fix:
-    """A way to let more machines render a job."""
-
-    action: str
-    """`install`, `mix`, `switch`, `include`, `retry` or `edit`. It is empty if there is only `text`, and perhaps `command`."""
-    text: str
-    label: str = ""
-    """For a button."""
-    command: str = ""
-    arguments: tuple[str, ...] = ()
-    """The words of `command` after `mesh`."""
-    allowed: bool = False
-    """Whether this node has the right to run the command."""
-    build: str = ""
-    """The version to install, or the build to switch to."""
-    nodes: tuple[str, ...] = ()
-    """The IDs of the machines to install on or to include. An installation without any is for all machines."""
-
-    @property
-    def sentence(self) -> str:
-        return f"{self.text}: `{self.command}`" if self.command else self.text
 
 
 @dataclass(frozen=True, slots=True)

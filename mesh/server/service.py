@@ -53,6 +53,7 @@ if TYPE_CHECKING:
     from mesh.services.exports.service import Exports
     from mesh.services.internet import InternetAccess
     from mesh.services.pools import Pools
+    from mesh.services.problems.collector import ProblemCollector
     from mesh.services.projects.service import ProjectUploads
     from mesh.services.web.service import WebService
 
@@ -233,6 +234,9 @@ class MeshService(Farm, Protocol):
 
     @property
     def monitoring(self) -> Monitoring: ...
+
+    @property
+    def problems(self) -> ProblemCollector: ...
 
     @property
     def supplier(self) -> FileSupplier: ...

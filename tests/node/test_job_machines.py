@@ -23,7 +23,7 @@ from mesh.model.traits import Picture, Traits
 from mesh.model.units import Unit
 from mesh.node.previews.sheet import Sheet
 from mesh.node.status.install_fixes import InstallAdvisor
-from mesh.node.status.job_machines import job_machines
+from mesh.node.status.job_machines import job_machines, with_places
 from mesh.node.status.wait_reasons import WaitReasons
 from mesh.sched.events import ActOnJob, PeerInfo, PeerUp, SetCapacity
 from mesh.sched.state.constraints import obstacle
@@ -79,7 +79,7 @@ def machines(*peers, job=SHOT, policy=None, is_admin=True, entries=None):
         reasons.subject,
         lambda node: MEMBERS.get(node.strip()),
     )
-    return job_machines(views.job(job), views.node_groups(job), reasons, advisor)
+    return with_places(job_machines(views.job(job), views.node_groups(job), reasons, advisor))
 
 
 @pytest.mark.parametrize(

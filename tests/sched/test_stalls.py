@@ -15,7 +15,8 @@ from mesh.model.inputs import Inputs
 from mesh.model.policy import JobPolicy
 from mesh.model.stalls import Stall, StallClock, StallLimits, stall_limits
 from mesh.model.traits import Picture
-from mesh.node.status.stalls import stall_warnings
+from mesh.node.status.job_context import JobContext
+from mesh.node.status.stalls import stalled_frames
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import PeerChanged, Woke
 from mesh.wire.effects import Render, RenderDone, RenderProgress, RenderWorking, Send, SendFailed, StopRender
@@ -95,11 +96,12 @@ def test_a_shot_has_the_warning_of_its_bake():
     shot = bench.submit(replace(bake, name="shot", inputs=inputs))
     render, views = bench.render(), bench.machine.views
 
-    assert compute(bench, render, 29 * MINUTE) and not list(stall_warnings(views, views.job(shot)))
+    context = JobContext(lambda _node: "desk", views.job)
+    assert compute(bench, render, 29 * MINUTE) and not list(stalled_frames(context, views, views.job(shot)))
     assert compute(bench, render, MINUTE)
 
-    ((text, _),) = stall_warnings(views, views.job(shot))
-    assert text.startswith("in bake, frame 1 has shown no progress")
+    (text,) = (stall.message for stall in stalled_frames(context, views, views.job(shot)))
+    assert text.startswith("desk: in bake, frame 1 has shown no progress")
     assert with_commands(for_blender(text))[1] == [f"mesh edit {short(inputs.job)} --frame-timeout 12h"]
 
 

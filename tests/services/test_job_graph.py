@@ -177,7 +177,7 @@ def studio(monkeypatch):
         )
 
     monkeypatch.setattr(resubmitting, "successor_request", same_build)
-    monkeypatch.setattr("mesh.node.status.wait_reasons.WaitReasons.why", lambda _self, _view: "")
+    monkeypatch.setattr("mesh.node.status.relations.wait_problem", lambda _context, _view: None)
     return Studio()
 
 

@@ -14,6 +14,7 @@ from mesh.jobs.results.ownership import SHARED_RECORD
 from mesh.model.delivery import Destination
 from mesh.model.ids import Digest, JobId
 from mesh.node.monitoring.revision import Revision
+from mesh.node.status.job_context import JobContext
 from mesh.node.status.relations import with_relations
 from mesh.sched.events import Start
 from mesh.services.delivery.host import DeliveryHost
@@ -70,7 +71,7 @@ class Desk:
     def _status(self, job: JobId):
         view = self.views.job(job)
         status = job_status(job=job.hex(), state=view.state, delivery=view.delivery.state)
-        return with_relations(status, view, self.views, None)
+        return with_relations(status, view, self.views, JobContext(str, self.views.job))
 
     def call(self, function, *arguments) -> None:
         trio.run(function, *arguments, clock=self._clock)

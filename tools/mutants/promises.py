@@ -28,7 +28,7 @@ MUTANTS = (
     ),
     Mutant(
         "waits-behind-nobody",
-        "node/status/wait_reasons",
+        "node/status/turns",
         "if view.waits.behind == QueueView() else",
         "if True else",
         "tests/sched/test_queueing.py",

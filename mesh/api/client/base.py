@@ -109,10 +109,16 @@ class BaseClient:
 
     def _read(self, kind: type[T], response: http.client.HTTPResponse) -> T:
         try:
-            return from_json(kind, harmless_json(response.read().decode()))
+            text = response.read().decode()
+            answer = from_json(kind, harmless_json(text))
         except (OSError, http.client.HTTPException, ValueError) as error:
             self._connection.close()
             raise self._gone(error) from error
+        if not _lacks_problems(text):
+            return answer
+        from mesh.api.older_nodes import with_problems  # most commands never need the words of problems
+
+        return with_problems(answer)
 
     def _chunks(self, path: str, **query: str) -> Iterator[bytes]:
         given = urlencode({name: value for name, value in query.items() if value})
@@ -177,6 +183,11 @@ class BaseClient:
                 if not stale:
                     raise self._gone(error) from error
         raise AssertionError("the second round returns or raises")
+
+
+def _lacks_problems(answer: str) -> bool:
+    """Whether JSON text has the status of a job or a farm in the form of 0.5.0 or earlier."""
+    return '"problems":' not in answer and ('"waiting":' in answer or '"alone":' in answer)
 
 
 def harmless_json(data: str) -> Json:

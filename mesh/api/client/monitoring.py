@@ -1,4 +1,4 @@
-"""The `Client` methods for history, checks, notifications and metrics."""
+"""The `Client` methods for problems, history, checks, notifications and metrics."""
 
 from __future__ import annotations
 
@@ -7,14 +7,26 @@ from dataclasses import asdict
 from urllib.parse import urlencode
 
 from mesh.api.client.base import TIMEOUT, BaseClient, node_path
+from mesh.api.errors import RefusedByNode
 from mesh.model.alerts import NotifyStatus, SendResult, SendResults
 from mesh.model.doctor import DoctorReport, DoctorRequest
 from mesh.model.history import FarmHistory, HistoryFilter, HistoryRows
+from mesh.model.problems.problem import Problem, ProblemList
+from mesh.model.status import MeshStatus
 
 _EVERYTHING = HistoryFilter()
 
 
 class MonitoringClient(BaseClient):
+    def problems(self) -> tuple[Problem, ...]:
+        """Return the problems of all jobs and of the farm, worst first."""
+        try:
+            return self._get(ProblemList, "/v1/problems").problems
+        except RefusedByNode as error:
+            if error.details["kind"] != "NoSuchRoute":
+                raise
+        return self._get(MeshStatus, "/v1/status").all_problems  # a node of 0.5.0 or earlier
+
     def history(self, wanted: HistoryFilter = _EVERYTHING) -> FarmHistory:
         """Return the jobs that have ended, and each machine's part in them."""
         return self._get(FarmHistory, "/v1/history", **asdict(wanted))

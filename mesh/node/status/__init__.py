@@ -1,7 +1,13 @@
 """Status for the control API, built on request from a running node.
 
 report          the status of the mesh, its nodes and its jobs
-wait_reasons    why a job is not progressing, and what to do about it
+job_problems    the problems of one job, from the next five
+wait_reasons    the problem that keeps a job from progressing
+machine_waits   that problem, if no machine can render the job now (`obstacles` has the words for each reason)
+turns           that problem, if other jobs go first
+undelivered     why another machine is not writing a job's frames
+stalls          frames that show no progress
+job_context     what those need to know beyond the job itself
 time_left       whether a job's remaining time has enough evidence
 job_subject     the file, scene, camera and layers of a job
 pools           the pool of a worker, and the creators of pools

@@ -12,13 +12,16 @@ from mesh.errors import MeshError
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.builds import BLENDER, accepts, build_for, is_same_series, mixes, needs_of, with_mixing
 from mesh.model.features import Feature
-from mesh.model.ids import NodeId, short
-from mesh.model.job_machines import MAX_LISTED, Fix
+from mesh.model.ids import NodeId
+from mesh.model.job_machines import MAX_LISTED
 from mesh.model.manifest import Manifest
 from mesh.model.needs import CARD_KINDS, GPU, unmet
+from mesh.model.problems.actions import JobRef
+from mesh.model.problems.fix import Fix, advice
 from mesh.model.words import plural
 from mesh.node.status.install_fixes import InstallAdvisor
-from mesh.node.status.wait_reasons import WaitReasons
+from mesh.node.status.job_context import JobContext
+from mesh.node.status.obstacles import allow_any_machine, remove_tags
 from mesh.sched.eligibility import NodeGroup
 from mesh.sched.view_types import JobView, Obstacle
 
@@ -50,7 +53,7 @@ def _unbound(manifest: Manifest) -> Manifest:
 class Fixes:
     view: JobView
     groups: Sequence[NodeGroup]
-    reasons: WaitReasons
+    reasons: JobContext
     advisor: InstallAdvisor
 
     def all(self) -> tuple[Fix, ...]:
@@ -71,11 +74,9 @@ class Fixes:
     def _nodes(self, *obstacles: Obstacle) -> list[NodeId]:
         return list(chain.from_iterable(group.nodes for group in self._with(*obstacles)))
 
-    def _on_job(self, action: str, label: str, text: str, name: str, *options: str) -> Fix:
-        arguments = (name, short(self.view.job), *options)
-        elsewhere = self.reasons.steered_on(self.view.submitter)
-        text += f" (run this on {elsewhere})" if elsewhere else ""
-        return Fix(action, text, label, " ".join(("mesh", *arguments)), arguments, not elsewhere)
+    @property
+    def _job(self) -> JobRef:
+        return self.reasons.ref(self.view)
 
     def _other_builds(self) -> Iterator[Fix]:
         """Propose the release that most machines have, and mixing if that reaches even more."""
@@ -92,11 +93,10 @@ class Fixes:
         )
         if count > best:
             best, text = count, f"Start again with Blender {build} on {plural(count, 'machine')}"
-            fix = self._on_job("switch", f"Use Blender {build}", text, "resubmit", "--build", build)
-            yield replace(fix, build=build)
+            yield self._job.switch_build(build).offer(text)
         if (count := self._reach(with_mixing(manifest))) > best:
             text = f"Start again on {plural(count, 'machine')} with mixed builds, whose frames can differ slightly"
-            yield self._on_job("mix", "Mix Builds", text, "resubmit", "--mix-builds")
+            yield self._job.mix_builds().offer(text)
 
     def _other_cards(self) -> Iterator[Fix]:
         """A still is bound to the kind of card that was chosen for it. Propose a way out if only others can render it."""
@@ -104,10 +104,10 @@ class Fixes:
         if self._with(None) or self._reach(_unbound(manifest)) == self._reach(manifest):
             return
         if self._with(Obstacle.CARD):  # resubmitting would choose these cards again
-            yield Fix("", "It can use other kinds of card if you submit it with --no-split")
+            yield advice("It can use other kinds of card if you submit it with --no-split")
         else:
             text = "Start again on the devices that are available now"
-            yield self._on_job("", "Start Again", text, "resubmit")
+            yield self._job.resubmit().offer(text)
 
     def _other_devices(self) -> Iterator[Fix]:
         """Propose the fewest options with which the most machines would join."""
@@ -131,7 +131,7 @@ class Fixes:
         if options := max(reach, key=reach.__getitem__):
             more = plural(reach[options] - now, "more machine")
             outcome = f"{more} would join" if is_shared else "It can start"
-            yield Fix("", f"{outcome} if you submit it with {options}")
+            yield advice(f"{outcome} if you submit it with {options}")
 
     def _reach(self, manifest: Manifest) -> int:
         """Count the machines that could render the job with this manifest, including those that are on hold for now."""
@@ -155,28 +155,25 @@ class Fixes:
             options = unpack(renderer.options, manifest.options, renderer.name)
         except MeshError:  # this node lacks the engine, or the job is from a later release
             return
-        for advice in dict.fromkeys(renderer.without(options, (need,)) for need in sorted(needs)):
-            yield Fix("", advice.rstrip("."))
+        for text in dict.fromkeys(renderer.without(options, (need,)) for need in sorted(needs)):
+            yield advice(text.rstrip("."))
 
     def _edits(self) -> Iterator[Fix]:
         if nodes := sorted(self._nodes(Obstacle.EXCLUDED, Obstacle.BLOCKED))[:MAX_LISTED]:
             text = f"Let {self.reasons.subject(nodes)} render it again"
-            fix = self._on_job("include", "Include", text, "include", *map(short, nodes))
-            yield replace(fix, nodes=tuple(node.hex() for node in nodes))
+            yield self._job.include(nodes).offer(text)
         if self._with(Obstacle.NODES):
-            yield self._on_job(
-                "edit", "Allow Any Machine", "Lift the restriction to named machines", "edit", "--on", "any"
-            )
+            yield allow_any_machine(self._job)
         if self._with(Obstacle.TAGS):
-            yield self._on_job("edit", "Remove Tags", "Remove the job's tags", "edit", "--tags=")
+            yield remove_tags(self._job)
         if nodes := self._nodes(Obstacle.CARD):
             text = f"If other programs were using the graphics card of {self.reasons.subject(nodes)}, close them and try again"
-            yield self._on_job("retry", "Retry", text, "retry")
+            yield self._job.retry().offer(text)
         if nodes := self._nodes(Obstacle.DISK):
             text = f"Free some disk space on {self.reasons.subject(nodes)}, and try again"
-            yield self._on_job("retry", "Retry", text, "retry")
+            yield self._job.retry().offer(text)
 
     def _advice(self) -> Iterator[Fix]:
-        for obstacle, advice in _ADVICE.items():
+        for obstacle, text in _ADVICE.items():
             if nodes := self._nodes(obstacle):
-                yield Fix("", advice.format(who=self.reasons.subject(nodes)))
+                yield advice(text.format(who=self.reasons.subject(nodes)))

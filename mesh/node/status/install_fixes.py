@@ -12,10 +12,12 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.blender_releases import build_name, is_supported, matches
 from mesh.model.builds import BLENDER, accepts, build_for, mixes, series_of, with_mixing
 from mesh.model.features import Feature
-from mesh.model.ids import NodeId, short
+from mesh.model.ids import NodeId
 from mesh.model.installs import InstallState
-from mesh.model.job_machines import MAX_LISTED, Fix
+from mesh.model.job_machines import MAX_LISTED
 from mesh.model.manifest import Manifest
+from mesh.model.problems.actions import install_blender
+from mesh.model.problems.fix import Fix, advice
 from mesh.model.status import Stage
 from mesh.sched.eligibility import NodeGroup
 from mesh.wire.orders import MachineProfile
@@ -47,12 +49,12 @@ class InstallAdvisor:
             return
         release = manifest.build.partition("-")[0]
         if manifest.engine != BLENDER:
-            yield Fix("", "`mesh engines` lists the renderers of each machine")
+            yield advice("`mesh engines` lists the renderers of each machine")
         elif series_of(BLENDER, manifest.build) and is_supported(release):
             yield from self._downloads(manifest, release, lacking)
         else:
-            yield Fix(
-                "", f"Install Blender {manifest.build} there, from the same source as on the other machines"
+            yield advice(
+                f"Install Blender {manifest.build} there, from the same source as on the other machines"
             )
 
     def _downloads(self, manifest: Manifest, release: str, lacking: Sequence[NodeGroup]) -> Iterator[Fix]:
@@ -105,19 +107,16 @@ class InstallAdvisor:
     def _fix(self, route: _Route, release: str, nodes: Sequence[NodeId], then: str) -> Fix:
         who = self.subject(nodes)
         if route is _Route.UNDER_WAY:
-            return Fix("", f"Blender {release} is being installed on {who or 'some of them'}")
+            return advice(f"Blender {release} is being installed on {who or 'some of them'}")
         if route is _Route.BY_ITSELF:
-            return Fix("", f"Blender {release} will be installed automatically on {who or 'some of them'}")
+            return advice(f"Blender {release} will be installed automatically on {who or 'some of them'}")
         if route is _Route.DETECTING:
-            return Fix("", f"Renderers are still being detected on {who or 'some of them'}")
+            return advice(f"Renderers are still being detected on {who or 'some of them'}")
         if route is _Route.NEW_WORKERS:
             place = "the home folder or image of the pool's workers"
-            return Fix("", f"Install Blender {release} in {place}, and start new workers{then}")
+            return advice(f"Install Blender {release} in {place}, and start new workers{then}")
         if route is _Route.BY_HAND:
             who = who or "the machines that cannot be managed remotely"
-            return Fix("", f"Run `mesh engines install blender {release}` on {who}{then}")
-        allowed, label = self.is_admin or nodes == [self.me], f"Install Blender {release}"
-        text = f"{label} on {who or 'all machines'}{then}{'' if allowed else ' (run this on an admin node)'}"
-        arguments = ("machine", "install", *(list(map(short, nodes)) or ["--all"]), "--blender", release)
-        ids = tuple(node.hex() for node in nodes)
-        return Fix("install", text, label, " ".join(("mesh", *arguments)), arguments, allowed, release, ids)
+            return advice(f"Run `mesh engines install blender {release}` on {who}{then}")
+        action = install_blender(release, nodes, may_manage=self.is_admin or nodes == [self.me])
+        return action.offer(f"{action.label} on {who or 'all machines'}{then}")

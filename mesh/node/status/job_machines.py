@@ -7,12 +7,14 @@ from dataclasses import replace
 
 from mesh.model.builds import BLENDER, chosen_card, is_same_series, mixes, series_of
 from mesh.model.ids import NodeId
-from mesh.model.job_machines import IF_RUNNING, MAX_LISTED, Fix, JobMachines, UnableMachines
+from mesh.model.job_machines import IF_RUNNING, MAX_LISTED, JobMachines, UnableMachines
+from mesh.model.problems.fix import Fix, advice
 from mesh.model.status import Stage
 from mesh.model.words import listed, plural
 from mesh.node.status.fixes import Fixes, missing_needs
 from mesh.node.status.install_fixes import InstallAdvisor
-from mesh.node.status.wait_reasons import WaitReasons, gigabytes, no_chosen_card
+from mesh.node.status.job_context import JobContext
+from mesh.node.status.obstacles import gigabytes, no_chosen_card, obstacle_words
 from mesh.sched.eligibility import NodeGroup
 from mesh.sched.view_types import JobView, Obstacle
 
@@ -20,7 +22,7 @@ _NO_BLENDER = "no Blender"
 
 
 def job_machines(
-    view: JobView, groups: Sequence[NodeGroup], reasons: WaitReasons, advisor: InstallAdvisor
+    view: JobView, groups: Sequence[NodeGroup], reasons: JobContext, advisor: InstallAdvisor
 ) -> JobMachines:
     alike: dict[tuple[Obstacle, str], list[NodeId]] = {}
     for group in groups:
@@ -36,7 +38,7 @@ def job_machines(
     for (obstacle, has), nodes in alike.items():
         who, first = reasons.subject(nodes), sorted(nodes[:MAX_LISTED], key=reasons.node_name)
         verb = "has" if len(nodes) == 1 else "have"
-        text = f"{who} {verb} {has}" if has else reasons.reason(view, obstacle, len(nodes), who)
+        text = f"{who} {verb} {has}" if has else obstacle_words(reasons, view, obstacle, len(nodes), who)
         names, ids = tuple(map(reasons.node_name, first)), tuple(node.hex() for node in first)
         unable.append(UnableMachines(obstacle.value, len(nodes), names, ids, text))
     total = sum(len(group.nodes) for group in groups)
@@ -53,16 +55,25 @@ def job_machines(
     )
 
 
-def with_unreachable(machines: JobMachines, nodes: Sequence[NodeId], reasons: WaitReasons) -> JobMachines:
+def with_unreachable(machines: JobMachines, nodes: Sequence[NodeId], reasons: JobContext) -> JobMachines:
     """Add that this node reaches none of `nodes`. It cannot tell whether they are off."""
     if not nodes:
         return machines
     return replace(
         machines,
         summary=f"{machines.summary}, and this machine cannot reach {reasons.subject(nodes)}",
-        fixes=(*machines.fixes, Fix("", IF_RUNNING)),
+        fixes=(*machines.fixes, advice(IF_RUNNING)),
         unreachable=len(nodes),
     )
+
+
+def with_places(machines: JobMachines) -> JobMachines:
+    """Add to each fix's text where to run it. Clients of 0.5.0 show that text, and do not know `Fix.where`."""
+
+    def placed(fix: Fix) -> Fix:
+        return replace(fix, text=f"{fix.text} (run this on {fix.where})") if fix.where else fix
+
+    return replace(machines, fixes=tuple(map(placed, machines.fixes))) if machines.fixes else machines
 
 
 def _is_exploring(advisor: InstallAdvisor, node: NodeId) -> bool:

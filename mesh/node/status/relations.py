@@ -10,18 +10,24 @@ from mesh.engines.options import unpack
 from mesh.errors import MeshError
 from mesh.model.frames import FrameSet, covers, format_frames
 from mesh.model.kinds import Kind, kind_of
+from mesh.model.problems.actions import JobRef
+from mesh.model.problems.fix import Fix, advice
+from mesh.model.problems.kinds import job_results
+from mesh.model.problems.kinds.job_controls import files_taken_over
+from mesh.model.problems.problem import Problem, Topic, message_of
 from mesh.model.status import ENDED, JobState, JobStatus, MovieStatus
 from mesh.model.verdict import Verdict
-from mesh.node.status.wait_reasons import WaitReasons
+from mesh.node.status.job_context import JobContext
+from mesh.node.status.wait_reasons import wait_problem
 from mesh.sched.ledger.verdict import Cause
 from mesh.sched.view_types import JobView
 from mesh.sched.views import Views
 
 
-def with_relations(status: JobStatus, view: JobView, views: Views, told: WaitReasons) -> JobStatus:
+def with_relations(status: JobStatus, view: JobView, views: Views, told: JobContext) -> JobStatus:
     graph, kind = views.graph, kind_of(view.manifest)
     newest, owner = graph.newest(view.job), graph.owner(view.job)
-    outdated, versions = why_outdated(view, views, told), graph.newer_versions(view.job)
+    outdated, versions = outdated_problem(view, views, told), graph.newer_versions(view.job)
     lost_files = views.findings(view.job).lost_files
     is_related = newest != view.job or owner or outdated or versions or lost_files or kind is Kind.MOVIE
     if kind is status.kind and not (is_related or status.scouting):
@@ -37,42 +43,49 @@ def with_relations(status: JobStatus, view: JobView, views: Views, told: WaitRea
         kind=kind,
         successor="" if newest == view.job else newest.hex(),
         part_of=owner.hex() if owner else "",
-        outdated=outdated,
         outdated_source=cause.name if cause and cause.cause is Cause.INHERITED else "",
         lost_files=lost_files,
         newer_version=versions[-1].hex() if versions else "",
         superseded=any(frames[0] <= own[last] and own[first] <= frames[-1] for frames in later),
-        movie=_movie(status, view, views, told) if kind is Kind.MOVIE else None,
     )
+    if outdated:
+        status = status.with_problem(Topic.OUTDATED, outdated)
+    if kind is Kind.MOVIE:
+        status = _with_movie(status, view, views, told)
     return without_review(status)
 
 
 def without_review(status: JobStatus) -> JobStatus:
     """Nobody is asked to review the scout frames of a job that has lost its files."""
     if status.verdict is Verdict.REPLACED and status.scouting and status.scouting.finished:
-        waiting = f"another job has taken over its files; cancel it with: {status.command('cancel')}"
-        return replace(status, waiting=waiting, scouting=None)
+        return replace(status, scouting=None).with_problem(Topic.WAITING, files_taken_over(status.ref))
     return status
 
 
-def why_outdated(view: JobView, views: Views, told: WaitReasons) -> str:
-    """A job that was itself replaced needs no action, so it has no reason."""
+def outdated_problem(view: JobView, views: Views, told: JobContext) -> Problem | None:
+    """A job that was itself replaced needs no action, so it has no problem."""
     found = views.graph.outdated(view.job)
     if found is None or views.graph.successors(view.job):
-        return ""
+        return None
+    job = told.ref(view)
     if found.cause is Cause.INHERITED:
-        return f"it depends on {found.name}, which is outdated; bring that job up to date first"
-    what = f"{found.name} was {'resubmitted' if found.cause is Cause.REPLACED else 'rendered again'}"
+        return job_results.depends_on_outdated(job, source=found.name)
+    was_resubmitted = found.cause is Cause.REPLACED
+    fix = _update(job, view, views, was_resubmitted=was_resubmitted)
+    return job_results.outdated(job, fix, source=found.name, was_resubmitted=was_resubmitted)
+
+
+def _update(job: JobRef, view: JobView, views: Views, *, was_resubmitted: bool) -> Fix:
     kind = kind_of(view.manifest)
     if kind not in (Kind.MOVIE, Kind.SEGMENTS, Kind.PACKAGE):
-        return f"{what}; submit this job's scene again with --update"
+        return advice("Submit this job's scene again with --update")
     if kind is not Kind.SEGMENTS and views.graph.owner(view.job):
-        return f"{what}; submit its shot again with --update"
+        return advice("Submit its shot again with --update")
     if kind is Kind.PACKAGE:
-        return f"{what}; make the package again from the new frames"
-    if found.cause is Cause.REPLACED and _can_be_made_again(view, views):
-        return f"{what}; make the movie again with: {told.command(view, 'resubmit')}"
-    return f"{what}; encode the folder that has the new frames, or repeat the --update that made it"
+        return advice("Make the package again from the new frames")
+    if was_resubmitted and _can_be_made_again(view, views):
+        return job.resubmit().offer("Make the movie again")
+    return advice("Encode the folder that has the new frames, or repeat the --update that made it")
 
 
 def _can_be_made_again(view: JobView, views: Views) -> bool:
@@ -88,11 +101,12 @@ def _can_be_made_again(view: JobView, views: Views) -> bool:
     return shot is not None and is_other and covers(shot.frames, segments.inputs.frames)
 
 
-def _movie(status: JobStatus, view: JobView, views: Views, told: WaitReasons) -> MovieStatus | None:
+def _with_movie(status: JobStatus, view: JobView, views: Views, told: JobContext) -> JobStatus:
+    """The movie's row stands for its segments too, so it takes over their problem. Its own `waiting` stays."""
     options, inputs = _options(view.manifest.options), view.manifest.inputs
     if options is None or inputs is None:
-        return None
-    state, waiting, encoded = status.state, status.waiting, options.count
+        return status
+    state, problem, encoded = status.state, status.problem(Topic.WAITING), options.count
     segments = None if state is JobState.DONE else told.job(inputs.job)
     if segments is not None and segments.state is not JobState.DONE:
         encoded = min(options.count, segments.frames_done * options.segment)
@@ -104,19 +118,23 @@ def _movie(status: JobStatus, view: JobView, views: Views, told: WaitReasons) ->
                 and shot.state not in ENDED
                 and not (segments.waits.obstacles or segments.waits.source_lost)
             )
-            waiting = waiting if state is JobState.FAILED else "" if follows_shot else told.why(segments)
+            if state is not JobState.FAILED:
+                problem = None if follows_shot else wait_problem(told, segments)
     elif state is JobState.WAITING and segments is not None:
         state = JobState.RUNNING
     owner = views.graph.shot(view.job)
-    return MovieStatus(
+    movie = MovieStatus(
         shot=owner.hex() if owner else "",
         state=state,
         frames=format_frames(FrameSet([range(options.first, options.first + options.count)])),
         frames_total=options.count,
         frames_encoded=encoded,
         fraction=1.0 if state is JobState.DONE else 0.95 * encoded / options.count,
-        waiting=waiting,
+        waiting=message_of(problem),
     )
+    if problem:
+        problem = replace(problem, subject=status.ref.subject)
+    return replace(status.with_problem(Topic.WAITING, problem), waiting=status.waiting, movie=movie)
 
 
 @lru_cache(256)

@@ -18,6 +18,7 @@ from mesh.model.frames import format_frames, frames_in_words
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.job_machines import JobMachines
 from mesh.model.machines import Hold, hold_name
+from mesh.model.problems.problem import Problem, Topic, message_of, worst_first
 from mesh.model.site_status import site_words
 from mesh.model.status import (
     ENDED,
@@ -40,14 +41,16 @@ from mesh.node.runtime import Node
 from mesh.node.status import transfers
 from mesh.node.status.downloadable import downloadable_renderers
 from mesh.node.status.install_fixes import InstallAdvisor
-from mesh.node.status.job_machines import job_machines, with_unreachable
+from mesh.node.status.job_machines import job_machines, with_places, with_unreachable
+from mesh.node.status.job_problems import job_problems
 from mesh.node.status.job_subject import subject_fields
 from mesh.node.status.offline import offline_candidates, offline_renderers
 from mesh.node.status.pools import pool_name
 from mesh.node.status.relations import with_relations
-from mesh.node.status.stalls import stall_warnings
+from mesh.node.status.stalls import stalled_frames
 from mesh.node.status.stills import still_status
 from mesh.node.status.time_left import fraction_done, running_work, time_left
+from mesh.node.status.turns import TURN_KINDS
 from mesh.node.status.wait_reasons import WaitReasons, missing_paths
 from mesh.sched.trust.convictions import case
 from mesh.sched.view_types import ActivityView, JobView
@@ -264,7 +267,17 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         hold=node.directory.hold,
         offline=partial(offline_candidates, node),
         feature_sets=cache(lambda: set(map(node.core.membership.features, node.core.membership.alive()))),
+        lasting_hold=partial(_lasting_hold, node),
+        manages=lambda machine: machine == node.me or node.identity.may(Right.MANAGE),
+        me=node.me,
     )
+
+
+def _lasting_hold(node: Node, machine: NodeId) -> Hold:
+    member = node.core.membership.view(machine)
+    if member is None or member.meta.hold_until_ms or member.meta.hold not in (Hold.DRAINED, Hold.BUSY):
+        return Hold.NONE
+    return Hold(member.meta.hold)
 
 
 def _stays_here(node: Node, view: JobView) -> bool:
@@ -279,7 +292,11 @@ def job_status(
 ) -> JobStatus:
     manifest, picture = view.manifest, view.manifest.picture
     told = told or reasons(node)
-    waiting = told.why(view)
+    machines = None if view.state in ENDED else _machines(node, view, told)
+    problems = job_problems(told, view, machines)
+    by_topic = {problem.topic: problem for problem in problems}
+    waiting = by_topic.get(Topic.WAITING)
+    stalls = list(dict.fromkeys(stalled_frames(told, node.core.scheduler.views, view)))[:_SHOWN_STALLS]
     preparing = ""
     if (
         view.state in (JobState.WAITING, JobState.RUNNING)
@@ -345,14 +362,14 @@ def job_status(
         site=view.policy.site,
         memory_bytes=view.policy.memory_bytes,
         after=tuple(_job(node, job) for job in view.after),
-        waiting=waiting,
+        waiting=message_of(waiting),
         steered_on=told.steered_on(view.submitter),
         files=picture.files,
         ended_ms=view.ended_ms,
         frames_delivered=view.delivery.frames,
         delivery=view.delivery.state,
         delivered_ms=view.delivery.unix_ms if view.delivery.state is DeliveryState.DELIVERED else 0,
-        delivery_waiting=told.why_undelivered(view),
+        delivery_waiting=message_of(by_topic.get(Topic.DELIVERY)),
         unlisted=view.unlisted,
         source=view.source,
         ticket=view.ticket,
@@ -360,9 +377,9 @@ def job_status(
         sending=transfers.sending_text(view.uploads, told.node_name),
         missing=missing_paths(view)[:SHOWN_MISSING],
         has_added_files=view.has_added_files,
-        warnings=_warnings(node, view),
+        warnings=_warnings(node, view, stalls),
         progressive=still_status(view, node.directory.node_name),
-        machines=None if view.state in ENDED else _machines(node, view, told),
+        machines=machines and with_places(machines),
         mix_builds=mixes(manifest),
         scouting=view.scouting,
         **view.controls.as_fields(),
@@ -372,16 +389,16 @@ def job_status(
         verdict_ms=_last_report_ms(node, view),
         queue=view.queue,
         queued_with=view.queued_with,
-        awaits_turn=bool(waiting) and waiting == told.turn(view),
+        awaits_turn=waiting is not None and waiting.kind in TURN_KINDS,
+        problems=worst_first((*problems, *stalls)),
     )
     return with_relations(status, view, node.core.scheduler.views, told)
 
 
-def _warnings(node: Node, view: JobView) -> tuple[str, ...]:
+def _warnings(node: Node, view: JobView, stalls: Iterable[Problem]) -> tuple[str, ...]:
     """Stalled frames come first, because the add-on shows only a few warnings."""
-    stalls = list(dict.fromkeys(stall_warnings(node.core.scheduler.views, view)))
-    warnings = (*stalls[:_SHOWN_STALLS], *view.warnings)
-    return tuple(f"{node.directory.node_name(author)}: {text}" for text, author in warnings)
+    reported = (f"{node.directory.node_name(author)}: {text}" for text, author in view.warnings)
+    return (*(stall.message for stall in stalls), *reported)
 
 
 def _last_report_ms(node: Node, view: JobView) -> int:

@@ -6,6 +6,7 @@ from mesh.api.bodies.machines import MachineEntry
 from mesh.api.convert import Json, schema
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.live_status import LiveStatus
+from mesh.model.problems.problem import Problem
 from mesh.model.status import EventStatus, JobStatus, NodeStatus
 
 FEED_PATH = "/v1/feed"
@@ -28,6 +29,7 @@ class FarmSummary:
     live: tuple[LiveStatus, ...] = ()
     cache_bytes: int = 0
     cache_limit_bytes: int = 0
+    problems: tuple[Problem, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -23,6 +23,7 @@ from mesh.server.feed.messages import KEYS, FarmSummary
 from mesh.server.feed.table import FeedTable
 from mesh.services.machines.directory import known_machine_ids
 from mesh.services.machines.service import MachineService
+from mesh.services.problems.collector import ProblemCollector
 from mesh.services.requests.service import RequestService
 from mesh.wire.gossip import Meta
 from mesh.wire.jobs import EditName
@@ -63,6 +64,7 @@ class NodeSource:
         machines: MachineService,
         describe: Callable[[JobStatus], JobStatus],
         live_sessions: Callable[[], tuple[LiveStatus, ...]],
+        problems: ProblemCollector,
     ) -> None:
         """`describe` adds what only the control API's services know about a job."""
         self._node = node
@@ -70,6 +72,7 @@ class NodeSource:
         self._requests = requests
         self._describe = describe
         self._live_sessions = live_sessions
+        self._problems = problems
         self._reasons = reasons(
             node, lambda job: self._running.get(job) or self._views.job(job, shares=False)
         )
@@ -137,6 +140,7 @@ class NodeSource:
             self._live_sessions(),
             cache.bytes,
             cache.capacity,
+            self._problems.of_farm(),
         )
 
     def recent_events(self) -> list[EventStatus]:
@@ -187,7 +191,7 @@ class NodeSource:
         self._activities.pop(job, None)
         self._running.pop(job, None)
         if request := self._requests.listed(job):
-            return self._requests.status(request)
+            return self._problems.completed(self._requests.status(request))
         # The shares of all jobs would be most of the snapshot, and `GET /v1/jobs/{id}` has them.
         view = self._views.job(job, shares=False)
         if view is None:

@@ -1,4 +1,4 @@
-"""The endpoints for history, checks, notifications and metrics."""
+"""The endpoints for problems, history, checks, notifications and metrics."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from mesh.api.errors import BadRequest
 from mesh.model.alerts import NotifyStatus, SendResults
 from mesh.model.doctor import DoctorReport, DoctorRequest
 from mesh.model.history import FarmHistory, HistoryFilter, HistoryRows
+from mesh.model.problems.problem import ProblemList
 from mesh.server.handlers import Call
 from mesh.server.route import Query, Route, Web
 from mesh.services.monitoring.history_csv import to_csv
@@ -33,6 +34,10 @@ async def history_csv(call: Call) -> str:
     return to_csv(await history(call), HistoryRows(by))
 
 
+async def problems(call: Call) -> ProblemList:
+    return ProblemList(call.service.problems.collect())
+
+
 async def doctor(call: Call) -> DoctorReport:
     return await call.service.monitoring.doctor(call.body.machines)
 
@@ -54,6 +59,15 @@ async def metrics(call: Call) -> str:
 
 
 MONITORING_ROUTES = (
+    Route(
+        "problems",
+        "GET",
+        "/v1/problems",
+        "List why jobs are not progressing and what else is wrong, worst first, with the fixes. This checks no drive.",
+        problems,
+        ProblemList,
+        web=Web.VIEWER,
+    ),
     Route(
         "history",
         "GET",

@@ -214,7 +214,7 @@ class NodeJobOperations:
         for dependent in self._dependents(job):
             if dependent.job not in together:
                 others = ",".join(short(one) for one in dependent.after if one not in together)
-                command = reasons(self._node).command(dependent, "edit", f"--after {others or 'none'}")
+                command = reasons(self._node).command(dependent, "edit", "--after", others or "none")
                 raise JobIsNeeded(name=label(view), dependent=label(dependent), command=command)
 
     def _exclude(self, job: JobId, nodes: Collection[NodeId]) -> None:

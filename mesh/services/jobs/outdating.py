@@ -7,7 +7,7 @@ from mesh.model.kinds import rules_of
 from mesh.model.policy import MOST_JOBS
 from mesh.model.status import JobState
 from mesh.node.runtime import Node
-from mesh.node.status.relations import why_outdated
+from mesh.node.status.relations import outdated_problem
 from mesh.node.status.report import reasons
 from mesh.sched import events as sched
 from mesh.sched.view_types import JobView
@@ -38,10 +38,10 @@ class Dependents:
             self._node.feed(sched.ActOnJob(self._job.job, EditName.UNAFFECTED, words=words))
         told = reasons(self._node)
         return [
-            f"{label(view)} is outdated: {reason}"
+            f"{label(view)} is outdated: {problem.message}"
             for view in filter(None, map(self._views.job, self._current))
             if not rules_of(view.manifest).is_intermediate or self._views.graph.owner(view.job) is None
-            if (reason := why_outdated(view, self._views, told))
+            if (problem := outdated_problem(view, self._views, told))
         ]
 
 

@@ -190,5 +190,5 @@ class Resubmitter:
             self._node.feed(sched.ActOnJob(dependent.job, EditName.AFTER, words=words))
         if new in self._views.after(dependent.job):
             return []
-        command = reasons(self._node).command(dependent, "edit", f"--after {','.join(map(short, after))}")
+        command = reasons(self._node).command(dependent, "edit", "--after", ",".join(map(short, after)))
         return [f"{label(dependent)} still depends on the old job. Change that with: {command}"]

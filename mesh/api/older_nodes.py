@@ -1,0 +1,85 @@
+"""Makes problems from the fields that nodes of 0.5.0 and earlier report. No other code may look into a message."""
+
+from __future__ import annotations
+
+from dataclasses import fields, is_dataclass, replace
+from typing import Any, TypeVar, cast
+
+from mesh.model.delivery import DeliveryState
+from mesh.model.problems.kinds import job_controls, job_results, reported
+from mesh.model.problems.problem import FARM, Problem, Topic, message_of
+from mesh.model.requests import BlockerKind
+from mesh.model.status import JobState, JobStatus, MeshStatus
+
+T = TypeVar("T")
+
+_ROUTINE_BLOCKERS = (None, BlockerKind.JOBS, BlockerKind.EARLIER_REQUEST, BlockerKind.NODE)
+_ROUTINE_STARTS = ("it starts at ", "it starts when ")
+
+
+def with_problems(answer: T) -> T:
+    """Return an answer of the control API in which every status has its problems."""
+    return cast(T, _adapted(answer))
+
+
+def _adapted(value: Any) -> Any:
+    if isinstance(value, JobStatus):
+        return job_with_problems(value)
+    if isinstance(value, MeshStatus):
+        return replace(value, jobs=_adapted(value.jobs), problems=farm_problems(value.alone))
+    if isinstance(value, tuple):
+        return tuple(map(_adapted, value))
+    if is_dataclass(value) and not isinstance(value, type):
+        return replace(value, **{field.name: _adapted(getattr(value, field.name)) for field in fields(value)})
+    return value
+
+
+def farm_problems(alone: str) -> tuple[Problem, ...]:
+    return (reported.alone(FARM, message=alone),) if alone else ()
+
+
+def job_with_problems(job: JobStatus) -> JobStatus:
+    """Make a problem of each message that has none. The released fields stay as they are."""
+    adapted = job
+    for topic, message, make in (
+        (Topic.WAITING, (job.movie or job).waiting, _waiting),
+        (Topic.DELIVERY, job.delivery_waiting, _delivery),
+        (Topic.OUTDATED, job.outdated, _outdated),
+    ):
+        if message != message_of(job.problem(topic)):
+            adapted = adapted.with_problem(topic, make(job, message) if message else None)
+    if job.frames_failed and job.problem(Topic.FRAMES) is None:
+        adapted = adapted.with_problem(
+            Topic.FRAMES, job_results.frames_failed(job.ref, count=job.frames_failed)
+        )
+    if adapted is not job:
+        job = replace(job, problems=adapted.problems)
+    return job.without_obsolete_problems()
+
+
+def _waiting(job: JobStatus, message: str) -> Problem:
+    if job.is_request:
+        is_routine = job.blocker in _ROUTINE_BLOCKERS
+    elif job.state is JobState.PAUSED and not (job.scouting and job.scouting.finished):
+        return replace(job_controls.paused(job.ref), message=message)
+    else:
+        is_routine = job.awaits_turn or message.startswith(_ROUTINE_STARTS)
+    if is_routine:
+        return reported.wait(job.ref, message=message)
+    fixes = job.machines.fixes if job.machines and not job.machines.able else ()
+    if job.scouting and job.scouting.finished:
+        fixes = (job.ref.resume().offer("Render the rest"),)
+    elif job.ref.for_anyone().retry().placed_command in message:
+        # The message only selects the action, which is built here.
+        may_retry = job.ref if job.ref.retry().placed_command in message else job.ref.for_anyone()
+        fixes = (may_retry.retry().offer("Try again"),)
+    return reported.obstacle(job.ref, fixes, message=message)
+
+
+def _delivery(job: JobStatus, message: str) -> Problem:
+    is_under_way = job.delivery is DeliveryState.PENDING
+    return (reported.delivery_wait if is_under_way else reported.delivery_obstacle)(job.ref, message=message)
+
+
+def _outdated(job: JobStatus, message: str) -> Problem:
+    return reported.outdated(job.ref, message=message)

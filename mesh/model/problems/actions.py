@@ -1,0 +1,155 @@
+"""What can be done to a job or a machine. Each action is written once, as a command and as the request that does the same.
+
+Commands and paths name jobs and machines by ID. Their names were chosen elsewhere, and may be ambiguous or look like an option.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+from mesh.lazy.dataclasses import dataclass
+from mesh.model.ids import JobId, NodeId, short
+from mesh.model.problems.fix import Action, FixRequest, FixRole
+from mesh.model.problems.problem import Subject, SubjectKind
+
+_ADMINS = "an admin node"
+_LIFTS: dict[str, tuple[str, tuple[str, ...], dict[str, Any]]] = {
+    "after": ("Start Anyway", ("--after", "none"), {"after": []}),
+    "frames": ("Allow All Frames", ("--frames", "all"), {"frames": ""}),
+    "on": ("Allow Any Machine", ("--on", "any"), {"on": []}),
+    "scout": ("Skip the Review", ("--scout", "none"), {"scout": 0}),
+    "start-at": ("Start Now", ("--start-at", "now"), {"start_at": ""}),
+    "tags": ("Remove Tags", ("--tags=",), {"tags": []}),  # cmd.exe has no empty quotes
+}
+"""For each restriction of a job: the label, the options of `mesh edit`, and the change that removes it."""
+_REPLACES_JOB = "A new job replaces this one, and renders every frame."
+
+
+@dataclass(frozen=True, slots=True)
+class JobRef:
+    """A job as the subject of a problem, and as the target of its fixes."""
+
+    id: JobId
+    name: str
+    where: str = ""
+    """The machines that may manage the job. It is empty if this one may."""
+    is_own: bool = True
+    """This machine submitted it. The web page lets only an admin manage other jobs."""
+
+    @property
+    def subject(self) -> Subject:
+        return Subject(SubjectKind.JOB, self.id.hex(), self.name)
+
+    @property
+    def short(self) -> str:
+        return short(self.id)
+
+    @property
+    def label(self) -> str:
+        return f"{self.name} ({self.short})"
+
+    def for_anyone(self) -> JobRef:
+        """For an action that needs no right to the job."""
+        return replace(self, where="")
+
+    def command(self, name: str, *options: str, role: FixRole = FixRole.OWNER, asks: str = "") -> Action:
+        """Return `mesh NAME JOB OPTIONS` as an action that has no button."""
+        return Action(name, "", (name, self.short, *options), role, where=self.where, asks=asks)
+
+    def resume(self) -> Action:
+        return self._button("Resume", ("resume",), "resume")
+
+    def retry(self) -> Action:
+        return self._button("Retry", ("retry",), "retry")
+
+    def cancel(self) -> Action:
+        return self._button("Cancel", ("cancel",), "cancel", confirm="A cancelled job cannot be resumed.")
+
+    def lift(self, restriction: str) -> Action:
+        """Remove one of the restrictions in `_LIFTS`."""
+        label, options, change = _LIFTS[restriction]
+        return self._button(label, ("edit", *options), "change", change)
+
+    def prioritize(self, priority: int) -> Action:
+        options = ("edit", "--priority", str(priority))
+        return self._button("Raise Priority", options, "change", {"priority": priority})
+
+    def limit_frame_time(self, hours: int) -> Action:
+        options = ("edit", "--frame-timeout", f"{hours}h")
+        return self._button(f"Limit to {hours} Hours", options, "change", {"frame_timeout": hours * 3600})
+
+    def include(self, nodes: Sequence[NodeId]) -> Action:
+        ids = [node.hex() for node in nodes]
+        action = self._button("Include", ("include", *map(short, nodes)), "change", {"include": ids})
+        return replace(action, nodes=tuple(ids))
+
+    def rerender(self, frames: str) -> Action:
+        options, confirm = ("rerender", "--frames", frames), "The frames that were rendered are replaced."
+        return self._button("Render Again", options, "rerender", {"frames": frames}, confirm)
+
+    def resubmit(self) -> Action:
+        return self._button("Start Again", ("resubmit",), "resubmit", confirm=_REPLACES_JOB)
+
+    def switch_build(self, build: str) -> Action:
+        options = ("resubmit", "--build", build)
+        action = self._button(f"Use Blender {build}", options, "resubmit", {"build": build}, _REPLACES_JOB)
+        return replace(action, name="switch", build=build)
+
+    def mix_builds(self) -> Action:
+        options = ("resubmit", "--mix-builds")
+        action = self._button("Mix Builds", options, "resubmit", {"mix_builds": True}, _REPLACES_JOB)
+        return replace(action, name="mix")
+
+    def logs(self) -> Action:
+        return self.for_anyone().command("logs", role=FixRole.VIEWER)
+
+    def collect(self) -> Action:
+        return self.for_anyone().command("collect")
+
+    def _button(
+        self,
+        label: str,
+        words: tuple[str, ...],
+        route: str,
+        body: dict[str, Any] | None = None,
+        confirm: str = "",
+    ) -> Action:
+        request = FixRequest(f"/v1/jobs/{self.id.hex()}/{route}", body or {}, confirm)
+        role = FixRole.ARTIST if self.is_own else FixRole.ADMIN
+        return replace(self.command(*words, role=role), label=label, request=request)
+
+
+def look_at(*arguments: str, where: str = "") -> Action:
+    """Return a command that only shows details, such as `mesh sites`."""
+    return Action(arguments[0], "", arguments, FixRole.VIEWER, where=where)
+
+
+def resume_machines(nodes: Sequence[NodeId], *, may_manage: bool) -> Action:
+    ids = [node.hex() for node in nodes]
+    return Action(
+        "resume-machines",
+        "Resume Rendering",
+        ("machine", "resume", *map(short, nodes)),
+        FixRole.ADMIN,
+        FixRequest("/v1/machines/resume", {"names": ids}),
+        where="" if may_manage else _ADMINS,
+        nodes=tuple(ids),
+    )
+
+
+def install_blender(release: str, nodes: Sequence[NodeId], *, may_manage: bool) -> Action:
+    """Without `nodes`, it is installed on all machines."""
+    ids = [node.hex() for node in nodes]
+    targets = tuple(map(short, nodes)) or ("--all",)
+    return Action(
+        "install",
+        f"Install Blender {release}",
+        ("machine", "install", *targets, "--blender", release),
+        FixRole.ADMIN,
+        FixRequest("/v1/machines/install", {"names": ids, "all": not ids, "blender": release}),
+        where="" if may_manage else _ADMINS,
+        build=release,
+        nodes=tuple(ids),
+    )

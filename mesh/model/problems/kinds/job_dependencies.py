@@ -1,0 +1,113 @@
+"""Jobs that wait for other jobs."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from mesh.model.problems.actions import JobRef
+from mesh.model.problems.fix import Fix, advice
+from mesh.model.problems.kind import Words, kind
+from mesh.model.problems.problem import Outlook, Problem, Topic
+
+
+@kind("job-after-running", Outlook.PASSES, Topic.WAITING, is_routine=True)
+def after_running(job: JobRef, *, before: JobRef, progress: str) -> Words:
+    """The job starts after another, which is rendering."""
+    return Words(f"Starts after {before.name}", f"it starts when {before.label} is done: {progress}")
+
+
+@kind("job-after-waiting", Outlook.PASSES, Topic.WAITING, is_routine=True)
+def after_waiting(job: JobRef, *, before: JobRef, cause: Problem | None) -> Words:
+    """The job starts after another, which waits for something that passes by itself."""
+    return _after_waiting(f"Starts after {before.name}", before, cause)
+
+
+@kind("job-after-blocked", Outlook.NEEDS_PERSON, Topic.WAITING)
+def after_blocked(job: JobRef, *, before: JobRef, cause: Problem | None) -> Words:
+    """The job starts after another, which cannot continue until somebody acts."""
+    words = _after_waiting(f"Held up by {before.name}", before, cause)
+    return replace(words, fixes=(*words.fixes, _start_anyway(job)))
+
+
+def _after_waiting(short: str, before: JobRef, cause: Problem | None) -> Words:
+    """`cause` is None if `before` waits for a third job. The sentence would otherwise grow with the chain."""
+    start = f"it starts when {before.label} is done, which"
+    if cause is None:
+        sentence = f"{start} itself waits for another job"
+        return Words(short, sentence, message=sentence)
+    start += " is also waiting:"
+    return Words(short, f"{start} {cause.sentence}", cause.fixes, f"{start} {cause.message}")
+
+
+@kind("job-after-failed", Outlook.NEEDS_PERSON, Topic.WAITING)
+def after_failed(job: JobRef, *, before: JobRef, failed: int) -> Words:
+    """The job starts after another, in which frames have failed."""
+    frames = "a frame" if failed == 1 else f"{failed} frames"
+    sentence = f"it starts after {before.label}, of which {frames} failed"
+    retry, anyway = before.retry().offer("Try again"), job.lift("after").offer("Start this job anyway")
+    message = f"{sentence}; {retry.proposal}, or {anyway.proposal}"
+    return Words(f"Waits for failed job {before.name}", sentence, (retry, anyway), message)
+
+
+@kind("job-after-cancelled", Outlook.NEVER, Topic.WAITING)
+def after_cancelled(job: JobRef, *, before: JobRef) -> Words:
+    """The job starts after another, which is cancelled."""
+    sentence = f"it starts after {before.label}, which is cancelled"
+    return Words(f"Waits for cancelled job {before.name}", sentence, (_start_anyway(job),))
+
+
+@kind("job-after-unknown", Outlook.NEEDS_PERSON, Topic.WAITING)
+def after_unknown(job: JobRef, *, before: JobRef) -> Words:
+    """The job starts after another, which no online machine knows."""
+    sentence = f"it starts after job {before.short}, which no node here knows"
+    return Words("Waits for an unknown job", sentence, (_start_anyway(job),))
+
+
+def _start_anyway(job: JobRef) -> Fix:
+    return job.lift("after").offer("Start it anyway")
+
+
+@kind("job-input-pending", Outlook.PASSES, Topic.WAITING, is_routine=True)
+def input_pending(job: JobRef, *, source: JobRef) -> Words:
+    """The job reads the frames of another, which are not rendered yet."""
+    return Words(f"Needs the frames of {source.name}", _needs(source))
+
+
+@kind("job-input-rendered-again", Outlook.PASSES, Topic.WAITING)
+def input_rendered_again(job: JobRef, *, source: JobRef) -> Words:
+    """The job reads frames that no machine has any more, so they are rendered again."""
+    sentence = f"{_needs(source)}; some of them are no longer available, so they are rendered again first"
+    return Words("Its input is being rendered again", sentence)
+
+
+@kind("job-input-failed", Outlook.NEEDS_PERSON, Topic.WAITING)
+def input_failed(job: JobRef, *, source: JobRef) -> Words:
+    """The job reads the frames of another, some of which have failed."""
+    retry = source.retry().offer("Try those again")
+    return Words(f"Needs failed frames of {source.name}", f"{_needs(source)}, some of which failed", (retry,))
+
+
+@kind("job-input-cancelled", Outlook.NEVER, Topic.WAITING)
+def input_cancelled(job: JobRef, *, source: JobRef) -> Words:
+    """The job reads the frames of another, which is cancelled."""
+    sentence, cancel = f"{_needs(source)}, which is cancelled", job.cancel().offer("Cancel this job too")
+    return Words(f"Needs cancelled job {source.name}", sentence, (cancel,))
+
+
+@kind("job-input-mixed", Outlook.NEEDS_PERSON, Topic.WAITING)
+def input_mixed(job: JobRef, *, source: JobRef) -> Words:
+    """The job reads a bake whose frames come from two runs that differ."""
+    sentence = f"{_needs(source)}, but those mix two runs of a simulation that gave different results"
+    return Words("Its simulation must run again", sentence, (source.rerender("all").offer("Run it again"),))
+
+
+@kind("job-input-unknown", Outlook.NEEDS_PERSON, Topic.WAITING)
+def input_unknown(job: JobRef, *, source: JobRef) -> Words:
+    """The job reads the frames of another, which this machine does not know."""
+    sentence = f"it needs the frames of job {source.short}, which this node does not know"
+    fixes = (advice("Start the machine that submitted that job"), job.cancel().offer("Or cancel this job"))
+    return Words("Needs the frames of an unknown job", sentence, fixes, sentence)
+
+
+def _needs(source: JobRef) -> str:
+    return f"it needs the frames of {source.label}"

@@ -1,0 +1,30 @@
+"""Deliveries, as other machines than the submitter see them."""
+
+from __future__ import annotations
+
+from mesh.model.problems.actions import JobRef, look_at
+from mesh.model.problems.kind import Words, kind
+from mesh.model.problems.problem import Outlook, Topic
+
+
+@kind("delivery-submitter-removed", Outlook.NEVER, Topic.DELIVERY)
+def submitter_removed(job: JobRef) -> Words:
+    """The machine that was to write the frames was removed from the farm."""
+    sentence = "the node that was to write its frames was removed"
+    return Words("No machine writes its frames", sentence, (job.collect().offer("Fetch them"),))
+
+
+@kind("delivery-submitter-off", Outlook.PASSES, Topic.DELIVERY)
+def submitter_off(job: JobRef, *, submitter: str) -> Words:
+    """The machine that writes the frames is off. The farm keeps them until it is back."""
+    sentence = f"its frames are written when {submitter} is back online"
+    return Words(f"Delivery waits for {submitter}", sentence, (job.collect().offer("Fetch them here"),))
+
+
+@kind("delivery-held-elsewhere", Outlook.NEEDS_PERSON, Topic.DELIVERY)
+def held_elsewhere(job: JobRef, *, submitter: str) -> Words:
+    """The machine that submitted the job cannot write its frames. The reason names paths, so only that machine has it."""
+    sentence = f"{submitter} cannot write its frames"
+    details = look_at("show", job.short, where=submitter).offer("See the reason")
+    message = f"{sentence}; `{details.command}` on that machine has the reason"
+    return Words(f"Cannot write frames on {submitter}", sentence, (details,), message)

@@ -1,0 +1,77 @@
+"""What the problems of a job need to know beyond the job itself."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+
+from mesh.lazy.dataclasses import dataclass
+from mesh.model.ids import JobId, NodeId
+from mesh.model.machines import Hold
+from mesh.model.problems.actions import JobRef
+from mesh.model.words import duration, listed, percent
+from mesh.node.status.time_left import fraction_done, time_left
+from mesh.sched.view_types import JobView
+
+MAX_NAMED = 2
+"""The number of jobs or nodes that a message lists by name."""
+
+
+@dataclass(frozen=True, slots=True)
+class JobContext:
+    node_name: Callable[[NodeId], str]
+    job: Callable[[JobId], JobView | None]
+    """Looks up other jobs."""
+    renders: Callable[[NodeId], bool] = lambda _node: True
+    """Returns whether a node has any engine."""
+    steers: Callable[[NodeId], bool] = lambda _submitter: True
+    """Returns whether this node may manage the jobs of a submitter."""
+    sites: Callable[[], Iterable[str]] = tuple
+    """Returns the paths of all sites."""
+    off_hours: Callable[[tuple[NodeId, ...]], Iterable[str]] = lambda _among: ()
+    """Returns the sites where one of these nodes (or any, if none is given) waits for transfer hours."""
+    out_of_reach: Callable[[], Iterable[str]] = tuple
+    """Returns the unreachable sites."""
+    stays_here: Callable[[JobView], bool] = lambda _view: False
+    """Returns whether a local job can run only at sites whose links are outside their transfer hours."""
+    removed: Callable[[NodeId], bool] = lambda _node: False
+    """Returns whether a node was removed from the mesh. Advice never names such a node."""
+    online: Callable[[NodeId], bool] = lambda _node: True
+    hold: Callable[[NodeId], str] = lambda _node: ""
+    """Returns why a node starts no rendering, and until when."""
+    offline: Callable[[JobView], Iterable[NodeId]] = lambda _view: ()
+    """Returns the machines that could render a job if they were on."""
+    feature_sets: Callable[[], Iterable[int]] = tuple
+    """Returns the features of each release that is online."""
+    lasting_hold: Callable[[NodeId], Hold] = lambda _node: Hold.NONE
+    """Returns a node's hold if only a person can end it."""
+    manages: Callable[[NodeId], bool] = lambda _node: True
+    """Returns whether this node may send orders to a machine."""
+    me: NodeId | None = None
+
+    def ref(self, view: JobView) -> JobRef:
+        return JobRef(
+            view.job, view.manifest.name, self.steered_on(view.submitter), view.submitter == self.me
+        )
+
+    def steered_on(self, submitter: NodeId) -> str:
+        """Name the nodes that can manage the jobs of `submitter`. Returns an empty string if this node
+        can."""
+        return "" if self.steers(submitter) else " or ".join((*self.members([submitter]), "an admin node"))
+
+    def members(self, nodes: Iterable[NodeId]) -> list[str]:
+        """The names of those nodes that have not been removed."""
+        return [self.node_name(node) for node in nodes if not self.removed(node)]
+
+    def subject(self, nodes: Sequence[NodeId]) -> str:
+        """Name a few machines, or count many."""
+        return (
+            listed(sorted(map(self.node_name, nodes)))
+            if len(nodes) <= MAX_NAMED + 1
+            else f"{len(nodes)} machines"
+        )
+
+
+def progress_in_words(view: JobView) -> str:
+    """Format progress, as in `43 % done, 2:10 left`."""
+    left = "" if (seconds := time_left(view)) is None else f", {duration(seconds)} left"
+    return f"{percent(fraction_done(view)).strip()} done{left}"

@@ -1,0 +1,42 @@
+"""Gathers the problems of one job that the scheduler knows of."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from mesh.model.job_machines import JobMachines
+from mesh.model.problems.kinds import job_machines as kinds
+from mesh.model.problems.kinds.job_results import frames_failed
+from mesh.model.problems.problem import Problem
+from mesh.node.status.job_context import JobContext
+from mesh.node.status.undelivered import delivery_problem
+from mesh.node.status.wait_reasons import wait_problem
+from mesh.sched.view_types import JobView
+
+_FOR_WANT_OF_MACHINES = (kinds.no_machine.name, kinds.machines_off.name, kinds.build_gone.name)
+_SOFTWARE = ("install", "switch", "mix")
+
+
+def job_problems(context: JobContext, view: JobView, machines: JobMachines | None) -> list[Problem]:
+    waiting = wait_problem(context, view)
+    lacking = None
+    if machines and waiting and waiting.kind in _FOR_WANT_OF_MACHINES:
+        waiting = _with_fixes_of(machines, waiting)
+    elif machines and machines.able and any(fix.action in _SOFTWARE for fix in machines.fixes):
+        lacking = kinds.machines_lack_software(
+            context.ref(view),
+            machines.fixes,
+            able=machines.able,
+            total=machines.total,
+            reasons=machines.reasons,
+        )
+    failed = frames_failed(context.ref(view), count=view.frames_failed) if view.frames_failed else None
+    return [problem for problem in (waiting, delivery_problem(context, view), failed, lacking) if problem]
+
+
+def _with_fixes_of(machines: JobMachines, problem: Problem) -> Problem:
+    """The fixes of `machines` were tried against each machine, so they replace the problem's own for the same action."""
+    covered = {fix.action for fix in machines.fixes if fix.action}
+    own = (fix for fix in problem.fixes if fix.action not in covered)
+    fixes = sorted((*machines.fixes, *own), key=lambda fix: not fix.command)
+    return replace(problem, fixes=tuple(fixes))

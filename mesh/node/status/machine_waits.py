@@ -1,0 +1,95 @@
+"""Finds the problem of a job that no machine can render now."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+
+from mesh.model.delivery import UNDER_WAY
+from mesh.model.job_machines import MAX_LISTED
+from mesh.model.kinds import Kind, kind_of
+from mesh.model.machines import Hold
+from mesh.model.problems.actions import resume_machines
+from mesh.model.problems.kinds import job_machines as kinds
+from mesh.model.problems.problem import Problem
+from mesh.model.sites import is_in
+from mesh.model.words import listed
+from mesh.node.status.job_context import MAX_NAMED, JobContext
+from mesh.node.status.obstacles import best_remedy, lacking_features, obstacle_list, other_devices
+from mesh.node.status.undelivered import delivery_problem
+from mesh.sched.view_types import JobView, Obstacle
+
+
+def full_disks(context: JobContext, view: JobView) -> Problem:
+    """Frames are kept on the machines that rendered them until they are delivered."""
+    job, nodes = context.ref(view), view.waits.full
+    machines, count = context.subject(nodes), len(nodes)
+    is_intermediate = kind_of(view.manifest) is not Kind.RENDER
+    if is_intermediate or view.delivery.frames >= view.frames_done:
+        return kinds.disks_full(job, machines=machines, count=count)
+    if view.delivery.state in UNDER_WAY:
+        cause = delivery_problem(context, view)
+        return kinds.disks_full_delivering(job, machines=machines, count=count, cause=cause)
+    submitter = context.node_name(view.submitter)
+    there = replace(job, where="" if job.is_own else submitter)
+    deliver = there.command("collect", "--deliver", "-o", "FOLDER", asks="FOLDER")
+    return kinds.disks_full_uncollected(job, deliver, machines=machines, count=count, submitter=submitter)
+
+
+def held_machines(context: JobContext, view: JobView) -> Problem:
+    job, remedy, holds = context.ref(view), other_devices(context, view), _holds(context, view)
+    if any(context.lasting_hold(node) == Hold.NONE for node in view.waits.held):
+        return kinds.machines_held(job, remedy, holds=holds)
+    drained = sorted(node for node in view.waits.held if context.lasting_hold(node) == Hold.DRAINED)
+    manageable = list(filter(context.manages, drained))
+    resume = resume_machines((manageable or drained)[:MAX_LISTED], may_manage=bool(manageable))
+    return kinds.machines_drained(job, remedy, resume if drained else None, holds=holds)
+
+
+def _holds(context: JobContext, view: JobView) -> str:
+    alike: dict[str, list[str]] = {}
+    for node in view.waits.held:
+        alike.setdefault(context.hold(node) or "not rendering", []).append(context.node_name(node))
+    parts = []
+    for text, names in sorted(alike.items()):
+        who = listed(sorted(names)) if len(names) <= MAX_NAMED else f"{len(names)} nodes"
+        parts.append(
+            f"{who} is {text}" if len(names) == 1 else f"{who} are {text.replace(' its ', ' their ')}"
+        )
+    return ", ".join(parts)
+
+
+def unable_machines(context: JobContext, view: JobView) -> Problem:
+    job, obstacles = context.ref(view), {obstacle for obstacle, _ in view.waits.obstacles}
+    if view.policy.site and (sites := _within(view, context.out_of_reach())):
+        return kinds.site_unreachable(job, sites=sites)
+    if view.on and all(map(context.removed, view.on)):
+        return kinds.machines_removed(job)
+    reasons, remedy = obstacle_list(context, view, view.waits.obstacles), best_remedy(context, view)
+    if names := sorted(map(context.node_name, context.offline(view))):
+        machines = " or ".join(names) if len(names) <= MAX_NAMED else f"one of {len(names)} offline machines"
+        return kinds.machines_off(job, remedy, reasons=reasons, machines=machines)
+    if view.on and not any(map(context.renders, view.on)):
+        return kinds.machines_do_not_render(job, machines=tuple(context.members(view.on)))
+    if obstacles == {Obstacle.BUILD}:
+        return kinds.build_gone(job, build=view.manifest.build)
+    if obstacles == {Obstacle.FEATURES}:
+        is_here = view.rerendered or context.removed(view.submitter)
+        newer = "this machine" if is_here else context.node_name(view.submitter)
+        return kinds.needs_newer_release(job, features=lacking_features(context, view), newer=newer)
+    if obstacles - {Obstacle.ENGINE} == {Obstacle.MEMORY}:
+        return kinds.too_large(job, remedy, reasons=reasons, memory_bytes=view.memory)
+    return kinds.no_machine(job, remedy, reasons=reasons)
+
+
+def closed_link(context: JobContext, view: JobView) -> Problem | None:
+    if context.stays_here(view):
+        return kinds.outside_transfer_hours(context.ref(view), sites="")
+    if sites := _within(view, context.off_hours(view.on)):
+        return kinds.outside_transfer_hours(context.ref(view), sites=sites)
+    return None
+
+
+def _within(view: JobView, sites: Iterable[str]) -> str:
+    """List those of `sites` at which the job may be rendered."""
+    return ", ".join(site for site in sites if is_in(view.policy.site, site))

@@ -1,0 +1,172 @@
+"""Puts into words what keeps machines from rendering a job, and proposes how to lift that."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from mesh.model.builds import chosen_card, needs_of
+from mesh.model.controls import NO_CONTROLS
+from mesh.model.features import Feature, feature_names
+from mesh.model.needs import GPU
+from mesh.model.problems.actions import JobRef
+from mesh.model.problems.fix import Fix, Remedy, advice
+from mesh.model.words import listed
+from mesh.node.status.job_context import JobContext
+from mesh.sched.view_types import JobView, Obstacle
+
+
+def obstacle_list(context: JobContext, view: JobView, kept_out: Iterable[tuple[Obstacle, int]]) -> str:
+    return ", ".join(
+        obstacle_words(context, view, obstacle, count, str(count)) for obstacle, count in kept_out
+    )
+
+
+def obstacle_words(context: JobContext, view: JobView, obstacle: Obstacle, count: int, who: str) -> str:
+    """Explain what keeps `count` nodes out, with `who` as the subject."""
+    singular = count == 1
+    manifest = view.manifest
+    match obstacle:
+        case Obstacle.FEATURES:
+            return (
+                f"{who} {'runs' if singular else 'run'} a release without {lacking_features(context, view)}"
+            )
+        case Obstacle.ENGINE | Obstacle.BUILD if manifest.engine == "command":
+            template = manifest.build.partition(" ")[0]
+            return f"{who} {'does' if singular else 'do'} not offer the command template {template}"
+        case Obstacle.ENGINE:
+            verb = "does" if singular else "do"
+            return f"{who} {verb} not render with the engine {manifest.engine}"
+        case Obstacle.BUILD:
+            return f"{who} {'lacks' if singular else 'lack'} {manifest.engine} {manifest.build}"
+        case Obstacle.NEEDS if (card := chosen_card(manifest)) and set(manifest.needs) <= {GPU}:
+            return f"{who} {'has' if singular else 'have'} {no_chosen_card(card)}"
+        case Obstacle.NEEDS:
+            first, *others = needs_of(manifest) or ("",)
+            if others:
+                return f"{who} {'lacks' if singular else 'lack'} at least one of {listed((first, *others))}"
+            return f"{who} {'has' if singular else 'have'} no {first} for it"
+        case Obstacle.QUARANTINED:
+            return f"{who} {'is' if singular else 'are'} in quarantine for disconnecting repeatedly"
+        case Obstacle.NODES:
+            names = listed(context.members(view.on)) or "removed nodes"
+            return f"{who} {'is' if singular else 'are'} left out because the job is restricted to {names}"
+        case Obstacle.TAGS:
+            tags = listed(view.tags)
+            return f"{who} {'lacks' if singular else 'lack'} the tag{'s' * (len(view.tags) > 1)} {tags}"
+        case Obstacle.SITE:
+            return f"{who} {'is' if singular else 'are'} outside the site {view.policy.site}"
+        case Obstacle.MEMORY:
+            return _memory(view, count)
+        case Obstacle.CARD:
+            return f"{who} {'has a graphics card that is' if singular else 'have graphics cards that are'} too small for it"
+        case Obstacle.HELD:
+            return f"{who} {'is' if singular else 'are'} drained, in use or not scheduled to render"
+        case Obstacle.FULL:
+            return f"{who} {'has a full disk' if singular else 'have full disks'}"
+        case Obstacle.DISK:
+            return f"{who} {'has' if singular else 'have'} too little disk space for its scene's files"
+        case Obstacle.RESERVED:
+            return f"{who} {'is' if singular else 'are'} reserved for jobs with a matching --on or --tags"
+        case Obstacle.EXCLUDED:
+            return f"{who} {'is' if singular else 'are'} excluded from it with `mesh exclude`"
+        case Obstacle.DISTRUSTED:
+            return f"{who} {'was' if singular else 'were'} banned for incorrect results"
+        case Obstacle.BLOCKED:
+            return f"{who} {'is' if singular else 'are'} blocked after failures"
+
+
+def lacking_features(context: JobContext, view: JobView) -> str:
+    """Name the job's features that all older nodes lack. The basic one is named only if there is no other."""
+    lacking = needed = _needed_features(view)
+    for features in context.feature_sets():
+        if needed & ~features:
+            lacking &= ~features
+    lacking = lacking or needed
+    names = feature_names(lacking & ~Feature.EXTENSIBLE_RECORDS or Feature.EXTENSIBLE_RECORDS)
+    return f"the feature{'s' * (len(names) > 1)} {listed(names)}"
+
+
+def best_remedy(context: JobContext, view: JobView) -> Remedy:
+    """Return the one way to admit more machines that a message has room for."""
+    job, kept_out = context.ref(view), dict(view.waits.obstacles)
+    if (remedy := other_devices(context, view)).fixes:
+        return remedy
+    if Obstacle.CARD in kept_out:
+        return _retry_after(job, "Close other programs that use the card")
+    if Obstacle.DISK in kept_out:
+        return _retry_after(job, "Free some disk space")
+    if Obstacle.EXCLUDED in kept_out:
+        return _or(
+            job.command("include", "NODE", asks="NODE").offer("Let an excluded machine render it again")
+        )
+    if Obstacle.TAGS in kept_out:
+        return _or(remove_tags(job))
+    if Obstacle.NODES in kept_out:
+        return _or(allow_any_machine(job))
+    if Obstacle.RESERVED in kept_out:
+        return _or(job.command("edit", "--on", "NODE", asks="NODE").offer("Choose a reserved machine"))
+    if Obstacle.SITE in kept_out:
+        others = ", ".join(site for site in context.sites() if site != view.policy.site)
+        how = f"for an existing site ({others})" if others else "without --site"
+        again, cancel = advice(f"Submit it again {how}"), job.cancel().offer("Cancel this job")
+        return Remedy((again, cancel), f", or {again.proposal} and {cancel.proposal}")
+    if Obstacle.BUILD in kept_out:
+        return _or(job.resubmit().offer("Start again with the renderer that the machines have now"))
+    return Remedy()
+
+
+def _or(fix: Fix) -> Remedy:
+    return Remedy((fix,), f", or: {fix.placed_command}")
+
+
+def _retry_after(job: JobRef, step: str) -> Remedy:
+    fix = job.retry().offer(f"{step}, and try again")
+    return Remedy((fix,), f", or: {advice(step).proposal}, then {fix.placed_command}")
+
+
+def remove_tags(job: JobRef) -> Fix:
+    return job.lift("tags").offer("Remove the job's tags")
+
+
+def allow_any_machine(job: JobRef) -> Fix:
+    return job.lift("on").offer("Lift the restriction to named machines")
+
+
+def other_devices(context: JobContext, view: JobView) -> Remedy:
+    """Return the remedy for a still that allows any device, but was assigned to cards that are not available now."""
+    is_assigned = view.manifest.traits.prefers_gpu and chosen_card(view.manifest)
+    if not is_assigned or Obstacle.NEEDS not in dict(view.waits.obstacles):
+        return Remedy()
+    fix = context.ref(view).resubmit().offer("Let it use other devices")
+    return Remedy((fix,), f", or {fix.proposal}")
+
+
+def no_chosen_card(card: str) -> str:
+    """Return text that follows `has`, for a machine that is left out only by the choice of cards for a still."""
+    return f"no {'graphics' if card == GPU else card} card (the still was assigned to such cards when it was submitted)"
+
+
+def _needed_features(view: JobView) -> int:
+    features = view.manifest.features | (Feature.RERENDER if view.rerendered else 0)
+    features |= Feature.ADDED_FILES if view.has_added_files else 0
+    features |= Feature.JOB_CONTROLS if view.controls != NO_CONTROLS else 0
+    return features
+
+
+def _memory(view: JobView, count: int) -> str:
+    """Compare the memory that the job needs with what the nodes have."""
+    has = "has" if count == 1 else "have"
+    if view.memory > view.policy.memory_bytes:
+        there = f"{gigabytes(view.waits.memory)} GB of memory{' at most' * (count > 1)}"
+        takes = (
+            "more"
+            if gigabytes(view.memory) == gigabytes(view.waits.memory)
+            else f"{gigabytes(view.memory)} GB"
+        )
+        return f"{count} {has} {there}, and its scene takes {takes}"
+    return f"{count} {has} less than {gigabytes(view.memory)} GB of memory"
+
+
+def gigabytes(amount: int) -> str:
+    size = amount / 1e9
+    return f"{size:.0f}" if size >= 100 else f"{size:.3g}"

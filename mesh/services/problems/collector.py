@@ -1,0 +1,39 @@
+"""The one list of problems. Making it touches no drive, starts no process and visits no finished job."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+
+from mesh.api.older_nodes import job_with_problems
+from mesh.model.problems.problem import Problem, worst_first
+from mesh.model.status import JobStatus, farm_and_job_problems
+from mesh.services.problems.open_jobs import OpenJobs
+
+Source = Callable[[], Iterable[Problem]]
+"""Returns the present problems from what is in memory. It runs on the node's loop for every status, so it must be quick."""
+
+
+class ProblemCollector:
+    def __init__(
+        self, sources: Sequence[Source], jobs: OpenJobs, requests: Callable[[], Iterable[JobStatus]]
+    ) -> None:
+        self._sources = sources
+        self._jobs = jobs
+        self._requests = requests
+
+    def collect(self) -> tuple[Problem, ...]:
+        """Return the same as `MeshStatus.all_problems`."""
+        jobs = sorted((*self._jobs.statuses(), *self.requests()), key=lambda job: -job.submitted_ms)
+        return farm_and_job_problems(self.of_farm(), jobs)
+
+    def of_farm(self) -> tuple[Problem, ...]:
+        """Return the problems of everything but jobs."""
+        return worst_first(problem for source in self._sources for problem in source())
+
+    def requests(self) -> Iterator[JobStatus]:
+        return map(self.completed, self._requests())
+
+    def completed(self, job: JobStatus) -> JobStatus:
+        """Call this once every service has added to a job's status. A message that a service has set without a problem
+        gets a general one, so that no view misses it."""
+        return job_with_problems(job)
