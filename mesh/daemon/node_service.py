@@ -168,7 +168,7 @@ class NodeService:
 
     def _job_status(self, job: JobId) -> JobStatus | None:
         view = self._node.jobs.job(job, shares=False)
-        return view and self._describe(job_status(self._node, view))
+        return None if view is None else self._describe(job_status(self._node, view))
 
     def sites(self) -> SitesStatus:
         return sites_status(self._node)

@@ -23,7 +23,7 @@ class MonitoringClient(BaseClient):
         try:
             return self._get(ProblemList, "/v1/problems").problems
         except RefusedByNode as error:
-            if error.details["kind"] != "NoSuchRoute":
+            if error.details["kind"] != "BadRequest":
                 raise
         return self._get(MeshStatus, "/v1/status").all_problems  # a node of 0.5.0 or earlier
 

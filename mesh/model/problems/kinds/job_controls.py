@@ -1,5 +1,8 @@
 """Jobs that a user holds back, or that wait for their turn."""
 
+# The subject and the facts go into the problem, even if the words do not use them.
+# ruff: noqa: ARG001
+
 from __future__ import annotations
 
 from mesh.model.controls import start_in_words

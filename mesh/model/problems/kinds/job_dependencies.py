@@ -1,5 +1,8 @@
 """Jobs that wait for other jobs."""
 
+# The subject and the facts go into the problem, even if the words do not use them.
+# ruff: noqa: ARG001
+
 from __future__ import annotations
 
 from dataclasses import replace

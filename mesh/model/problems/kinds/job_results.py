@@ -1,5 +1,8 @@
 """Frames that have failed, have stalled or are outdated."""
 
+# The subject and the facts go into the problem, even if the words do not use them.
+# ruff: noqa: ARG001
+
 from __future__ import annotations
 
 from mesh.model.problems.actions import JobRef

@@ -1,5 +1,7 @@
 """Deliveries, as other machines than the submitter see them."""
 
+# The subject and the facts go into the problem, even if the words do not use them.
+
 from __future__ import annotations
 
 from mesh.model.problems.actions import JobRef, look_at

@@ -1,5 +1,8 @@
 """Problems of which only the message is known, as a node of 0.5.0 or earlier reports them."""
 
+# The subject and the facts go into the problem, even if the words do not use them.
+# ruff: noqa: ARG001
+
 from __future__ import annotations
 
 from mesh.model.problems.actions import JobRef

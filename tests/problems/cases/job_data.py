@@ -1,0 +1,32 @@
+"""Jobs whose scene or frames are out of reach."""
+
+from __future__ import annotations
+
+from mesh.model.problems.kinds import job_data as kinds
+from mesh.model.status import JobState
+from tests.problems.lab import Lab
+from tests.problems.registry import Situation, case
+from tests.week.model import DESK, RACK
+
+WITHOUT_CASE = {
+    "job-forgotten",
+    "job-files-missing",
+    "job-scene-offline",
+    "job-scene-removed",
+    "job-scene-lost",
+    "job-frames-on-removed-machines",
+    "job-frames-offline",
+    "job-frames-offline-irreplaceable",
+    "job-frames-offline-for-now",
+}
+
+
+@case(kinds.may_run_elsewhere)
+def another_machines_job_after_a_restart_alone(lab: Lab) -> Situation:
+    lab.break_frames(1)
+    job = lab.submit(frames="1", hangs=True)
+    lab.wait_for_state(job, JobState.RUNNING, on=RACK)
+    lab.stop(DESK)
+    lab.stop(RACK)
+    lab.start(RACK)
+    return Situation(job, seen_on=RACK, otherwise=lambda: lab.start(DESK))

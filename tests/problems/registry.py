@@ -1,0 +1,60 @@
+"""Finds the cases in `cases` and the readers in `views`. A new file in either folder needs no entry here."""
+
+from __future__ import annotations
+
+import pkgutil
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, field
+from importlib import import_module
+from types import ModuleType
+
+from mesh.model.problems.kind import ProblemKind
+from tests.problems import cases, views
+from tests.problems.lab import Lab
+from tests.week.model import DESK
+
+
+@dataclass(frozen=True)
+class Situation:
+    """What a case has provoked."""
+
+    subject: str
+    """The ID of the problem's subject."""
+    seen_on: str = DESK
+    prepare: Callable[[], object] = lambda: None
+    """What the user does before running a fix, such as repairing the scene."""
+    otherwise: Callable[[], object] | None = None
+    """Ends the problem without a command of its own: follows its advice, or lets it pass."""
+    values: Mapping[str, object] = field(default_factory=dict)
+    """What the user types for each placeholder, such as `FOLDER`."""
+
+
+@dataclass(frozen=True)
+class Case:
+    kind: str
+    provoke: Callable[[Lab], Situation]
+
+    @property
+    def name(self) -> str:
+        return self.provoke.__name__
+
+
+def case(kind: ProblemKind) -> Callable[[Callable[[Lab], Situation]], Case]:
+    return lambda provoke: Case(kind.name, provoke)
+
+
+def _modules(package: ModuleType) -> Iterator[ModuleType]:
+    for entry in pkgutil.iter_modules(package.__path__):
+        yield import_module(f"{package.__name__}.{entry.name}")
+
+
+def all_cases() -> list[Case]:
+    return [value for module in _modules(cases) for value in vars(module).values() if isinstance(value, Case)]
+
+
+def kinds_without_case() -> set[str]:
+    return {name for module in _modules(cases) for name in getattr(module, "WITHOUT_CASE", ())}
+
+
+def all_views() -> list[ModuleType]:
+    return list(_modules(views))

@@ -1,0 +1,42 @@
+"""The collector's cost, and the outlooks that tell "not now" from "never"."""
+
+from __future__ import annotations
+
+import sys
+
+import pytest
+
+from mesh.daemon.node_service import NodeService
+from mesh.model.problems.problem import Outlook
+from mesh.model.verdict import Verdict
+from tests.problems.lab import new_lab, until
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
+
+
+def test_a_finished_job_is_not_visited_again(tmp_path, monkeypatch):
+    visited, job_status = [], NodeService._job_status
+
+    def counted(service, job):
+        visited.append(job.hex())
+        return job_status(service, job)
+
+    monkeypatch.setattr(NodeService, "_job_status", counted)
+    with new_lab(tmp_path) as lab:
+        client, finished, paused = lab.client(), lab.submit(), lab.submit("--paused")
+        until(lambda: client.job(finished).status.verdict is Verdict.CURRENT, client.jobs)
+        client.problems()
+        visited.clear()
+        assert [problem.kind for problem in client.problems()] == ["job-paused"]
+        assert visited == [paused]
+
+
+def test_the_list_starts_with_what_can_never_pass_and_ends_with_what_is_routine(tmp_path):
+    with new_lab(tmp_path) as lab:
+        too_large = lab.submit("--memory", "900 GB")
+        behind, paused = lab.submit("--after", too_large), lab.submit("--paused")
+        assert [(found.subject.id, found.outlook, found.is_routine) for found in lab.client().problems()] == [
+            (too_large, Outlook.NEVER, False),
+            (behind, Outlook.NEEDS_PERSON, False),
+            (paused, Outlook.NEEDS_PERSON, True),
+        ]

@@ -1,0 +1,116 @@
+"""Provokes every kind of problem, checks that all views agree, runs each fix as its user would, and sees the problem go."""
+
+from __future__ import annotations
+
+import shlex
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from functools import partial
+
+import pytest
+
+from mesh.model.problems.fix import Fix, FixRole
+from mesh.model.problems.kind import MAX_SHORT
+from mesh.model.problems.problem import Problem
+from mesh.model.problems.table import all_kinds
+from tests.problems.lab import Lab, new_lab, until
+from tests.problems.registry import Case, Situation, all_cases, all_views, kinds_without_case
+from tests.week.model import RACK
+
+Way = Callable[[Lab, Situation, Problem], object]
+
+
+def test_every_kind_has_a_case():
+    provoked = {case.kind for case in all_cases()}
+    assert set(all_kinds()) - provoked == kinds_without_case()
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
+@pytest.mark.parametrize("case", all_cases(), ids=lambda case: case.name)
+def test_all_views_show_a_problem_until_any_of_its_fixes_is_run(case: Case, tmp_path_factory):
+    with ExitStack() as stack:
+        lab = stack.enter_context(new_lab(tmp_path_factory.mktemp("farm")))
+        situation, problem = _provoke(lab, case)
+        _check_words(problem)
+        for view in all_views():
+            view.shows(lab, situation.seen_on, problem)
+        for fix in problem.fixes:
+            if fix.role is FixRole.VIEWER:
+                assert _type_command(lab, situation, fix).strip(), f"{fix.command} shows nothing"
+        ways = list(_ways_out(situation, problem))
+        assert ways, "the problem has no fix to run, so its case needs `otherwise`"
+        for index, way in enumerate(ways):
+            if index:
+                if lab.is_spent:
+                    stack.close()
+                    lab = stack.enter_context(new_lab(tmp_path_factory.mktemp("farm")))
+                else:
+                    lab.reset()
+                situation, problem = _provoke(lab, case)
+            way(lab, situation, problem)
+            _see_it_go(lab, situation, problem)
+
+
+def _find(lab: Lab, situation: Situation, kind: str) -> Problem | None:
+    problems = lab.client(situation.seen_on).problems()
+    return next(
+        (found for found in problems if (found.kind, found.subject.id) == (kind, situation.subject)), None
+    )
+
+
+def _provoke(lab: Lab, case: Case) -> tuple[Situation, Problem]:
+    situation = case.provoke(lab)
+    return situation, until(lambda: _find(lab, situation, case.kind), lab.client(situation.seen_on).problems)
+
+
+def _see_it_go(lab: Lab, situation: Situation, problem: Problem) -> None:
+    until(lambda: not _find(lab, situation, problem.kind), lambda: problem)
+    for view in all_views():
+        view.lacks(lab, situation.seen_on, problem)
+
+
+def _check_words(problem: Problem) -> None:
+    assert 0 < len(problem.short) <= MAX_SHORT
+    assert problem.subject.name
+    assert not any(fix.command and fix.command in problem.sentence for fix in problem.fixes)
+    assert problem.fixes or not problem.needs_person, "it does not say what the person should do"
+    for fix in problem.fixes:
+        assert fix.allowed or not fix.request
+        assert fix.allowed or fix.where or not fix.command, "it does not say who can run it"
+        assert fix.label or not fix.request
+
+
+def _ways_out(situation: Situation, problem: Problem) -> Iterator[Way]:
+    """A way finds its fix by position, because each is tried on a problem that was provoked for it."""
+    for index, fix in enumerate(problem.fixes):
+        if fix.command and fix.role is not FixRole.VIEWER:
+            yield partial(_by_command, index)
+        if fix.request:
+            yield from (partial(_by_button, view, index) for view in all_views() if hasattr(view, "press"))
+    if situation.otherwise:
+        yield lambda _lab, situation, _problem: situation.otherwise()
+
+
+def _by_command(index: int, lab: Lab, situation: Situation, problem: Problem) -> None:
+    situation.prepare()
+    _type_command(lab, situation, problem.fixes[index])
+
+
+def _by_button(view, index: int, lab: Lab, situation: Situation, problem: Problem) -> None:
+    situation.prepare()
+    view.press(lab, situation.seen_on, problem, problem.fixes[index])
+
+
+def _type_command(lab: Lab, situation: Situation, fix: Fix) -> str:
+    program, *words = shlex.split(fix.command)
+    assert program == "mesh"
+    words = [situation.values[word] if word == fix.asks else word for word in words]
+    return lab.mesh(*words, on=_machine_for(lab, situation, fix))
+
+
+def _machine_for(lab: Lab, situation: Situation, fix: Fix) -> str:
+    if fix.allowed:
+        return situation.seen_on
+    first = fix.where.split(" or ")[0]
+    return first if first in lab.farm.nodes else RACK
