@@ -93,8 +93,10 @@ class Lab:
             self.client(on).jobs,
         )
 
-    def stop(self, machine: str) -> None:
+    def stop(self, machine: str, *, kill: bool = False) -> None:
         self.client(machine).close()
+        if kill:
+            self.farm.nodes[machine].kill()
         self.farm.nodes[machine].end()
         self._stopped.add(machine)
 

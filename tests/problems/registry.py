@@ -27,6 +27,8 @@ class Situation:
     """Ends the problem without a command of its own: follows its advice, or lets it pass."""
     values: Mapping[str, object] = field(default_factory=dict)
     """What the user types for each placeholder, such as `FOLDER`."""
+    workarounds: Mapping[str, Callable[[], object]] = field(default_factory=dict)
+    """For each action that helps the user although the problem stays true, a function that returns whether it has helped."""
 
 
 @dataclass(frozen=True)

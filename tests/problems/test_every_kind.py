@@ -28,7 +28,8 @@ def test_every_kind_has_a_case():
 
 @pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
 @pytest.mark.parametrize("case", all_cases(), ids=lambda case: case.name)
-def test_all_views_show_a_problem_until_any_of_its_fixes_is_run(case: Case, tmp_path_factory):
+def test_all_views_show_a_problem_until_any_of_its_fixes_is_run(case: Case, tmp_path_factory, monkeypatch):
+    monkeypatch.chdir(tmp_path_factory.mktemp("terminal"))
     with ExitStack() as stack:
         lab = stack.enter_context(new_lab(tmp_path_factory.mktemp("farm")))
         situation, problem = _provoke(lab, case)
@@ -38,6 +39,9 @@ def test_all_views_show_a_problem_until_any_of_its_fixes_is_run(case: Case, tmp_
         for fix in problem.fixes:
             if fix.role is FixRole.VIEWER:
                 assert _type_command(lab, situation, fix).strip(), f"{fix.command} shows nothing"
+            elif fix.action in situation.workarounds:
+                _type_command(lab, situation, fix)
+                assert situation.workarounds[fix.action](), f"{fix.command} has not helped"
         ways = list(_ways_out(situation, problem))
         assert ways, "the problem has no fix to run, so its case needs `otherwise`"
         for index, way in enumerate(ways):
@@ -84,6 +88,8 @@ def _check_words(problem: Problem) -> None:
 def _ways_out(situation: Situation, problem: Problem) -> Iterator[Way]:
     """A way finds its fix by position, because each is tried on a problem that was provoked for it."""
     for index, fix in enumerate(problem.fixes):
+        if fix.action in situation.workarounds:
+            continue
         if fix.command and fix.role is not FixRole.VIEWER:
             yield partial(_by_command, index)
         if fix.request:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 
 from mesh.model.problems.kinds import job_dependencies as kinds
+from mesh.model.status import JobState
 from tests.problems.lab import Lab
 from tests.problems.registry import Situation, case
 
@@ -12,7 +13,6 @@ WITHOUT_CASE = {
     "job-after-unknown",
     "job-input-pending",
     "job-input-rendered-again",
-    "job-input-failed",
     "job-input-cancelled",
     "job-input-mixed",
     "job-input-unknown",
@@ -64,3 +64,13 @@ def after_a_paused_and_a_cancelled_job(lab: Lab) -> Situation:
     job = lab.submit("--after", f"{paused},{cancelled}")
     lab.mesh("cancel", cancelled)
     return Situation(job)
+
+
+@case(kinds.input_failed)
+def a_frame_of_a_movies_shot_fails(lab: Lab) -> Situation:
+    lab.break_frames(2)
+    movie_file = lab.farm.new_folder("local") / "shot.mp4"
+    shot = lab.submit("--movie", movie_file, "--fps", 24)
+    lab.wait_for_state(shot, JobState.FAILED)
+    (movie,) = lab.client().job(shot).movies
+    return Situation(movie.job, prepare=lab.break_frames)

@@ -6,11 +6,14 @@ import shutil
 from pathlib import Path
 
 from mesh.model.problems.kinds import remote_deliveries as kinds
-from tests.problems.lab import Lab
+from mesh.model.status import JobState
+from tests.problems.lab import Lab, until
 from tests.problems.registry import Situation, case
-from tests.week.model import RACK
+from tests.week.model import DESK, RACK
 
-WITHOUT_CASE = {"delivery-submitter-removed", "delivery-submitter-off"}
+WITHOUT_CASE = {
+    "delivery-submitter-removed",
+}
 
 
 @case(kinds.held_elsewhere)
@@ -22,3 +25,14 @@ def a_file_is_in_the_way_on_the_submitter(lab: Lab) -> Situation:
     folder.touch()
     lab.mesh("resume", job)
     return Situation(job, seen_on=RACK, otherwise=folder.unlink)
+
+
+@case(kinds.submitter_off)
+def frames_are_rendered_while_the_submitter_is_off(lab: Lab) -> Situation:
+    job = lab.submit("--paused")
+    until(lambda: lab.client().job(job).status.durable, lab.client().jobs)
+    lab.stop(DESK)
+    lab.mesh("resume", job, on=RACK)
+    lab.wait_for_state(job, JobState.DONE, on=RACK)
+    fetched = {"collect": lambda: len(list(Path.cwd().rglob("*.png"))) == 3}
+    return Situation(job, seen_on=RACK, otherwise=lambda: lab.start(DESK), workarounds=fetched)
