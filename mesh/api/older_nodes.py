@@ -10,6 +10,7 @@ from mesh.model.problems.kinds import job_controls, job_results, reported
 from mesh.model.problems.problem import FARM, Problem, Topic, message_of
 from mesh.model.requests import BlockerKind
 from mesh.model.status import JobState, JobStatus, MeshStatus
+from mesh.model.status_problems import problem_of, ref_of, with_problem, without_obsolete_problems
 
 T = TypeVar("T")
 
@@ -46,40 +47,42 @@ def job_with_problems(job: JobStatus) -> JobStatus:
         (Topic.DELIVERY, job.delivery_waiting, _delivery),
         (Topic.OUTDATED, job.outdated, _outdated),
     ):
-        if message != message_of(job.problem(topic)):
-            adapted = adapted.with_problem(topic, make(job, message) if message else None)
-    if job.frames_failed and job.problem(Topic.FRAMES) is None:
-        adapted = adapted.with_problem(
-            Topic.FRAMES, job_results.frames_failed(job.ref, count=job.frames_failed)
+        if message != message_of(problem_of(job, topic)):
+            adapted = with_problem(adapted, topic, make(job, message) if message else None)
+    if job.frames_failed and problem_of(job, Topic.FRAMES) is None:
+        adapted = with_problem(
+            adapted, Topic.FRAMES, job_results.frames_failed(ref_of(job), count=job.frames_failed)
         )
     if adapted is not job:
         job = replace(job, problems=adapted.problems)
-    return job.without_obsolete_problems()
+    return without_obsolete_problems(job)
 
 
 def _waiting(job: JobStatus, message: str) -> Problem:
     if job.is_request:
         is_routine = job.blocker in _ROUTINE_BLOCKERS
     elif job.state is JobState.PAUSED and not (job.scouting and job.scouting.finished):
-        return replace(job_controls.paused(job.ref), message=message)
+        return replace(job_controls.paused(ref_of(job)), message=message)
     else:
         is_routine = job.awaits_turn or message.startswith(_ROUTINE_STARTS)
     if is_routine:
-        return reported.wait(job.ref, message=message)
+        return reported.wait(ref_of(job), message=message)
     fixes = job.machines.fixes if job.machines and not job.machines.able else ()
     if job.scouting and job.scouting.finished:
-        fixes = (job.ref.resume().offer("Render the rest"),)
-    elif job.ref.for_anyone().retry().placed_command in message:
+        fixes = (ref_of(job).resume().offer("Render the rest"),)
+    elif ref_of(job).for_anyone().retry().placed_command in message:
         # The message only selects the action, which is built here.
-        may_retry = job.ref if job.ref.retry().placed_command in message else job.ref.for_anyone()
+        may_retry = ref_of(job) if ref_of(job).retry().placed_command in message else ref_of(job).for_anyone()
         fixes = (may_retry.retry().offer("Try again"),)
-    return reported.obstacle(job.ref, fixes, message=message)
+    return reported.obstacle(ref_of(job), fixes, message=message)
 
 
 def _delivery(job: JobStatus, message: str) -> Problem:
     is_under_way = job.delivery is DeliveryState.PENDING
-    return (reported.delivery_wait if is_under_way else reported.delivery_obstacle)(job.ref, message=message)
+    return (reported.delivery_wait if is_under_way else reported.delivery_obstacle)(
+        ref_of(job), message=message
+    )
 
 
 def _outdated(job: JobStatus, message: str) -> Problem:
-    return reported.outdated(job.ref, message=message)
+    return reported.outdated(ref_of(job), message=message)

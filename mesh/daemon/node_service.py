@@ -77,8 +77,8 @@ from mesh.services.payloads import Payloads
 from mesh.services.plain_pixels import plain
 from mesh.services.previews.service import NodePreviews
 from mesh.services.problems.collector import ProblemCollector
-from mesh.services.problems.open_jobs import OpenJobs
 from mesh.services.problems.sources import farm_sources
+from mesh.services.problems.unsettled_jobs import UnsettledJobs
 from mesh.services.projects.service import ProjectUploads
 from mesh.services.requests import views as request_views
 from mesh.services.requests.errors import NotBegun, NothingToFollow
@@ -132,7 +132,9 @@ class NodeService:
         self.extensions = ExtensionBuilds(builds_folder(node.paths.home))
         self.live = NodeLive(node, self._opening, self.previews.decoder)
         self.problems: ProblemCollector = ProblemCollector(
-            farm_sources(node), OpenJobs(node.jobs, node.listeners, self._job_status), self.requests.statuses
+            farm_sources(node),
+            UnsettledJobs(node.jobs, node.listeners, self._job_status),
+            self.requests.statuses,
         )
         self.feed = StatusFeed(
             lambda: NodeSource(

@@ -7,20 +7,17 @@ never clock readings, except `*_ms` which are Unix times in milliseconds.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import replace
 from enum import IntEnum, StrEnum
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.controls import ScoutStatus
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import parse_ranges
-from mesh.model.ids import JobId
 from mesh.model.job_machines import BuildFrames, JobMachines
 from mesh.model.kinds import Kind
 from mesh.model.live_status import LiveStatus
 from mesh.model.previews import LatestFrame
-from mesh.model.problems.actions import JobRef
-from mesh.model.problems.problem import Problem, Topic, message_of, worst_first
+from mesh.model.problems.problem import Problem, worst_first
 from mesh.model.progressive import ProgressiveStatus
 from mesh.model.provenance import SourceRevision
 from mesh.model.queues import QueueStatus
@@ -450,38 +447,6 @@ class JobStatus:
     def folded(self) -> bool:
         """Whether lists for people leave the job out in favour of a newer version."""
         return self.superseded and (self.movie or self).state in ENDED and self.delivery not in UNDER_WAY
-
-    @property
-    def ref(self) -> JobRef:
-        """The job as the subject of a problem. A status does not say whether it is this machine's, so set `is_own` if not."""
-        return JobRef(JobId(bytes.fromhex(self.job)), self.name, self.steered_on)
-
-    def problem(self, topic: Topic) -> Problem | None:
-        return next((problem for problem in self.problems if problem.topic == topic), None)
-
-    def with_problem(self, topic: Topic, problem: Problem | None) -> JobStatus:
-        """Replace or remove the problem of a topic, together with the field that holds its message."""
-        others = [other for other in self.problems if other.topic != topic]
-        status = replace(self, problems=worst_first([*others, problem] if problem else others))
-        match topic:
-            case Topic.WAITING:
-                return replace(status, waiting=message_of(problem))
-            case Topic.DELIVERY:
-                return replace(status, delivery_waiting=message_of(problem))
-            case Topic.OUTDATED:
-                return replace(status, outdated=message_of(problem))
-        return status
-
-    def without_obsolete_problems(self) -> JobStatus:
-        """Nobody needs to mend the frames of a job that is cancelled, or that another has replaced."""
-        if not self.problems or self.verdict not in (
-            Verdict.CANCELLED,
-            Verdict.REPLACED,
-            Verdict.RESUBMITTED,
-        ):
-            return self
-        kept = (problem for problem in self.problems if problem.topic not in (Topic.FRAMES, Topic.OUTDATED))
-        return replace(self, problems=tuple(kept))
 
     def command(self, action: str, options: str = "") -> str:
         """The command that applies `action` to the job, and the node to run it on if this one may not."""

@@ -16,4 +16,5 @@
     uploads, payloads, file_chunks, frame_files, plain_pixels, shelf   reading and storing files, results and records
     confined, sound_check, subtitle_check   reading a stranger's sound and subtitles in a confined process
     upload_paths                      keeps the node's folders out of messages
+    problems                          collects the problems that the node and the services above report
 """

@@ -12,7 +12,7 @@ from typing import Any
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.problems.fix import Action, FixRequest, FixRole
-from mesh.model.problems.problem import Subject, SubjectKind
+from mesh.model.problems.problem import ProblemSubject, SubjectKind
 
 _ADMINS = "an admin node"
 _LIFTS: dict[str, tuple[str, tuple[str, ...], dict[str, Any]]] = {
@@ -39,8 +39,8 @@ class JobRef:
     """This machine submitted it. The web page lets only an admin manage other jobs."""
 
     @property
-    def subject(self) -> Subject:
-        return Subject(SubjectKind.JOB, self.id.hex(), self.name)
+    def subject(self) -> ProblemSubject:
+        return ProblemSubject(SubjectKind.JOB, self.id.hex(), self.name)
 
     @property
     def short(self) -> str:

@@ -16,7 +16,7 @@ from typing import Any, Generic, ParamSpec
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.problems.fix import Fix
-from mesh.model.problems.problem import Outlook, Problem, Subject, Topic
+from mesh.model.problems.problem import Outlook, Problem, ProblemSubject, Topic
 
 MAX_SHORT = 40
 """The characters that fit into one line of Blender's sidebar."""
@@ -49,7 +49,7 @@ class ProblemKind(Generic[Arguments]):
         about: Any = arguments[0]
         return Problem(
             kind=self.name,
-            subject=about if isinstance(about, Subject) else about.subject,
+            subject=about if isinstance(about, ProblemSubject) else about.subject,
             outlook=self.outlook,
             short=shortened(words.short),
             sentence=words.sentence,
@@ -80,7 +80,7 @@ def _as_fact(value: object) -> object:
         return [_as_fact(item) for item in value]
     if isinstance(value, Problem):
         return value.kind
-    subject = value if isinstance(value, Subject) else getattr(value, "subject", None)
-    if isinstance(subject, Subject):
+    subject = value if isinstance(value, ProblemSubject) else getattr(value, "subject", None)
+    if isinstance(subject, ProblemSubject):
         return subject.id
     raise TypeError(f"a {type(value).__name__} cannot be a fact of a problem")

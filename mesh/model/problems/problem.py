@@ -43,7 +43,7 @@ class Topic(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Subject:
+class ProblemSubject:
     """What a problem is about."""
 
     kind: str
@@ -53,7 +53,7 @@ class Subject:
     name: str
 
 
-FARM = Subject(SubjectKind.FARM, "", "the farm")
+FARM = ProblemSubject(SubjectKind.FARM, "", "the farm")
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +62,7 @@ class Problem:
 
     kind: str
     """Such as `job-paused`. Later releases add kinds, which you can show by their words."""
-    subject: Subject
+    subject: ProblemSubject
     outlook: Outlook
     short: str
     """At most 40 characters, with the point first."""

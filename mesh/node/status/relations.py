@@ -16,6 +16,7 @@ from mesh.model.problems.kinds import job_results
 from mesh.model.problems.kinds.job_controls import files_taken_over
 from mesh.model.problems.problem import Problem, Topic, message_of
 from mesh.model.status import ENDED, JobState, JobStatus, MovieStatus
+from mesh.model.status_problems import problem_of, ref_of, with_problem
 from mesh.model.verdict import Verdict
 from mesh.node.status.job_context import JobContext
 from mesh.node.status.wait_reasons import wait_problem
@@ -49,7 +50,7 @@ def with_relations(status: JobStatus, view: JobView, views: Views, told: JobCont
         superseded=any(frames[0] <= own[last] and own[first] <= frames[-1] for frames in later),
     )
     if outdated:
-        status = status.with_problem(Topic.OUTDATED, outdated)
+        status = with_problem(status, Topic.OUTDATED, outdated)
     if kind is Kind.MOVIE:
         status = _with_movie(status, view, views, told)
     return without_review(status)
@@ -58,7 +59,7 @@ def with_relations(status: JobStatus, view: JobView, views: Views, told: JobCont
 def without_review(status: JobStatus) -> JobStatus:
     """Nobody is asked to review the scout frames of a job that has lost its files."""
     if status.verdict is Verdict.REPLACED and status.scouting and status.scouting.finished:
-        return replace(status, scouting=None).with_problem(Topic.WAITING, files_taken_over(status.ref))
+        return with_problem(replace(status, scouting=None), Topic.WAITING, files_taken_over(ref_of(status)))
     return status
 
 
@@ -106,7 +107,7 @@ def _with_movie(status: JobStatus, view: JobView, views: Views, told: JobContext
     options, inputs = _options(view.manifest.options), view.manifest.inputs
     if options is None or inputs is None:
         return status
-    state, problem, encoded = status.state, status.problem(Topic.WAITING), options.count
+    state, problem, encoded = status.state, problem_of(status, Topic.WAITING), options.count
     segments = None if state is JobState.DONE else told.job(inputs.job)
     if segments is not None and segments.state is not JobState.DONE:
         encoded = min(options.count, segments.frames_done * options.segment)
@@ -133,8 +134,8 @@ def _with_movie(status: JobStatus, view: JobView, views: Views, told: JobContext
         waiting=message_of(problem),
     )
     if problem:
-        problem = replace(problem, subject=status.ref.subject)
-    return replace(status.with_problem(Topic.WAITING, problem), waiting=status.waiting, movie=movie)
+        problem = replace(problem, subject=ref_of(status).subject)
+    return replace(with_problem(status, Topic.WAITING, problem), waiting=status.waiting, movie=movie)
 
 
 @lru_cache(256)

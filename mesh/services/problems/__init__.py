@@ -1,6 +1,6 @@
 """Collects the problems of the node and its services for every view (docs/design/problems.md).
 
-collector     the one list of problems
-sources       what reports problems of other subjects than jobs
-open_jobs     the jobs that may have a problem, so that finished ones cost nothing
+collector       the one list of problems
+sources         what reports problems of other subjects than jobs
+unsettled_jobs  the jobs that may have a problem, so that finished ones cost nothing
 """

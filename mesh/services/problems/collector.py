@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from mesh.api.older_nodes import job_with_problems
 from mesh.model.problems.problem import Problem, worst_first
 from mesh.model.status import JobStatus, farm_and_job_problems
-from mesh.services.problems.open_jobs import OpenJobs
+from mesh.services.problems.unsettled_jobs import UnsettledJobs
 
 Source = Callable[[], Iterable[Problem]]
 """Returns the present problems from what is in memory. It runs on the node's loop for every status, so it must be quick."""
@@ -15,7 +15,7 @@ Source = Callable[[], Iterable[Problem]]
 
 class ProblemCollector:
     def __init__(
-        self, sources: Sequence[Source], jobs: OpenJobs, requests: Callable[[], Iterable[JobStatus]]
+        self, sources: Sequence[Source], jobs: UnsettledJobs, requests: Callable[[], Iterable[JobStatus]]
     ) -> None:
         self._sources = sources
         self._jobs = jobs

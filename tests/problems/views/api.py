@@ -2,6 +2,7 @@
 
 from mesh.api.bodies.core import Nothing
 from mesh.model.problems.problem import SubjectKind, Topic
+from mesh.model.status_problems import problem_of
 from tests.problems.matching import same
 
 
@@ -22,7 +23,7 @@ def shows(lab, machine, problem):
     if problem.topic in (Topic.WAITING, Topic.DELIVERY, Topic.OUTDATED):
         job = lab.client(machine).job(problem.subject.id).status
         holder = (job.movie or job) if problem.topic == Topic.WAITING else job
-        assert getattr(holder, problem.topic) == job.problem(problem.topic).message
+        assert getattr(holder, problem.topic) == problem_of(job, problem.topic).message
 
 
 def lacks(lab, machine, problem):

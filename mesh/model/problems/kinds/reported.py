@@ -8,7 +8,7 @@ from __future__ import annotations
 from mesh.model.problems.actions import JobRef
 from mesh.model.problems.fix import Fix
 from mesh.model.problems.kind import Words, kind
-from mesh.model.problems.problem import Outlook, Subject, Topic
+from mesh.model.problems.problem import Outlook, ProblemSubject, Topic
 
 
 @kind("reported-wait", Outlook.PASSES, Topic.WAITING, is_routine=True)
@@ -42,6 +42,6 @@ def outdated(job: JobRef, *, message: str) -> Words:
 
 
 @kind("reported-alone", Outlook.NEEDS_PERSON, Topic.ALONE)
-def alone(farm: Subject, *, message: str) -> Words:
+def alone(farm: ProblemSubject, *, message: str) -> Words:
     """No other machine answers, although some should."""
     return Words("No other machine answers", message)

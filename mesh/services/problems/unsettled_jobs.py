@@ -16,7 +16,7 @@ from mesh.sched.views import Views
 _JobNews = sched.JobKnown | sched.JobChanged | sched.JobEdited | sched.ResultKnown | sched.UnitFailed
 
 
-class OpenJobs:
+class UnsettledJobs:
     def __init__(
         self,
         views: Views,

@@ -1,0 +1,46 @@
+"""Reads and changes the problems in a job's status. These are not methods, because those of `JobStatus` are public for ever."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from mesh.model.ids import JobId
+from mesh.model.problems.actions import JobRef
+from mesh.model.problems.problem import Problem, Topic, message_of, worst_first
+from mesh.model.status import JobStatus
+from mesh.model.verdict import Verdict
+
+
+def ref_of(job: JobStatus) -> JobRef:
+    """The job as the subject of a problem. A status does not say whose it is, so it counts as this machine's."""
+    return JobRef(JobId(bytes.fromhex(job.job)), job.name, job.steered_on)
+
+
+def problem_of(job: JobStatus, topic: Topic) -> Problem | None:
+    return next((problem for problem in job.problems if problem.topic == topic), None)
+
+
+def with_problem(job: JobStatus, topic: Topic, problem: Problem | None) -> JobStatus:
+    """Replace or remove the problem of a topic, together with the field that holds its message."""
+    others = [other for other in job.problems if other.topic != topic]
+    status = replace(job, problems=worst_first([*others, problem] if problem else others))
+    match topic:
+        case Topic.WAITING:
+            return replace(status, waiting=message_of(problem))
+        case Topic.DELIVERY:
+            return replace(status, delivery_waiting=message_of(problem))
+        case Topic.OUTDATED:
+            return replace(status, outdated=message_of(problem))
+    return status
+
+
+def without_obsolete_problems(job: JobStatus) -> JobStatus:
+    """Nobody needs to mend the frames of a job that is cancelled, or that another has replaced."""
+    if not job.problems or job.verdict not in (
+        Verdict.CANCELLED,
+        Verdict.REPLACED,
+        Verdict.RESUBMITTED,
+    ):
+        return job
+    kept = (problem for problem in job.problems if problem.topic not in (Topic.FRAMES, Topic.OUTDATED))
+    return replace(job, problems=tuple(kept))
