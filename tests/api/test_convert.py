@@ -16,6 +16,8 @@ from mesh.api.bodies.core import SubmitReceipt, SubmitRequest
 from mesh.api.convert import BadValue, from_json, to_json
 from mesh.model.extensible import Extensible
 from mesh.model.ids import Digest
+from mesh.model.problems.fix import FixRequest
+from mesh.model.problems.problem import Problem
 from mesh.model.status import JobState, JobStatus
 from mesh.server.feed.messages import FEED_PATH
 from mesh.server.openapi import document
@@ -75,6 +77,9 @@ def test_what_is_written_is_read_back(value: Outer) -> None:
 
 
 st.register_type_strategy(float, st.floats(allow_nan=False, allow_infinity=False))
+plain_objects = st.dictionaries(st.text(), st.none() | st.integers() | st.lists(st.text()), max_size=2)
+st.register_type_strategy(FixRequest, st.builds(FixRequest, body=plain_objects))
+st.register_type_strategy(Problem, st.builds(Problem, facts=plain_objects, fixes=...))
 for record in Extensible.__subclasses__():  # the fields of later releases have no JSON form
     st.register_type_strategy(record, instances)
 

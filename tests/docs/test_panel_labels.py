@@ -11,9 +11,9 @@ from tests.support.manual_pages import MANUAL, ROOT, page
 ADDON = ROOT / "mesh/addon/render_mesh"
 SOURCES = [
     *(file for file in ADDON.rglob("*.py") if file.name not in ("system.py", "library_folders.py")),
-    *(ROOT / "mesh/node/status").glob("*fixes.py"),
+    ROOT / "mesh/model/problems/actions.py",
 ]
-"""The node supplies the labels of the buttons that let more machines render. The two other files name only folders."""
+"""The node supplies the labels of the buttons that fix problems. The two other files name only folders."""
 
 TITLE_CASE = re.compile(r"[A-Z][a-z'-]+( ([A-Z][\w'-]*|an?|the|on|in|of|for|to|with|from|over))*…?")
 """Blender's style for labels. Sentences and tooltips have small letters."""
@@ -25,6 +25,16 @@ NOT_IN_THE_PANEL = {
     *("Add Library Folder", "Remove Library Folder", "Cancel Frame on the Farm", "Choose for an Add-on"),
     *("Decide About a Missing File", "Include in the Batch", "Manage Job", "Update Animation on the Farm"),
     *("Show Frame from the Farm Instead of Rendering", "Ask", "Job", "Progressive"),
+    # fixes for which the panel has no button
+    *(
+        "Allow All Frames",
+        "Raise Priority",
+        "Render Again",
+        "Resume Rendering",
+        "Skip the Review",
+        "Start Anyway",
+        "Start Now",
+    ),
     # these follow the word "All"
     *("Cameras", "Scenes", "View Layers"),
     # states, a tooltip, a default value and the name of an image
