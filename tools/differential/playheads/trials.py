@@ -39,14 +39,20 @@ class Findings:
         return {
             (holder, name, way)
             for holder, name, way in self.shown - self.stuck
-            if (holder, name, "keyed") not in self.stuck
-            # Blender does not make a driver wait for the driver of a modifier, but many trials pass by luck.
-            if not (way == "relayed" and "Modifier" in holder)
+            if (holder, name, "keyed") not in self.stuck and not _depends_on_race(holder, way)
         }
 
     def add(self, other: Findings) -> None:
         self.shown |= other.shown
         self.stuck |= other.stuck
+
+
+def _depends_on_race(holder: str, way: str) -> bool:
+    """Blender does not make a driver wait for the driver of a modifier, or of a part of an armature's data such as a bone.
+
+    The thread that sets the value often wins anyway, so a trial that passes proves nothing.
+    """
+    return way == "relayed" and ("Modifier" in holder or holder.startswith("Armature/"))
 
 
 def subjects_of(blender: Blender) -> list[str]:
