@@ -40,6 +40,15 @@ class LocalRender:
 
 
 @dataclass(frozen=True, slots=True)
+class RestartChecked:
+    """The answer to `CheckRestart`."""
+
+    order: MachineOrder
+    obstacle: str
+    """Why the node would not start again, or an empty string."""
+
+
+@dataclass(frozen=True, slots=True)
 class Whereabouts:
     """This machine's site, network cards and renderers."""
 
@@ -145,6 +154,13 @@ class OverridesChanged:
 @dataclass(frozen=True, slots=True)
 class EndRenderers:
     """The machine is on hold and renders nothing, so its renderer processes must give their memory back."""
+
+
+@dataclass(frozen=True, slots=True)
+class CheckRestart:
+    """Find out whether the node would start again, and answer with `RestartChecked`."""
+
+    order: MachineOrder
 
 
 @dataclass(frozen=True, slots=True)

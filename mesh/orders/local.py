@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from datetime import tzinfo
 from typing import Any
 
@@ -48,8 +48,9 @@ class LocalOrders:
         self.ending: MachineOrder | None = None
         """The stop or restart that this process run must carry out. It is never saved."""
         self.may_end = True
-        self.why_not_restart: Callable[[], str] = str
-        """Returns why the node would not start again, or an empty string."""
+        self.checks_restarts = False
+        self.unchecked_restart: MachineOrder | None = None
+        """The restart that waits for `restart_checked`."""
         self.has_local_render = False
         self.reconfiguring = False
         """Renderers that were started with earlier settings may still exist."""
@@ -95,8 +96,8 @@ class LocalOrders:
         match order.kind:
             case OrderKind.STOP | OrderKind.RESTART | OrderKind.WAKE:
                 return self._end(order, unix_ms)
-            case OrderKind.RESUME if self.ending is not None and rank(order) > rank(self.ending):
-                self.ending = None
+            case OrderKind.RESUME:
+                self._call_off_before(order)
             case OrderKind.FREE:
                 self._idle.free(now)
             case OrderKind.SET:
@@ -128,8 +129,14 @@ class LocalOrders:
             return False
         return rank(known.order) >= rank(order)
 
+    def _call_off_before(self, resume: MachineOrder) -> None:
+        if self.ending is not None and rank(resume) > rank(self.ending):
+            self.ending = None
+        if self.unchecked_restart is not None and rank(resume) > rank(self.unchecked_restart):
+            self.unchecked_restart = None
+
     def _end(self, order: MachineOrder, unix_ms: int) -> str:
-        pending, self.ending = self.ending, None
+        pending, self.ending, self.unchecked_restart = self.ending, None, None
         resumed = self._in_effect(WORK, OrderKind.RESUME) is not None and self._has_newer(WORK, order)
         if order.kind is OrderKind.WAKE or resumed:
             return ""
@@ -141,11 +148,21 @@ class LocalOrders:
             return "it is more than a day old, or a clock is wrong"
         if order.boot != self._boot and not self._remembers:
             return "this machine may have obeyed it before"
-        if order.kind is OrderKind.RESTART and (reason := self.why_not_restart()):
-            self.ending = pending if pending and pending.kind is OrderKind.STOP else None
-            return f"it would not start again. {reason}"
-        self.ending = order
+        if order.kind is OrderKind.RESTART and self.checks_restarts:
+            self.ending, self.unchecked_restart = pending, order
+        else:
+            self.ending = order
         return ""
+
+    def restart_checked(self, obstacle: str) -> str:
+        """Accept or refuse `unchecked_restart`. Returns why it is refused, or an empty string."""
+        order, self.unchecked_restart = self.unchecked_restart, None
+        if not obstacle:
+            self.ending = order
+            return ""
+        if self.ending is not None and self.ending.kind is OrderKind.RESTART:
+            self.ending = None  # an earlier restart would fail too, but an earlier stop still applies
+        return f"it would not start again. {obstacle}"
 
     def _reconfigure(self, order: MachineOrder, register: str) -> None:
         before = self.config

@@ -110,6 +110,9 @@ class Orders:
                 self.local.sample(event, now)
             case ev.LocalRender(is_running=is_running):
                 self.local.has_local_render = is_running
+            case ev.RestartChecked(order=order) if order == self.local.unchecked_restart:
+                self._refuse(order, self.local.restart_checked(event.obstacle))
+                self._publish(now, waiting=[self._authority.node_of(order.author)])
             case ev.Workload():
                 self._on_workload(event, now)
             case ev.Whereabouts(site=site, adapters=adapters, engines=engines):
@@ -205,6 +208,12 @@ class Orders:
         reason = self.local.apply(order, self._unix_ms or 0, now)
         if not reason and order.kind is OrderKind.INSTALL:
             reason = self._installs.order(order.value or "")
+        self._refuse(order, reason)
+        if order == self.local.unchecked_restart:
+            self._out.append(Notify(ev.CheckRestart(order)))
+
+    def _refuse(self, order: MachineOrder, reason: str) -> None:
+        """An empty `reason` means that the order is accepted."""
         if reason:
             self._refused = (*self._refused, name_of(order))[-MAX_REFUSED:]
             self._out.append(Notify(ev.OrderRefused(order, reason)))
@@ -231,11 +240,17 @@ class Orders:
         self._save()
         self._out += self._exchange.deliver((node, profile) for node in dict.fromkeys(waiting))
 
-    def _profile(self) -> MachineProfile:
-        config = self.local.config
+    def _receipts(self) -> tuple[tuple[bytes, int], ...]:
+        """An author takes a receipt without a refusal for consent, so there is no new one while a restart is unchecked."""
+        if self.local.unchecked_restart is not None:
+            return (self.book.profile(self._me) or MachineProfile()).receipts
         receipts: dict[bytes, int] = {}
         for order in self.book.valid_orders(self._me):
             receipts.setdefault(order.author[:SHORT_HASH], order.serial)
+        return tuple(receipts.items())[:MAX_RECEIPTS]
+
+    def _profile(self) -> MachineProfile:
+        config = self.local.config
         ending = self.local.ending
         return MachineProfile(
             key=self._authority.key,
@@ -249,7 +264,7 @@ class Orders:
             schedule=str(config.machine.schedule or ""),
             only_when_idle=config.machine.only_when_idle,
             overrides=tuple(self.local.settings()),
-            receipts=tuple(receipts.items())[:MAX_RECEIPTS],
+            receipts=self._receipts(),
             refused=self._refused,
             engines=tuple(replace(one, more_offers=()) for one in self._engines),
             more_offers=tuple(one.more_offers for one in self._engines),
@@ -305,7 +320,7 @@ class Orders:
             self.local.renderers_ended()
             self._out.append(Notify(ev.EndRenderers()))
         ending = self.local.ending
-        if ending is None:
+        if ending is None or self.local.unchecked_restart is not None:
             return
         if self._idle_since is None:
             self._idle_since = now

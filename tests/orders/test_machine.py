@@ -77,6 +77,11 @@ class Desk:
         return self.machine.hold.hold
 
 
+def answer_checks(desk, obstacle):
+    for check in desk.told(ev.CheckRestart):
+        desk.tell(ev.RestartChecked(check.order, obstacle))
+
+
 def test_only_an_admin_or_the_machine_itself_is_obeyed():
     desk = Desk()
     desk.order(OrderKind.DRAIN, by=ARTIST)
@@ -227,19 +232,47 @@ def test_a_node_that_is_leaving_or_serves_one_command_does_not_restart(event):
 @pytest.mark.parametrize(("kind", "ends"), [(OrderKind.RESTART, False), (OrderKind.STOP, True)])
 def test_a_node_that_would_not_start_again_refuses_only_a_restart(kind, ends):
     desk = Desk()
-    desk.machine.local.why_not_restart = lambda: "mesh.toml is invalid."
+    desk.machine.local.checks_restarts = True
     desk.order(kind)
+    answer_checks(desk, "mesh.toml is invalid.")
     desk.tell(IDLE)
     assert (bool(desk.told(ev.EndProcess)), bool(desk.told(ev.OrderRefused))) == (ends, not ends)
 
 
 def test_a_refused_restart_does_not_cancel_a_stop():
     desk = Desk()
-    desk.machine.local.why_not_restart = lambda: "mesh.toml is invalid."
+    desk.machine.local.checks_restarts = True
     desk.order(OrderKind.STOP)
     desk.order(OrderKind.RESTART)
     desk.tell(IDLE)
+    assert not desk.told(ev.EndProcess), "the restart may still replace the stop"
+    answer_checks(desk, "mesh.toml is invalid.")
+    desk.tell(IDLE)
     assert [end.restart for end in desk.told(ev.EndProcess)] == [False]
+
+
+def test_a_restart_has_no_effect_and_no_receipt_until_it_is_checked():
+    desk = Desk()
+    desk.machine.local.checks_restarts = True
+    order = desk.order(OrderKind.RESTART, now=True)
+    desk.tell(IDLE)
+    assert (desk.hold, desk.saved.profiles[0].receipts) == (Hold.NONE, ())
+
+    answer_checks(desk, "")
+    assert [serial for _, serial in desk.saved.profiles[0].receipts] == [order.serial]
+    desk.tell(IDLE)
+    assert desk.told(ev.EndProcess) == [ev.EndProcess(restart=True)]
+
+
+@pytest.mark.parametrize(("kind", "restarts"), [(OrderKind.RESUME, []), (OrderKind.STOP, [False])])
+def test_an_order_that_arrives_during_the_check_replaces_the_restart(kind, restarts):
+    desk = Desk()
+    desk.machine.local.checks_restarts = True
+    desk.order(OrderKind.RESTART)
+    desk.order(kind)
+    answer_checks(desk, "")
+    desk.tell(IDLE)
+    assert [end.restart for end in desk.told(ev.EndProcess)] == restarts
 
 
 def test_a_stop_waits_for_the_copy_of_the_last_frame_but_not_for_ever():

@@ -307,7 +307,7 @@ def join(
 def _settings_error(paths: Paths, config_file: Path | None, flags: Mapping[str, object]) -> str:
     """Return the error with which this command would stop if it were run now, or an empty string.
 
-    The node waits for the answer, and the file may be on a share that hangs, so the time is limited.
+    An order to restart waits for the answer, and the file may be on a share that hangs, so the time is limited.
     """
     file = config_file or paths.config_file
     answers: list[str] = []

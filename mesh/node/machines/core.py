@@ -177,6 +177,7 @@ _MACHINE_OF_EVENT: dict[type[object], MachineKind] = {
         MachineKind.ORDERS,
     ),
     orders.LocalRender: MachineKind.ORDERS,
+    orders.RestartChecked: MachineKind.ORDERS,
     **dict.fromkeys((orders.ServesOneCommand, orders.AutoInstallChanged, InstallReport), MachineKind.ORDERS),
     RotateKey: MachineKind.KEYS,
     OlderKeys: MachineKind.KEYS,

@@ -64,6 +64,8 @@ class OrderAgent:
         self._signed: tuple[MachineOrder, ...] = ()
         self._ended = trio.Event()
         self._sample_due = trio.Event()
+        self._check_due = trio.Event()
+        self._why_not_restart: Callable[[], str] = str
         self.pool_engines: Callable[[], tuple[EngineBuild, ...]] = tuple
         """Returns the renderers of the workers that this node can start. Its profile lists them with its own."""
         self.restarts = False
@@ -82,8 +84,9 @@ class OrderAgent:
             )
 
     def check_restarts_with(self, why_not: Callable[[], str]) -> None:
-        """An order to restart is refused if `why_not` returns a reason."""
-        self._orders.local.why_not_restart = why_not
+        """An order to restart is refused if `why_not` returns a reason. It runs on a thread, and may read files."""
+        self._why_not_restart = why_not
+        self._orders.local.checks_restarts = True
 
     def issue(self, drafts: tuple[MachineOrder, ...]) -> tuple[MachineOrder, ...]:
         """Sign and publish orders, and return those that this node has the right to give."""
@@ -112,6 +115,7 @@ class OrderAgent:
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._tell_time)
             nursery.start_soon(self._watch_owner)
+            nursery.start_soon(self._check_restarts)
             await self._ended.wait()
             await leave()
 
@@ -137,6 +141,8 @@ class OrderAgent:
                 self._announcer.configure(self._orders.local.config)
             case ev.EndRenderers():
                 self._rendering.host.end_unused()
+            case ev.CheckRestart():
+                self._check_due.set()
             case ev.EndProcess(restart=restart):
                 self.restarts = restart
                 self._ended.set()
@@ -166,6 +172,14 @@ class OrderAgent:
             self._event_log.warn(
                 "wake-failed", f"the packet to wake {profile.name} was not sent: {error.strerror}"
             )
+
+    async def _check_restarts(self) -> None:
+        while True:
+            self._check_due = trio.Event()
+            if (order := self._orders.local.unchecked_restart) is not None:
+                obstacle = await trio.to_thread.run_sync(self._why_not_restart, abandon_on_cancel=True)
+                self._feed(ev.RestartChecked(order, obstacle))
+            await self._check_due.wait()
 
     async def _tell_time(self) -> None:
         published = None
