@@ -12,7 +12,6 @@ import sys
 from pathlib import Path
 
 from mesh.engines.sandbox.paths import libraries
-from mesh.engines.support.exit_status import describe_exit
 from mesh.system import processes, resources, sandbox
 from mesh.system.child import end_with_parent
 
@@ -26,9 +25,7 @@ def main() -> None:
     end_with_parent()
     pipes = [int(number) for number in command[-3:-1]]
     status = processes.start(command, stdin=subprocess.DEVNULL, inherit=pipes).wait()
-    if status < 0:
-        os.write(2, f"Blender {describe_exit(status)}\n".encode())
-    os._exit(abs(status))
+    os._exit(128 - status if status < 0 else status)  # as a shell reports a signal
 
 
 if __name__ == "__main__":

@@ -18,6 +18,7 @@ from mesh.engines.blender.cards import Cards
 from mesh.engines.sandbox.gpu_environment import driver_paths
 from mesh.engines.sandbox.launch import launch, node_environment, wrapping
 from mesh.engines.sandbox.setting import KEY, how_to_turn_off
+from mesh.engines.support.exit_status import suggests_memory
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.needs import CARD_KINDS
 from mesh.system import commands, locations, sandbox
@@ -118,7 +119,9 @@ class BlenderProber:
 
     def why_not_started(self, answer: Answer) -> str:
         """Explain why the question `version` failed, and whether the sandbox is to blame."""
-        if not self.sandboxed or self.outside().ask({"version": {}})["version"].error:
+        if not self.sandboxed or suggests_memory(answer.error):
+            return answer.error
+        if self.outside().ask({"version": {}})["version"].error:
             return answer.error
         return f"It starts {self._blame('version', answer, gpu=False)} {answer.error}"
 
@@ -190,6 +193,8 @@ class BlenderProber:
 
     def _blame(self, question: str, answer: Answer, *, gpu: bool = True, **arguments: object) -> str:
         """Ask again under a tracer, and return the end of a message about what the sandbox refused."""
+        if suggests_memory(answer.error):
+            return f"in one test but not in another, so jobs cannot use it. {answer.error}"
         refused: tuple[str, ...] = ()
         with staging_folder(prefix="mesh-trace-") as folder:
             log = Path(folder, "trace")

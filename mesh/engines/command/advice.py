@@ -1,7 +1,7 @@
 """Names the setting that may cure a sandboxed program's failure.
 
 Only root can read the kernel's log of refusals, so the evidence is the program's output and the files that it was
-seen to open. Programs word their errors freely, so a failure that is not recognised still gets the list of settings.
+seen to open, and how it ended. A failure without such evidence does not mention the sandbox.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ import re
 from collections.abc import Sequence
 
 from mesh.engines.file_map import first_few
+from mesh.engines.support.exit_status import ExitCause
 from mesh.model.bounds import cut_to_bytes
 
 _DENIED = r"(permission denied|not permitted|access is denied|EACCES|EPERM)"
@@ -38,6 +39,13 @@ _SIGNS = (
     ),
     (r"(variable|\$\w+).*(not set|unset|missing|not defined)", "add the variable to `env` or `pass_env`"),
 )
+_NO_MEMORY = re.compile(
+    r"""(?i: out.of.memory | cannot\ allocate\ memory | not\ enough\ memory | \boom.kill ) | bad_alloc | MemoryError
+    | ^Killed(:\ 9)?\s*$ | :\ +\d+\ Killed\b   # what shells print about their child""",
+    re.VERBOSE,
+)
+_MEMORY_LINES = 5
+_MEMORY_ADVICE = "It probably ran out of memory. Render it on a machine with more memory, or raise that node's `memory` limit."
 _HARMLESS = re.compile(r"/povray\.conf\b|/locale\.alias\b|/etc/gnutls/")
 """Programs also try these in a successful run."""
 _MAX_LINE = 500
@@ -50,6 +58,29 @@ def remedy_for(line: str) -> str | None:
     """Return the remedy if a line of output looks like a refusal."""
     found = (remedy for sign, remedy in _SIGNS if re.search(sign, line[:_MAX_LINE], re.IGNORECASE))
     return None if _HARMLESS.search(line[:_MAX_LINE]) else next(found, None)
+
+
+def explain_failure(
+    template: str,
+    reason: str,
+    cause: ExitCause,
+    lines: Sequence[str],
+    refused: Sequence[str],
+    *,
+    is_sandboxed: bool,
+    has_lost_files: bool,
+) -> str:
+    """Return the message for a failed run. `has_lost_files` says that the program may have needed a file in `refused`.
+
+    A launcher may hide how its renderer ended, so the last lines of output count as well as the exit status.
+    """
+    if cause in (ExitCause.MEMORY, ExitCause.PROCESSOR):
+        return reason  # it names the cause, and any earlier complaint was survived
+    if any(_NO_MEMORY.search(line[:_MAX_LINE]) for line in lines[-_MEMORY_LINES:]):
+        return f"{cut_to_bytes(reason, _MAX_REASON_BYTES)} {_MEMORY_ADVICE}"
+    if not is_sandboxed:
+        return reason
+    return advice(template, reason, lines, refused, is_suspect=has_lost_files or cause is ExitCause.REFUSAL)
 
 
 def advice(

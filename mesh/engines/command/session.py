@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from mesh.engines.command.advice import advice, refusal_warning, relative_warning
+from mesh.engines.command.advice import explain_failure, refusal_warning, relative_warning
 from mesh.engines.command.options import BadArguments, Options, animation_of, chosen, is_shipped
 from mesh.engines.command.process import ProgramRun, frame_number
 from mesh.engines.command.scene_files import STEM, JobPlaces
@@ -17,6 +17,8 @@ from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, Sce
 from mesh.engines.file_map import ABSENT_NOTICE
 from mesh.engines.payloads.complete import is_broken_image
 from mesh.engines.sandbox.launch import is_confined
+from mesh.engines.support.exit_status import ExitCause
+from mesh.engines.support.programs import ProgramFailed
 from mesh.model.units import Unit
 from mesh.system import files as system_files
 from mesh.system.staging import new_folder
@@ -99,10 +101,7 @@ class CommandSession(Session):
                 raise
             reason, *lines = map(self._files.with_original_paths, (str(error), *run.log))
             reason = self._template.with_remedy(reason)
-            if is_confined():
-                # A shipped template has rendered its test frame in this sandbox.
-                is_suspect = not is_shipped(self._scene.build.name) or bool(run.observer.refused_data())
-                reason = advice(self._name, reason, lines, list(run.observer.refused), is_suspect=is_suspect)
+            reason = self._explain(reason, error, lines, run)
             if reason == str(error):
                 raise
             raise FailedHere(reason=reason) from error
@@ -114,6 +113,22 @@ class CommandSession(Session):
         self._warn(run, control)
         log = [run.log.popleft() for _ in range(len(run.log))]
         return Files(unit, tuple(files), "\n".join(log))
+
+    def _explain(self, reason: str, error: FailedHere, lines: Sequence[str], run: ProgramRun) -> str:
+        cause = error.cause if isinstance(error, ProgramFailed) else ExitCause.ERROR
+        refused = list(run.observer.refused)
+        # Nearly every program is refused some settings. A shipped template has rendered its test frame without them.
+        may_need_settings = cause is ExitCause.ERROR and not is_shipped(self._scene.build.name)
+        has_lost_files = bool(refused if may_need_settings else run.observer.refused_data())
+        return explain_failure(
+            self._name,
+            reason,
+            cause,
+            lines,
+            refused,
+            is_sandboxed=is_confined(),
+            has_lost_files=has_lost_files,
+        )
 
     def _warn(self, run: ProgramRun, control: Control) -> None:
         for path in list(run.observer.absent)[self._absences_sent :]:

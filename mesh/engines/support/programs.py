@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from mesh.engines.contract import Control, FailedHere, GivenUp
-from mesh.engines.support.exit_status import describe_exit
+from mesh.engines.support.exit_status import ExitCause, cause_of, describe_exit
 from mesh.model.units import Unit
 from mesh.system import commands, processes
 
@@ -43,6 +43,7 @@ class ProgramFailed(FailedHere):
     """{program} {how}{words}."""
 
     kind = "ProgramFailed"
+    cause = ExitCause.ERROR
 
 
 def run(
@@ -94,7 +95,9 @@ def run(
     status = process.wait()
     if status:
         words = f": {said[0].rstrip('.')}" if said[0] else ""
-        raise ProgramFailed(program=name, how=describe_exit(status), words=words)
+        failure = ProgramFailed(program=name, how=describe_exit(status), words=words)
+        failure.cause = cause_of(status)
+        raise failure
 
 
 def _end(process: RunningProgram, *, may_end_all: bool) -> None:

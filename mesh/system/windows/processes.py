@@ -36,7 +36,8 @@ SYSTEM_VARIABLES: tuple[str, ...] = (
 )
 HOME_VARIABLES: tuple[str, ...] = ("HOME", "TMPDIR", "TEMP", "TMP")
 
-_OUT_OF_MEMORY = (0xC0000017, 0xC000012D)
+_OUT_OF_MEMORY = (0xC0000017, 0xC000012D, 0xC00001AD, 0xC0000044, 0x8007000E)
+"""No memory, the commit limit, fatal memory exhaustion, a quota such as a job object's, and E_OUTOFMEMORY."""
 _RESTARTER = "MESH_RESTARTED_BY"
 _RESTART = 0x52455354
 """The exit status with which a process asks the process in `_RESTARTER` to run it again."""
