@@ -636,6 +636,12 @@ def test_what_blender_prints_about_one_file_is_not_held_against_the_next(looked)
     assert (second.problems, second.notes) == ((), ())
 
 
+@pytest.mark.parametrize("name", ["BLENDER_EEVEE", "BLENDER_EEVEE_NEXT"])
+def test_eevee_under_the_name_of_another_version_is_no_add_on(looked, name):
+    printed = f"Error: Engine '{name}' not available for scene 'Scene' (an add-on may need to be installed)"
+    assert looked(prints=printed).problems == ()
+
+
 def test_a_crash_does_not_quote_the_log_of_an_earlier_request(tmp_path):
     (file := tmp_path / "shot.blend").write_text(json.dumps(FACTS | {"prints": "Saved 1.png", "2": "abort"}))
     with Program(str(write_stand_in(tmp_path)), "render", tmp_path) as blender:

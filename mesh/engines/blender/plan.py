@@ -70,8 +70,13 @@ _MANY = 1500
 """Buckets of a frame, beyond which smaller ones gain nothing."""
 _CUT_SINCE_0_2 = (5, 1)
 """The first Blender with which release 0.1.0 cannot render pieces."""
-_FOREIGN = re.compile(r"Engine '(.+?)' not available for scene '(.*)' \(an add-on")
-"""Blender only prints this: asked for the renderer of such a scene it names Eevee, and renders by that."""
+_FOREIGN = re.compile(
+    r"Engine '(?!BLENDER_EEVEE(?:_NEXT)?')(.+?)' not available for scene '(.*)' \(an add-on"
+)
+"""Blender only prints this: asked for the renderer of such a scene it names Eevee, and renders by that.
+
+It prints the same for Eevee under the name that another version uses, for which that fallback is right.
+"""
 
 
 class NoBlenderHere(MeshError):
