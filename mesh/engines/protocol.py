@@ -44,6 +44,9 @@ PAYLOAD_MAX = 4096
 MAX_FRAME_LOG = 16 << 10
 """Bytes that are kept of the log of a successful frame."""
 
+LOG_MARK = b"\x1emesh-log:"
+SCENE_OPENED = "opened"
+
 MOST_FILES = 4096
 """Of one frame."""
 
@@ -440,6 +443,11 @@ def read_message(stream: IO[bytes]) -> Message | None:
     if len(body) < length:
         return None
     return _decode(number, body)
+
+
+def log_mark(what: int | str) -> bytes:
+    """Return the bytes that end the output of the attempt with this number, or with `SCENE_OPENED` that of opening a scene."""
+    return LOG_MARK + f"{what}\x1f".encode()
 
 
 def answers_out() -> BinaryIO:

@@ -118,6 +118,8 @@ class Feature(IntEnum):
     SCENE_CORRECTIONS = 1 << 50
     """The node renders the Blender scenes correctly that 0.5.0 gets wrong (docs/design/libraries.md, docs/blender.md),
     and lets a quiet frame continue (docs/design/stalls.md)."""
+    PROBLEMS = 1 << 51
+    """The node knows the messages for problems, shots and whole logs (docs/design/logs.md). No job needs this."""
 
 
 SUPPORTED: int = sum(Feature)

@@ -65,6 +65,7 @@ from mesh.node.rendering.executor import RenderExecutor
 from mesh.node.rendering.expected_jobs import ExpectedJobs
 from mesh.node.rendering.installed import Installed
 from mesh.node.rendering.permission import OwnersPermission
+from mesh.node.rendering.whole_logs import WholeLogs
 from mesh.node.storage.blob_waiters import BlobWaiters
 from mesh.node.storage.early_transfer import EarlyFetcher
 from mesh.node.storage.order_file import load_orders, order_file
@@ -243,6 +244,14 @@ class NodeParts(ABC):
         self.disk.volumes = VolumeReader(
             self.disk.store, self.disk.transfers, self.config.paths, self.me, self.core.fetcher.wants, warn
         )
+        self.whole_logs = WholeLogs(
+            self.paths.logs / "frames",
+            self.config.cache,
+            self.me,
+            is_known=lambda job: self.jobs.manifest(job) is not None,
+            start=self.disk.start,
+        )
+        self._stores.room.release_logs = self.whole_logs.release
         self.rendering = RenderExecutor(
             self.disk,
             spool=self.paths.spool,
@@ -255,6 +264,7 @@ class NodeParts(ABC):
             cancelled=self.core.scheduler.views.cancelled,
             room=self._stores.room,
             earlier=EarlierResults(self.me, self.disk, self.blob_waiters, self.core.scheduler.reuse_advice),
+            logs=self.whole_logs,
         )
         room, views = self.disk.scene_room, self.core.scheduler.views
         room.need_for, room.is_fetching = views.need_for, self.core.fetcher.wants

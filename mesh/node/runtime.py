@@ -70,6 +70,7 @@ class Node(NodeParts):
             nursery.start_soon(self._stores.run)
             self._begin()
             self.disk.start(self.disk.delivered.keep_only, set(self.jobs.jobs()))
+            self.disk.start(self.whole_logs.load, set(self.jobs.jobs()))
             nursery.start_soon(self.prober.run)
             task_status.started()
 
@@ -183,6 +184,7 @@ class Node(NodeParts):
                 self._announcer.reached(news)
             case JobDropped(job=job):
                 self.progress.forget(job)
+                self.whole_logs.drop(job)
         self.orders.notice(news)
         self.network_monitor.notice(news)
         self.event_formatter.tell(news)

@@ -12,6 +12,7 @@ ones go to the end of a range.
 180-184  previews      mesh/wire/previews.py
 185-189  expected jobs mesh/wire/expected.py
 190-209  live          mesh/wire/live.py
+210-214  logs          mesh/wire/logs.py
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from mesh.wire.expected import FilesStored, JobExpected, StoringEnded
 from mesh.wire.gossip import GOSSIP_MESSAGES
 from mesh.wire.journal import DOCTOR_MESSAGES, JOURNAL_MESSAGES
 from mesh.wire.live import LIVE_MESSAGES
+from mesh.wire.logs import LOG_MESSAGES
 from mesh.wire.orders import ORDER_MESSAGES
 from mesh.wire.previews import PREVIEW_MESSAGES
 from mesh.wire.relays import RELAY_MESSAGES
@@ -52,6 +54,7 @@ MESSAGES: dict[int, type[Message]] = {
     186: FilesStored,
     187: StoringEnded,
     **LIVE_MESSAGES,
+    **LOG_MESSAGES,
 }
 
 _CODEC = Codec(MESSAGES)

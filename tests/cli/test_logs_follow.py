@@ -5,12 +5,15 @@ from __future__ import annotations
 import json
 import re
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
 from mesh.api.bodies.core import AttemptEntry, AttemptList, RunningEntry
+from mesh.api.bodies.previews import FrameLog, LoggedAttempt
 from mesh.cli.following import log_follow
-from mesh.cli.following.log_follow import news
+from mesh.cli.following.running_output import MAX_REMOTE_FRAMES, OutputHistory, news, with_output
+from mesh.control.client import Client
 from mesh.model.status import JobState
 from tests.support.command_line import Mesh
 from tests.support.fake_service import FakeService
@@ -32,6 +35,8 @@ def begun(mesh: Mesh, node: FakeService, monkeypatch: pytest.MonkeyPatch) -> Fak
     node.details[job] = replace(detail, status=replace(detail.status, state=JobState.RUNNING))
     monkeypatch.setattr(log_follow, "_PAUSE", 0.0)
     monkeypatch.setattr(log_follow, "_REFRESH", 0.01)
+    elsewhere = FrameLog((LoggedAttempt("render2", True, 0.0, None, "reading textures\n"),))
+    monkeypatch.setattr(Client, "frame_log", lambda _client, _job, _frame: elsewhere)
     return node
 
 
@@ -42,6 +47,7 @@ def test_who_is_at_a_frame_is_told_with_what_its_renderer_writes(mesh: Mesh, beg
         "    ... 1 earlier line omitted; --lines 0 shows all",
         "    line 2",
         "frame 2, buckets 20-39 of 40, is running on render2, opening the scene",
+        "    reading textures",
     ]
 
 
@@ -105,3 +111,21 @@ def test_a_job_is_followed_until_it_has_ended(mesh: Mesh, node: FakeService) -> 
 )
 def test_only_what_is_new_of_a_growing_text_is_news(before: str, now: str, fresh: str) -> None:
     assert news(before, now) == fresh
+
+
+def test_renderers_side_by_side_and_consecutive_frames_repeat_no_output() -> None:
+    history = OutputHistory()
+    polls = ["a1\n", "b1\n", "a1\na2\n", "b1\n", "a2\na3\n", "b1\nb2\n"]
+    assert [history.fresh("rack", text) for text in polls] == ["a1\n", "b1\n", "a2\n", "", "a3\n", "b2\n"]
+
+
+def test_following_a_large_farm_asks_for_the_output_of_only_a_few_frames() -> None:
+    client = Mock(**{"frame_log.return_value": FrameLog(())})
+    with_output(client, "job", [replace(OPENING, frame=frame, words="") for frame in range(500)])
+    assert client.frame_log.call_count == MAX_REMOTE_FRAMES
+
+
+@pytest.mark.parametrize("words", [("--full",), ("2", "--full", "--follow")])
+def test_a_whole_log_needs_one_frame_and_is_not_followed(mesh: Mesh, begun: FakeService, words) -> None:
+    outcome = mesh("logs", "triangle", *words)
+    assert (outcome.code, "--full needs a FRAME" in outcome.err) == (2, True)

@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import cast
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, create_autospec
 
 import pytest
 import trio
@@ -26,6 +26,7 @@ from mesh.model.scene_parts import ALL_PARTS
 from mesh.model.traits import Traits
 from mesh.model.units import Unit
 from mesh.node.rendering.executor import RenderExecutor
+from mesh.node.rendering.whole_logs import WholeLogs
 from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.free_space import FreeSpaceMonitor
 from mesh.sched.events import SetRenderers
@@ -78,6 +79,7 @@ def rendering(
         lambda _job: False,
         cast(FreeSpaceMonitor, RoomyDisk()),
         earlier=None,
+        logs=create_autospec(WholeLogs, instance=True),
     )
 
 

@@ -197,6 +197,14 @@ def test_frames_of_an_old_node_get_thumbnails_from_a_neighbour_on_demand(farm):
         wait_for(older, lambda mesh: job_in(mesh, job).state is JobState.DONE)
 
 
+def test_an_old_node_has_only_the_stored_end_of_a_log(farm):
+    (farm.folder / "fail.sh").write_text("echo no licence; exit 1")
+    job = farm.submit("fails", "fail.sh", "--engine=command", "--template=paint", "--frames=1", "--on=old")
+    farm.wait(job, lambda status: status.state is JobState.FAILED)
+    log = farm.viewer.whole_log(job, 1)
+    assert ("old runs an older release" in log.note, "no licence" in log.text) == (True, True)
+
+
 def test_a_running_frame_has_a_live_log_and_no_image(farm, painted):
     job = farm.paint("slow", "99", "render")
     viewer = farm.viewer
@@ -252,3 +260,8 @@ def test_a_multilayer_exr_looks_like_blenders_own_png(farm, blender):
     loading, preparing, rendering, _ = sheet.tiles[0].phases
     assert min(loading, preparing, rendering) > 0
     assert "Saved" in viewer.frame_log(job, 1).attempts[0].text
+    whole = viewer.whole_log(job, 1)
+    assert (whole.note, whole.text.splitlines()) == (
+        "",
+        viewer.frame_log(job, 1).attempts[0].text.splitlines(),
+    )

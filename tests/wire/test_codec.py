@@ -362,6 +362,7 @@ def test_every_registered_number_lies_in_the_range_of_its_module() -> None:
         "previews": (180, 184),
         "expected": (185, 189),
         "live": (190, 209),
+        "logs": (210, 214),
     }
     ranges |= dict.fromkeys(("jobs", "ledger", "stealing", "copies", "trust"), (40, 79))
     for number, cls in MESSAGES.items():

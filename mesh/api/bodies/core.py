@@ -200,6 +200,8 @@ class AttemptEntry:
     """The job's frames have a post-processing step after their buckets."""
     copied: bool = False
     """With `--reuse`: the node copied an earlier result instead of rendering the frame."""
+    log_id: str = ""
+    """Selects this attempt in a request for a whole log. It is empty for a success without output."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -216,9 +218,7 @@ class RunningEntry:
     preparing: str
     """Why it has no pixels yet, such as `opening the scene`. Empty once it renders."""
     words: str
-    """The end of the renderer's log so far, if the attempt runs on this node. Other nodes only send the logs of
-    failures.
-    """
+    """The end of the renderer's log so far, if the attempt runs on this node. The frame's log has that of other nodes."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -45,9 +45,23 @@ class LoggedAttempt:
     failure: str | None
     text: str
     """The end of the renderer's output, or the reason why it is not available."""
+    log_id: str = ""
+    """Selects this attempt in a request for a whole log. It is empty while it runs, and for a success without output."""
 
 
 @dataclass(frozen=True, slots=True)
 class FrameLog:
     attempts: tuple[LoggedAttempt, ...]
     """Newest first."""
+
+
+@dataclass(frozen=True, slots=True)
+class WholeLog:
+    """The log of one finished attempt, from the node that rendered it."""
+
+    node: str
+    failure: str | None
+    text: str
+    """Plain text without control characters. In a log above the node's `cache.log_size`, a notice replaces the middle."""
+    note: str
+    """Why the whole log is not available, or empty. If it is set, `text` is only the stored end of the log."""

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from urllib.parse import urlencode
 
 from mesh.api.bodies.core import LONG_WAIT
-from mesh.api.bodies.previews import FrameDetail, FrameLog, FrameSheet
+from mesh.api.bodies.previews import FrameDetail, FrameLog, FrameSheet, WholeLog
 from mesh.api.client.base import BaseClient, job_path
 from mesh.model.previews import FrameTile, TileState
 
@@ -35,6 +36,15 @@ class PreviewClient(BaseClient):
 
     def frame_log(self, job: str, frame: int) -> FrameLog:
         return self._get(FrameLog, f"{job_path(job)}/frames/{frame}/log")
+
+    def whole_log(self, job: str, frame: int, log_id: str = "") -> WholeLog:
+        """Return the whole log of the attempt with this `log_id`: by default the frame's result, or else its last failure.
+
+        If the node that rendered it cannot send it, the answer has the stored end of the log and a `note`.
+        """
+        self.require_this_release("a whole log", since="0.6.0")
+        target = f"{job_path(job)}/frames/{frame}/log/whole?{urlencode({'log_id': log_id})}"
+        return self._read(WholeLog, self._request("GET", target, timeout=LONG_WAIT))
 
     def frame_thumbnail(self, job: str, frame: int) -> bytes:
         """Return a small JPEG file."""

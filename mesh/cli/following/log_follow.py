@@ -1,7 +1,7 @@
 """`mesh logs --follow`: reports the progress of a job, or of one of its frames, until it ends.
 
-The node is polled whenever its status changes, and only new renderer output is printed. The node keeps just the end of that
-output, so lines are lost if the renderer writes more than that between two polls.
+The node is polled whenever its status changes, and only new renderer output is printed. A node sends just the end of that
+output, so lines are skipped if the renderer writes more than that between two polls. The whole log has them.
 """
 
 from __future__ import annotations
@@ -16,13 +16,14 @@ import click
 from mesh.api.bodies.core import AttemptEntry, RunningEntry
 from mesh.api.convert import to_json
 from mesh.cli.following.report import EventFilter
+from mesh.cli.following.running_output import OutputHistory, with_output
 from mesh.control.client import Client
 from mesh.model.status import ENDED, EventStatus, JobStatus
 from mesh.model.words import clock
 
 _REFRESH = 1.0
 """The maximum number of seconds between two polls."""
-_PAUSE = 0.25
+_PAUSE = 0.5
 """The minimum number of seconds between two polls."""
 _STEPS = 10
 """How many progress lines are printed for one work unit."""
@@ -96,7 +97,7 @@ def follow(client: Client, status: JobStatus, frame: int | None, teller: Teller)
     """Report updates until the job has ended or `frame` is complete. Pausing the job does not end this."""
     told: set[AttemptEntry] = set()
     stages: dict[tuple[str, int, int], object] = {}
-    heard: dict[str, str] = {}
+    history = OutputHistory()
     events = EventFilter()
     while True:
         mesh = client.status()
@@ -108,14 +109,12 @@ def follow(client: Client, status: JobStatus, frame: int | None, teller: Teller)
             if one not in told:
                 told.add(one)
                 teller.attempt(one)
-        for unit in listed.running:
+        for unit in with_output(client, status.job, listed.running):
             stage = (unit.preparing, int(unit.fraction * _STEPS))
             if stages.get((unit.node, unit.frame, unit.start)) != stage:
                 stages[unit.node, unit.frame, unit.start] = stage
                 teller.running(unit)
-            fresh = news(heard.get(unit.node, ""), unit.words)
-            heard[unit.node] = unit.words
-            if fresh:
+            if fresh := history.fresh(unit.node, unit.words):
                 teller.words(unit.node, fresh)
         if status.state in ENDED or (frame is not None and _complete(listed.attempts)):
             teller.closed(status)
@@ -129,12 +128,3 @@ def _complete(attempts: tuple[AttemptEntry, ...]) -> bool:
     """Whether these attempts complete a frame: every bucket, and post-processing if the frame has any."""
     done = {bucket for one in attempts if one.failure is None for bucket in range(one.start, one.stop)}
     return bool(attempts) and len(done) == attempts[0].of_buckets + attempts[0].last_step
-
-
-def news(before: str, now: str) -> str:
-    """The part of `now` that follows `before`, where both are tails of one growing text. Returns all of `now` if they do
-    not overlap."""
-    for start in range(len(before)):
-        if now.startswith(before[start:]):
-            return now[len(before) - start :]
-    return now

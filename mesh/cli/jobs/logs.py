@@ -8,6 +8,7 @@ import click
 
 from mesh.api.bodies.core import AttemptEntry, RunningEntry
 from mesh.api.convert import to_json
+from mesh.cli.following.running_output import with_output
 from mesh.cli.shared.common import connect, json_option
 from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand
@@ -16,11 +17,15 @@ from mesh.cli.shared.pipes import ending_with_reader
 from mesh.control.client import Client
 from mesh.errors import MeshError
 from mesh.model.frames import MIN_FRAME, frames_in_words
+from mesh.model.ids import JobId, short
 from mesh.model.status import JobStatus
 from mesh.model.words import duration, harmless, percent, plural
 
 _LOG_SECONDS = 10.0
 """How long to wait for a log that is stored on another node."""
+_TAIL_LINES, _TAIL_BYTES = 200, 15_000
+"""A stored end of about this size has probably lost its start."""
+_SILENT = "(the renderer printed nothing)"
 
 
 class _Logs(MeshCommand):
@@ -42,29 +47,36 @@ class _Logs(MeshCommand):
     default=20,
     show_default=True,
     metavar="N",
-    help="Show the last N lines of each log; 0 shows all.",
+    help="Show the last N lines of each log; 0 shows all of its stored end.",
 )
 @click.option(
     "--follow",
     is_flag=True,
     help="Keep printing updates until the job has ended or FRAME is done. With --json, print one object per line.",
 )
+@click.option(
+    "--full",
+    is_flag=True,
+    help="Fetch the whole log of each finished attempt at FRAME from the machine that rendered it.",
+)
 @json_option
-def logs(job: str, frame: int | None, lines: int, follow: bool, as_json: bool) -> None:
+def logs(job: str, frame: int | None, lines: int, follow: bool, full: bool, as_json: bool) -> None:
     """Show a job's render attempts and their logs.
 
     Without FRAME, this lists every failed attempt. With FRAME, it lists all attempts at that frame, including those that are
     running. JOB is a job's name, its ID or a prefix of its ID.
 
-    A renderer's output is shown live if it runs on this machine. Output from other nodes is available once a frame fails,
-    and for Blender also once it succeeds. Logs are stored on the node that rendered and on the node that submitted the job.
+    A running frame's output is shown from any machine. The end of each log is stored with the job. The whole log stays on the
+    machine that rendered the frame, for as long as it has room. If that machine cannot send it, --full shows the stored end.
 
     \b
     Examples:
       mesh logs still-life
-      mesh logs still-life 17 --lines 0
+      mesh logs still-life 17 --full
       mesh logs still-life 17 --follow
     """
+    if full and (frame is None or follow):
+        raise click.UsageError("--full needs a FRAME, and cannot be combined with --follow.")
     with connect() as client:
         status = client.job(job).status
         if follow:
@@ -73,18 +85,19 @@ def logs(job: str, frame: int | None, lines: int, follow: bool, as_json: bool) -
         listed = client.attempts(status.job, frame)
         tried = listed.attempts
         if as_json:
-            _print_json(client, status.job, tried)
+            _print_json(client, status.job, tried, full=full)
             return
-        running = listed.running if frame is not None else ()
+        running = with_output(client, status.job, listed.running) if frame is not None else []
         if not tried and not running:
             what = f"Frame {frame}" if frame is not None else "Nothing"
             verb = "has no finished attempt yet" if frame is not None else "has failed"
             click.echo(f"{what} of {status.name} ({status.short}) {verb}.")
             return
+        lines = 0 if full else lines
         for number, alike in enumerate(_alike(tried)):
             if number and alike[0].failure is not None:
                 click.echo()
-            _print_attempts(client, status.job, alike, lines)
+            _print_attempts(client, status.job, alike, lines, full=full)
         for one in running:
             click.echo(running_line(one))
             for line in last_lines(one.words, lines):
@@ -106,7 +119,9 @@ def _alike(tried: tuple[AttemptEntry, ...]) -> list[list[AttemptEntry]]:
     return list(found.values())
 
 
-def _print_attempts(client: Client, job: str, alike: list[AttemptEntry], lines: int) -> None:
+def _print_attempts(
+    client: Client, job: str, alike: list[AttemptEntry], lines: int, *, full: bool = False
+) -> None:
     attempt = alike[0]
     what = _what(attempt) if len(alike) == 1 else frames_in_words(one.frame for one in alike)
     if attempt.failure is None:
@@ -117,8 +132,18 @@ def _print_attempts(client: Client, job: str, alike: list[AttemptEntry], lines: 
     else:
         forgiven = " (before the last retry)" if attempt.forgiven else ""
         click.echo(click.style(f"{what} failed on {attempt.node}{forgiven}: {attempt.failure}", fg="red"))
-    for line in last_lines(_log(client, job, attempt), lines):
-        click.echo(f"    {line}")
+    text, note = _whole_log(client, job, attempt) if full else (_log(client, job, attempt), "")
+    if note:
+        click.echo(f"{note} This is its stored end:")
+    elif not full and not lines and attempt.log_id and _may_be_cut(text):
+        command = f"mesh logs {short(JobId(bytes.fromhex(job)))} {attempt.frame} --full"
+        click.echo(f"    ... this is the end of the log. For all of it, run: {command}")
+    if shown := last_lines(text, lines):
+        click.echo("\n".join(f"    {line}" for line in shown))
+
+
+def _may_be_cut(tail: str) -> bool:
+    return tail.count("\n") >= _TAIL_LINES - 1 or len(tail.encode()) >= _TAIL_BYTES
 
 
 def last_lines(text: str, lines: int) -> list[str]:
@@ -145,12 +170,23 @@ def _what(attempt: AttemptEntry | RunningEntry) -> str:
 def _log(client: Client, job: str, attempt: AttemptEntry) -> str:
     """The renderer's output, or a message that explains why it is unavailable."""
     if attempt.log is None:
-        return "(the renderer printed nothing)"
+        return _SILENT
     try:
         log = b"".join(client.get_blob(attempt.log, job, _LOG_SECONDS))
         return harmless(log.decode("utf-8", "replace"))
     except MeshError as error:
         return f"({error})"
+
+
+def _whole_log(client: Client, job: str, attempt: AttemptEntry) -> tuple[str, str]:
+    """Return the log, and a note if it is only the stored end."""
+    if not attempt.log_id:
+        note = "The whole log is not available: this machine's node runs an older release."
+        return _log(client, job, attempt), note if attempt.log else ""
+    log = client.whole_log(job, attempt.frame, attempt.log_id)
+    if not log.text:
+        return _SILENT, ""
+    return log.text, log.note
 
 
 def _follow(client: Client, status: JobStatus, frame: int | None, lines: int, as_json: bool) -> None:
@@ -166,8 +202,17 @@ def _follow(client: Client, status: JobStatus, frame: int | None, lines: int, as
         follow(client, status, frame, JsonTeller(log) if as_json else LineTeller(show, running_line))
 
 
-def _print_json(client: Client, job: str, tried: tuple[AttemptEntry, ...]) -> None:
+def _print_json(client: Client, job: str, tried: tuple[AttemptEntry, ...], *, full: bool) -> None:
     import json
 
-    rows = [{**to_json(one), "text": None if one.log is None else _log(client, job, one)} for one in tried]
+    rows = []
+    for attempt in tried:
+        row = {**to_json(attempt), "text": None}
+        if full and (attempt.log or attempt.log_id):
+            row["text"], row["note"] = _whole_log(client, job, attempt)
+        elif full:
+            row["note"] = ""
+        elif attempt.log is not None:
+            row["text"] = _log(client, job, attempt)
+        rows.append(row)
     click.echo(json.dumps(rows, indent=2))

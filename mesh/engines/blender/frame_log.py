@@ -42,3 +42,9 @@ class LogSplitter:
         lines = [*self._opening.copy(), *self._frame.copy()]
         self._frame.clear()
         return "\n".join(lines)
+
+
+def with_note(log: str, note: str) -> str:
+    """Add a line to a log that has been taken. It is printed too, so that the frame's whole log has it."""
+    sys.stderr.write(f"{note}\n")
+    return f"{log}\n{note}"

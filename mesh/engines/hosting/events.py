@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import field
 from pathlib import Path
 
+from mesh.engines.hosting.unit_output import UnitOutput
 from mesh.engines.reuse import FindEarlier
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.previews import NO_PHASES, UnitPhases
@@ -44,6 +46,8 @@ class EngineDone:
     reuse: FrameReuse | None = None
     card: int = 0
     """The number of the graphics card, if the job uses several separately."""
+    output: UnitOutput | None = field(default=None, compare=False, repr=False)
+    """All that the renderer has printed for it. The end may still be on its way."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,6 +68,8 @@ class EngineFailed:
     """As in `EngineDone`."""
     no_room: bool = False
     """This machine has too little disk space to open the scene."""
+    output: UnitOutput | None = field(default=None, compare=False, repr=False)
+    """As in `EngineDone`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -278,6 +278,7 @@ class EngineHost:
 
     def _give(self, task: Task, job: OpenJob) -> None:
         task.job, renderer = job, job.renderer
+        task.output = renderer.outputs.expect(task.attempt)
         job.idle_seconds = 0
         # A piece that cannot be linked is still named, so that the renderer notices that it is missing.
         pieces = tuple(renderer.give(piece) or piece.name for piece in task.pieces)
@@ -477,6 +478,8 @@ class EngineHost:
             self._fail(task, "the renderer wrote no pixels", retryable=True)
             return
         self._close(task)
+        if not done.log:
+            job.renderer.outputs.forget(task.attempt)
         if not task.stopping:
             self._news.append(
                 EngineDone(
@@ -490,6 +493,7 @@ class EngineHost:
                     done.lineage,
                     done.reuse if task.manifest.traits.reuses else None,
                     card=job.card or 0,
+                    output=task.output if done.log else None,
                 )
             )
             job.load_seconds = 0.0
@@ -554,6 +558,7 @@ class EngineHost:
                     card_full=card_full,
                     no_room=no_room,
                     card=card or 0,
+                    output=task.output,
                 )
             )
 
@@ -573,6 +578,7 @@ class EngineHost:
     def _bury(self, renderer: Renderer) -> None:
         """The process is gone. The unit it rendered has failed, and the next process gets the others."""
         self._open.gone(renderer)
+        renderer.outputs.finish()
         for task in self._given(renderer)[:1]:
             self._fail(task, f"the renderer {renderer.fate}", retryable=True)
         self._take_back(renderer)

@@ -7,7 +7,7 @@ what comes after it waits too.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from pathlib import Path
 from types import MappingProxyType
 
@@ -88,10 +88,10 @@ class EngineHosts:
         stages = [host.stage for host in self._hosts if host.busy] or [Stage.READY]
         return Stage.READY if Stage.READY in stages else stages[0]
 
-    @property
-    def log(self) -> str:
-        """What renderers have written, those of all lanes."""
-        return "\n".join(filter(None, (host.log for host in self._hosts)))
+    def log_of(self, attempts: Container[Attempt]) -> str:
+        """The end of what the renderers that are working on these attempts have written."""
+        logs = (host.log for host in self._hosts if host.current is not None and host.current in attempts)
+        return "\n".join(filter(None, logs))
 
     @property
     def folders(self) -> set[Path]:

@@ -14,6 +14,7 @@ import trio
 
 from mesh.engines.hosting.processor_use import ProcessorUse
 from mesh.engines.hosting.starter_client import Forked, Starter
+from mesh.engines.hosting.unit_output import OutputSplitter
 from mesh.engines.protocol import Unframer, frame
 from mesh.engines.support.exit_status import describe_exit
 from mesh.system import files, processes, resources
@@ -41,6 +42,7 @@ class Renderer:
         self._ending = trio.CancelScope()
         self._memory = resources.machine_memory()
         self._log = bytearray()
+        self.outputs = OutputSplitter()
         self.logged = 0
         """Bytes that it has written to its log."""
         self._process: Forked | None = None
@@ -191,8 +193,9 @@ class Renderer:
     async def _keep_log(self, stream: trio.abc.ReceiveStream) -> None:
         try:
             async for data in stream:
-                self._log += data
-                self.logged += len(data)
+                printed = self.outputs.feed(bytes(data))
+                self._log += printed
+                self.logged += len(printed)
                 del self._log[:-LOG_BYTES]
         except (trio.BrokenResourceError, trio.ClosedResourceError):
             return

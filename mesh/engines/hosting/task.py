@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from mesh.engines.hosting.open_jobs import OpenJob
+from mesh.engines.hosting.unit_output import UnitOutput
 from mesh.engines.reuse import MAX_QUESTIONS, FindEarlier
 from mesh.engines.work import SampleWork
 from mesh.lazy.dataclasses import dataclass
@@ -44,6 +45,7 @@ class Task:
     """For each answer, the name of the file that the renderer may have got with it."""
     kernel_seconds: float = 0.0
     """The time spent compiling kernels. Later units do without it, so it is not part of this one's time."""
+    output: UnitOutput | None = None
 
     @property
     def may_ask(self) -> bool:

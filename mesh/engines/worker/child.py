@@ -30,6 +30,7 @@ from mesh.engines.payloads.pieces import finish
 from mesh.engines.protocol import (
     MAX_FRAME_LOG,
     PAYLOAD_MAX,
+    SCENE_OPENED,
     Active,
     Compiling,
     CompilingKernels,
@@ -47,6 +48,7 @@ from mesh.engines.protocol import (
     Warned,
     answers_out,
     frame,
+    log_mark,
     read_message,
 )
 from mesh.engines.registry import engine
@@ -125,8 +127,10 @@ class Attempt:
 
 
 class RendererChild:
-    def __init__(self, job: Open, requests: BinaryIO, answers: BinaryIO) -> None:
+    def __init__(self, job: Open, requests: BinaryIO, answers: BinaryIO, log: BinaryIO | None = None) -> None:
+        """`log` is the stream to which renderers print."""
         self._job = job
+        self._log = log
         self._requests = requests
         self._answers = answers
         self._to_say: deque[bytes] = deque()
@@ -144,6 +148,12 @@ class RendererChild:
     def say(self, message: Message) -> None:
         self._to_say.append(frame(message))
         self._news.set()
+
+    def _mark_log(self, what: int | str) -> None:
+        if self._log is not None:
+            sys.stderr.flush()
+            self._log.write(log_mark(what))
+            self._log.flush()
 
     def _report_activity(self, is_progress: bool) -> None:
         now = time.monotonic()
@@ -248,6 +258,7 @@ class RendererChild:
             found = SceneTooLarge.found(self._job.manifest.entry)
             self.say(OpenRefused(str(found), found.least))
         else:
+            self._mark_log(SCENE_OPENED)
             self.say(Opened(session.warnings[:256]))
             return session
         return None
@@ -260,12 +271,15 @@ class RendererChild:
                 raise GivenUp
             unit, result = self._result(session, attempt)
         except (GivenUp, MeshError, MemoryError) as error:
+            self._mark_log(request.attempt)
             if isinstance(error, MeshError):
                 self._end_if_disk_is_full(request)
             self._await_packing()
             self.say(self._failure(request, error))
             return
         if isinstance(result, Files):
+            if result.log:  # otherwise the mark would wake the node for each of thousands of short units
+                self._mark_log(request.attempt)
             self._end_if_disk_is_full(request)
         self._await_packing()
         if isinstance(result, Files) and _is_large(result):
@@ -409,6 +423,6 @@ def render() -> NoReturn:
     if not isinstance(job, Open):
         os._exit(0)  # the node has ended, or had no need of this process
     confine_to(job)
-    child = RendererChild(job, sys.stdin.buffer, answers)
+    child = RendererChild(job, sys.stdin.buffer, answers, sys.stderr.buffer)
     child.guarded(child.run)
     os._exit(0)

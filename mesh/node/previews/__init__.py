@@ -15,5 +15,6 @@ The parts that a node runs. Start at `service`:
     decoder      runs one sandboxed process for each image
     playback     finds a job's frame rate and view transform
     peers        sends requests to other nodes
+    log_source   gets the running and whole logs of frames from their nodes
     background   makes the thumbnails of new frames
 """

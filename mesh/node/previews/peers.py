@@ -20,7 +20,10 @@ from mesh.node.runtime import Node
 from mesh.node.storage.disk import at_most
 from mesh.wire.effects import MessageReceived, SendFailed
 from mesh.wire.journal import clipped
+from mesh.wire.logs import LogRequest
 from mesh.wire.previews import MAX_ANSWER, MAX_INLINE, PreviewAnswer, PreviewRequest
+
+PeerRequest = PreviewRequest | LogRequest
 
 _MAX_SERVED = 128
 _MAX_SERVED_FOR_ONE = 32
@@ -34,8 +37,8 @@ class _Waiting:
 
 
 class PreviewPeers:
-    def __init__(self, node: Node, handle: Callable[[PreviewRequest], Awaitable[bytes]]) -> None:
-        """`handle` answers a request, or raises MeshError."""
+    def __init__(self, node: Node, handle: Callable[[NodeId, PeerRequest], Awaitable[bytes]]) -> None:
+        """`handle(asker, request)` answers a request, or raises MeshError."""
         self._node, self._handle = node, handle
         self._waiting: dict[tuple[NodeId, int], _Waiting] = {}
         self._served: Counter[NodeId] = Counter()
@@ -54,7 +57,7 @@ class PreviewPeers:
         member = self._node.core.membership.view(node)
         return member is not None and member.is_online and bool(member.meta.features & Feature.PREVIEWS)
 
-    async def ask(self, node: NodeId, request: PreviewRequest, seconds: float) -> bytes:
+    async def ask(self, node: NodeId, request: PeerRequest, seconds: float) -> bytes:
         """Send the request under a new number, and return the answer. Raises MeshError."""
         name, number = self._node.directory.node_name(node), secrets.randbits(60)
         waiting = self._waiting[node, number] = _Waiting()
@@ -84,7 +87,7 @@ class PreviewPeers:
                 if waiting := self._waiting.get((sender, answer.number)):
                     waiting.answer = answer
                     waiting.done.set()
-            case MessageReceived(sender=sender, message=request) if isinstance(request, PreviewRequest):
+            case MessageReceived(sender=sender, message=request) if isinstance(request, PeerRequest):
                 if not tasks.is_running:
                     refusal = PreviewAnswer(request.number, error="the service for previews is not running")
                     self._node.transport.send(sender, refusal)
@@ -95,7 +98,7 @@ class PreviewPeers:
                     self._node.transport.send(
                         sender, PreviewAnswer(request.number, error="too many requests")
                     )
-            case SendFailed(to=to, message=request) if isinstance(request, PreviewRequest):
+            case SendFailed(to=to, message=request) if isinstance(request, PeerRequest):
                 if waiting := self._waiting.get((to, request.number)):
                     waiting.done.set()
             case MemberDown(node=gone):
@@ -103,16 +106,16 @@ class PreviewPeers:
                     if node == gone:
                         waiting.done.set()
 
-    async def _serve(self, asker: NodeId, request: PreviewRequest) -> None:
+    async def _serve(self, asker: NodeId, request: PeerRequest) -> None:
         try:
             with self._node.survived(request):
-                self._node.transport.send(asker, await self._answer(request))
+                self._node.transport.send(asker, await self._answer(asker, request))
         finally:
             self._served -= Counter((asker,))
 
-    async def _answer(self, request: PreviewRequest) -> PreviewAnswer:
+    async def _answer(self, asker: NodeId, request: PeerRequest) -> PreviewAnswer:
         try:
-            data = await self._handle(request)
+            data = await self._handle(asker, request)
             if len(data) <= MAX_INLINE:
                 return PreviewAnswer(request.number, data)
             return PreviewAnswer(request.number, blob=(await self._node.disk.put_bytes(data))[0])

@@ -8,9 +8,8 @@ from dataclasses import replace
 import trio
 
 from mesh.engines.display_protocol import has_images
-from mesh.engines.protocol import MAX_FRAME_LOG
 from mesh.model.builds import mixes
-from mesh.model.ids import JobId, short
+from mesh.model.ids import JobId, NodeId, short
 from mesh.model.previews import LatestFrame
 from mesh.model.status import JobState, JobStatus
 from mesh.node.errors import UnknownJob
@@ -18,12 +17,13 @@ from mesh.node.monitoring.service_tasks import ServiceTasks
 from mesh.node.previews.background import ThumbnailQueue
 from mesh.node.previews.decoder import FrameDecoder
 from mesh.node.previews.images import THUMBNAIL, FrameImages
-from mesh.node.previews.peers import PreviewPeers
+from mesh.node.previews.log_source import LogSource
+from mesh.node.previews.peers import PeerRequest, PreviewPeers
 from mesh.node.previews.playback import Playbacks
 from mesh.node.previews.sheet import Sheet
 from mesh.node.runtime import Node
 from mesh.sched.notifications import JobDropped, ResultKnown
-from mesh.wire.previews import ImageRequest, PlaybackFileRequest, PreviewRequest
+from mesh.wire.previews import ImageRequest, PlaybackFileRequest
 
 
 class PreviewService:
@@ -33,6 +33,7 @@ class PreviewService:
         self._result_ms: dict[JobId, int] = {}
         """When this node last learned of a result."""
         self.peers = PreviewPeers(node, self._answer)
+        self.logs = LogSource(node, self.peers)
         self.playbacks = Playbacks(node, self.peers)
         self.decoder = FrameDecoder(node.paths.spool / "previews", unconfined=lambda: node.permission.answer)
         self.images = FrameImages(node, self.peers, self.playbacks, self.decoder, self.sheet)
@@ -81,11 +82,6 @@ class PreviewService:
             builds=sheet.builds(),
         )
 
-    def live_log(self, job: JobId) -> bytes:
-        """Return the end of the renderer's log, if this node is working on the job."""
-        is_working = any(one.node == self._node.me for one in self._views.activities_of(job))
-        return self._node.rendering.host.log.encode()[-MAX_FRAME_LOG:] if is_working else b""
-
     def _listen(self, event: object) -> None:
         if isinstance(event, ResultKnown):
             self._result_ms[event.job] = time.time_ns() // 1_000_000
@@ -104,9 +100,9 @@ class PreviewService:
         if frame is not None and sheet.thumbnail(frame) is None:
             await self.images.reduced(job, frame, THUMBNAIL)
 
-    async def _answer(self, request: PreviewRequest) -> bytes:
+    async def _answer(self, asker: NodeId, request: PeerRequest) -> bytes:
         if isinstance(request, ImageRequest):
             return await self.images.serve(request)
         if isinstance(request, PlaybackFileRequest):
             return await self.playbacks.serve(request)
-        return self.live_log(request.job)
+        return await self.logs.serve(asker, request)

@@ -53,6 +53,7 @@ from mesh.node.rendering.merging import merge_sums
 from mesh.node.rendering.renderer_counts import Gauges, RendererCounts
 from mesh.node.rendering.scene_folders import SceneFolders
 from mesh.node.rendering.storing import ResultStorer, ended
+from mesh.node.rendering.whole_logs import WholeLogs
 from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.free_space import FreeSpaceMonitor
 from mesh.sched.events import DiskDamaged, ReportWarning
@@ -101,12 +102,14 @@ class RenderExecutor:
         cancelled: Callable[[JobId], bool],
         room: FreeSpaceMonitor,
         earlier: EarlierResults,
+        logs: WholeLogs,
     ) -> None:
         self._disk = disk
         self._scenes, self._pixels = spool / "scenes", spool / "pixels"
         self._answer = answer
         self._warn = warn
-        self._storer = ResultStorer(disk, room, self._pixels, answer, rendered, self._forget)
+        self._storer = ResultStorer(disk, room, logs, self._pixels, answer, rendered, self._forget)
+        self._logs = logs
         self._cancelled = cancelled
         self._room = room
         self._earlier = earlier
@@ -189,6 +192,13 @@ class RenderExecutor:
     def is_working(self) -> bool:
         return bool(self._running) or self.is_lent
 
+    def running_log(self, job: JobId, frame: int | None = None) -> str:
+        """Return the end of the output of the renderers that are working on a job, or on one of its frames."""
+        of_job = (running for running in self._running.values() if running.job == job)
+        return self.host.log_of(
+            {running.attempt for running in of_job if frame in (None, running.unit.frame)}
+        )
+
     def processes(self) -> list[psutil.Process]:
         """Return the processes of all renderers, including those of live views."""
         lanes = (lane for hosts in (self.host, *self.live_hosts()) for lane in hosts.lanes)
@@ -245,7 +255,8 @@ class RenderExecutor:
         self._unpacked.keep(roots, self.host.folders | self.live_folders())
 
     async def close_finished(self, needed: set[Digest]) -> None:
-        """Make the scenes of finished jobs evictable at once."""
+        """Make the scenes of finished jobs evictable at once, and remove the whole logs."""
+        await self._logs.give_way()
         self.keep_scenes(needed, needs_room=True)
         await self._unpacked.wait_removed()
         self._disk.store.weak_pins = self._room.finished_scenes()
@@ -293,6 +304,8 @@ class RenderExecutor:
         except (MeshError, OSError) as cause:
             error = fault(self._scenes, cause) if isinstance(cause, OSError) else cause
             gone = isinstance(error, BlockAbsent | BlockCorrupt)
+            if isinstance(error, NoRoomToUnpack):
+                self._start(self._logs.give_way)
             if isinstance(error, DiskFault):
                 self._room.refused(error)
             if self._running.pop(effect.attempt, None) is not None:
@@ -496,6 +509,7 @@ class RenderExecutor:
             return
         log = await self._storer.put_log(news.log.encode())
         if self._running.pop(news.attempt, None) is not None:
+            self._logs.keep(running.job, running.unit, log, news.output, has_failed=True)
             self._answer(
                 running.failed(
                     news.reason,

@@ -15,6 +15,7 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest
 from mesh.model.previews import UnitPhases
 from mesh.node.rendering.attempt import RunningAttempt
+from mesh.node.rendering.whole_logs import WholeLogs
 from mesh.node.storage.blob_writer import BlobNotStored, Outcome
 from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.free_space import FreeSpaceMonitor
@@ -25,6 +26,7 @@ from mesh.wire.effects import Attempt, RenderDone, RenderEnded, RenderFailed
 class ResultStorer:
     disk: NodeDisk
     room: FreeSpaceMonitor
+    logs: WholeLogs
     pixels: Path
     """The folder of the renderers' files."""
     answer: Callable[[object], None]
@@ -74,6 +76,8 @@ class ResultStorer:
     def _done(
         self, news: EngineDone, running: RunningAttempt, pixels: Digest, size: int, block: bytes = b""
     ) -> RenderDone:
+        if running.log is not None:
+            self.logs.keep(running.job, news.unit, running.log, news.output, has_failed=False)
         if running.of_frame:
             self.rendered(news.unit.size, running.of_frame)
         return RenderDone(

@@ -51,6 +51,8 @@ class FreeSpaceMonitor:
         """The disk fault that currently stops new units, if any."""
         self.finished_scenes: Callable[[], Pins] = frozenset
         """Returns the pins that give way if the disk is otherwise full."""
+        self.release_logs: Callable[[int], int] = lambda _wanted: 0
+        """Removes whole logs to free so many bytes, and returns the bytes freed. It is called on a thread."""
         self.measured: Callable[[int], None] = lambda _room: None
         """Is called with the bytes that the store could still pin, when that may have changed."""
         self._walked: tuple[int, int, Pins, int] | None = None
@@ -126,6 +128,7 @@ class FreeSpaceMonitor:
         """If this disk has plenty of room, another one was probably full, so finished scenes stay."""
         with suppress(OSError, DiskFault):
             if resources.disk_usage(self._store.folder).free < _PLENTY:
+                self.release_logs(MAX_RESERVE)
                 self._store.give_back_for_write(MAX_RESERVE)
             else:
                 self._store.give_back(MAX_RESERVE)
@@ -141,6 +144,8 @@ class FreeSpaceMonitor:
             try:
                 make_folder(folder)
                 total, _, free = resources.disk_usage(folder)
+                if free < comfortable_space(total) and self.release_logs(comfortable_space(total) - free):
+                    free = resources.disk_usage(folder).free  # the logs may be on another disk
                 left = free_floor(total) * (1 if self.fault is None else 2)
                 if free < left and folder == self._store.folder:  # the others may be on another disk
                     free += self._store.give_back(left - free)
@@ -163,3 +168,8 @@ def next_walk(began: float) -> float:
 
 def free_floor(total: int) -> int:
     return min(_LEFT, total // _LEFT_PART)
+
+
+def comfortable_space(total: int) -> int:
+    """Whole logs use a disk only while it has this much free, so that they never keep a node from rendering."""
+    return 2 * free_floor(total)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from urllib.parse import quote
 
-from mesh.api.bodies.previews import FrameDetail, FrameLog, FrameSheet
+from mesh.api.bodies.previews import FrameDetail, FrameLog, FrameSheet, WholeLog
 from mesh.api.errors import BadRequest
 from mesh.jobs.results.outputs import Format
 from mesh.model.look import MOST_STOPS
@@ -35,6 +35,10 @@ async def frame_detail(call: Call) -> FrameDetail:
 
 async def frame_log(call: Call) -> FrameLog:
     return await call.service.previews.log(call.job(), int(call.path["frame"]))
+
+
+async def whole_log(call: Call) -> WholeLog:
+    return await call.service.previews.whole_log(call.job(), int(call.path["frame"]), call.query["log_id"])
 
 
 async def frame_thumbnail(call: Call) -> Content:
@@ -150,6 +154,23 @@ PREVIEW_ROUTES = (
         "Get the renderer's output for the latest attempts at a frame, including running ones.",
         frame_log,
         FrameLog,
+        web=Web.VIEWER,
+    ),
+    Route(
+        "whole_log",
+        "GET",
+        f"{_FRAME}/log/whole",
+        "Get the whole log of a finished attempt from the node that rendered it, or else the stored end of that log.",
+        whole_log,
+        WholeLog,
+        query=(
+            Query(
+                "log_id",
+                str,
+                "",
+                "The attempt's `log_id`. The default is the result, or else the last failure.",
+            ),
+        ),
         web=Web.VIEWER,
     ),
     Route(

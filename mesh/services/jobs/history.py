@@ -8,6 +8,7 @@ from dataclasses import replace
 from mesh.api.bodies.core import AttemptEntry, AttemptList, ResultEntry, ResultPage, RunningEntry
 from mesh.model.ids import JobId
 from mesh.model.status import JobState
+from mesh.node.rendering.whole_logs import log_id
 from mesh.node.runtime import Node
 from mesh.node.status.report import job_status, node_statuses
 from mesh.sched.events import WantFrames
@@ -57,6 +58,7 @@ def attempt_list(node: Node, view: JobView, frame: int | None) -> AttemptList:
             one.forgiven,
             last_step=manifest.picture.has_last_step or manifest.is_progressive,
             copied=one.is_copy,
+            log_id=log_id(one),
         )
         for one in node.jobs.attempts(view.job, frame)
     )
@@ -67,7 +69,7 @@ def _running(node: Node, job: JobId, frame: int | None) -> Iterator[RunningEntry
     for member in node_statuses(node):
         for one in member.activities:
             if one.job == job.hex() and frame in (None, one.frame):
-                words = node.rendering.host.log if member.is_me else ""
+                words = node.rendering.running_log(job, one.frame) if member.is_me else ""
                 yield RunningEntry(
                     one.frame,
                     *one.buckets,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import AsyncGenerator, Sequence
 from typing import Protocol
 
-from mesh.api.bodies.previews import FrameDetail, FrameLog, FrameSheet
+from mesh.api.bodies.previews import FrameDetail, FrameLog, FrameSheet, WholeLog
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId
 from mesh.wire.previews import ImageOptions
@@ -31,6 +31,8 @@ class Previews(Protocol):
     async def image(self, job: JobId, frame: int, options: ImageOptions) -> FramePicture: ...
 
     async def log(self, job: JobId, frame: int) -> FrameLog: ...
+
+    async def whole_log(self, job: JobId, frame: int, wanted: str) -> WholeLog: ...
 
     async def download(self, job: JobId, frame: int, formats: Sequence[str]) -> FrameDownload: ...
 

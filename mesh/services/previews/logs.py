@@ -1,4 +1,4 @@
-"""Collects the logs of a frame's attempts: running ones from their nodes, and finished ones from their blobs."""
+"""Collects the logs of a frame's attempts: running and whole ones from their nodes, and the stored ends from their blobs."""
 
 from __future__ import annotations
 
@@ -8,53 +8,84 @@ from functools import partial
 
 import trio
 
-from mesh.api.bodies.previews import FrameLog, LoggedAttempt
+from mesh.api.bodies.previews import FrameLog, LoggedAttempt, WholeLog
 from mesh.errors import MeshError
-from mesh.model.ids import NodeId
-from mesh.node.previews.errors import PreviewFailed
-from mesh.node.previews.service import PreviewService
+from mesh.model.ids import NodeId, short
+from mesh.model.words import harmless
+from mesh.node.previews.log_source import LogSource
+from mesh.node.rendering.whole_logs import log_id
 from mesh.node.runtime import Node
 from mesh.node.storage.disk import at_most
 from mesh.sched.view_types import AttemptView, JobView
 from mesh.services.payloads import Payloads
-from mesh.wire.previews import LiveLogRequest
 
 MAX_ATTEMPTS = 8
 MAX_LOG_BYTES = 64 << 10
 _WAIT_SECONDS = 2.0
 
 
-async def frame_log(node: Node, previews: PreviewService, view: JobView, frame: int) -> FrameLog:
+class NoSuchLog(MeshError):
+    """Frame {frame} of {name} has no {what}. To list its attempts, run: mesh logs {job} {frame}"""
+
+    kind = "NoSuchLog"
+
+
+async def frame_log(node: Node, source: LogSource, view: JobView, frame: int) -> FrameLog:
     name = node.directory.node_name
 
-    async def live(renderer: NodeId) -> bytes:
-        if renderer == node.me:
-            return previews.live_log(view.job)
-        if not previews.peers.answers(renderer):
-            raise PreviewFailed(reason=f"{name(renderer)} is offline, or its release has no live logs")
-        return await previews.peers.ask(renderer, LiveLogRequest(0, view.job), _WAIT_SECONDS)
-
-    async def stored(attempt: AttemptView) -> bytes:
-        if attempt.log is None:
-            return b""
-        return await at_most(MAX_LOG_BYTES, Payloads(node).read(attempt.log, view, _WAIT_SECONDS))
-
     async def fill(index: int, read: Callable[[], Awaitable[bytes]]) -> None:
-        try:
-            text = (await read()).decode(errors="replace")
-        except MeshError as error:
-            text = f"The log is not available: {error}"
-        attempts[index] = replace(attempts[index], text=text)
+        attempts[index] = replace(attempts[index], text=await _text_or_reason(read))
 
     running = [*dict.fromkeys(one.node for one in view.activities if one.unit.frame == frame)][:MAX_ATTEMPTS]
     ended = _merged(node.jobs.attempts(view.job, frame))[::-1][: MAX_ATTEMPTS - len(running)]
     attempts = [LoggedAttempt(name(one), True, 0.0, None, "") for one in running]
-    attempts += [LoggedAttempt(name(one.node), False, one.seconds, one.failure, "") for one in ended]
-    readers = [*(partial(live, one) for one in running), *(partial(stored, one) for one in ended)]
+    attempts += [
+        LoggedAttempt(name(one.node), False, one.seconds, one.failure, "", log_id(one)) for one in ended
+    ]
+    readers = [partial(source.running, renderer, view.job, frame) for renderer in running]
+    readers += [partial(_stored_end, node, view, attempt) for attempt in ended]
     async with trio.open_nursery() as nursery:
         for index, read in enumerate(readers):
             nursery.start_soon(fill, index, read)
     return FrameLog(tuple(attempts))
+
+
+async def whole_log(node: Node, source: LogSource, view: JobView, frame: int, wanted: str) -> WholeLog:
+    """`wanted` is a `log_id`, or empty for the attempt that `frame_log` lists first. Raises NoSuchLog."""
+    attempts = {
+        log_id(attempt): attempt for attempt in node.jobs.attempts(view.job, frame) if log_id(attempt)
+    }
+    chosen = wanted or next(reversed(attempts), "")
+    if chosen not in attempts:
+        what = f"attempt with the log {wanted[:40]!r}" if wanted else "finished attempt with a log"
+        raise NoSuchLog(frame=frame, name=view.manifest.name, what=what, job=short(view.job))
+    attempt = attempts[chosen]
+    try:
+        log = await source.whole(attempt.node, view.job, bytes.fromhex(chosen))
+    except MeshError as error:
+        text = await _text_or_reason(partial(_stored_end, node, view, attempt))
+        note = f"The whole log is not available: {harmless(str(error)).rstrip('.')}."
+    else:
+        text, note = await trio.to_thread.run_sync(_as_text, log), ""
+    return WholeLog(node.directory.node_name(attempt.node), attempt.failure, text, note)
+
+
+async def _stored_end(node: Node, view: JobView, attempt: AttemptView) -> bytes:
+    if attempt.log is None:
+        return b""
+    return await at_most(MAX_LOG_BYTES, Payloads(node).read(attempt.log, view, _WAIT_SECONDS))
+
+
+async def _text_or_reason(read: Callable[[], Awaitable[bytes]]) -> str:
+    try:
+        return _as_text(await read())
+    except MeshError as error:
+        return harmless(f"The log is not available: {error}")
+
+
+def _as_text(log: bytes) -> str:
+    """Another member wrote these bytes, and a script may print them to a terminal."""
+    return harmless(log.decode(errors="replace").replace("\r\n", "\n"))
 
 
 def _merged(attempts: tuple[AttemptView, ...]) -> list[AttemptView]:

@@ -8,7 +8,7 @@ from hashlib import blake2b
 
 import trio
 
-from mesh.api.bodies.previews import FrameDetail, FrameLog, FrameSheet
+from mesh.api.bodies.previews import FrameDetail, FrameLog, FrameSheet, WholeLog
 from mesh.engines.display_protocol import can_be_shown, has_images
 from mesh.errors import MeshError
 from mesh.jobs.results.collection import select_frames
@@ -22,6 +22,7 @@ from mesh.node.previews.errors import NoFrameImage
 from mesh.node.previews.images import THUMBNAIL
 from mesh.node.previews.progress import bucket_areas, rendering_frames
 from mesh.node.previews.service import PreviewService
+from mesh.node.rendering.whole_logs import log_id
 from mesh.node.runtime import Node
 from mesh.sched.events import Watch
 from mesh.sched.frame_ledger import FinishedFrame, FrameLedger
@@ -31,7 +32,7 @@ from mesh.services.frame_files import FrameNotRendered
 from mesh.services.movies.service import playable_movie
 from mesh.services.previews.downloads import FileStart, FrameFiles, only_bytes, zipped
 from mesh.services.previews.interface import FrameDownload, FramePicture
-from mesh.services.previews.logs import frame_log
+from mesh.services.previews.logs import frame_log, whole_log
 from mesh.wire.previews import ImageOptions
 
 DEFAULT_RATE = 24.0
@@ -141,7 +142,17 @@ class NodePreviews:
 
     async def log(self, job: JobId, frame: int) -> FrameLog:
         self._watch(job, frame)
-        return await frame_log(self._node, self._previews, self._view(job), frame)
+        return await frame_log(self._node, self._previews.logs, self._view(job), frame)
+
+    async def whole_log(self, job: JobId, frame: int, wanted: str) -> WholeLog:
+        """Raises NoSuchLog."""
+        self._watch(job, frame)
+
+        def has_attempt() -> bool:
+            return any(wanted in ("", log_id(attempt)) for attempt in self._views.attempts(job, frame))
+
+        await self._wait_for_ledger(job, has_attempt)
+        return await whole_log(self._node, self._previews.logs, self._view(job), frame, wanted)
 
     async def download(self, job: JobId, frame: int, formats: Sequence[str]) -> FrameDownload:
         """Raises the errors of `FrameFiles`."""

@@ -208,6 +208,19 @@ def test_the_log_of_a_running_frame_grows(farm, pages, tmp_path):
     farm.client.act(job, JobAction.CANCEL)
 
 
+def test_the_whole_log_is_fetched_on_request(farm, pages, tmp_path):
+    job = submit_script(
+        farm, tmp_path, "long", "echo '<b>first</b>'; seq 20000; exit 3", "1", "--on", "render2"
+    )
+    page = pages.visit(f"/jobs/{job}?show=failed")
+    tile(page, 1).click()
+    log = page.locator(".log").first
+    expect(log).to_contain_text("20000")
+    expect(log).not_to_contain_text("first")
+    page.get_by_role("button", name="Show whole log").first.click()
+    expect(log).to_contain_text("<b>first</b>")
+
+
 def test_a_failed_frame_shows_why(farm, pages, tmp_path):
     job = submit_script(farm, tmp_path, "broken", "echo no licence; exit 3", "1")
     page = pages.visit(f"/jobs/{job}?show=failed")

@@ -11,6 +11,7 @@ from dataclasses import replace
 from pathlib import Path, PurePosixPath
 from typing import Any
 
+from mesh.engines.blender.frame_log import with_note
 from mesh.engines.blender.reuse.keys import FrameParts, pixel_digests
 from mesh.engines.blender.reuse.metadata import with_metadata_of, with_texts
 from mesh.engines.blender.reuse.rounding import Channels, gap_between, read_channels
@@ -107,7 +108,9 @@ class FrameReuser:
         if earlier.must_check:
             return self._checked(render, reuse, _paths(files), earlier.label)
         log = _UNSET_ENUM.sub("", self.take_log())
-        return Files(self.unit, files, f"{log}\nUnchanged: copied from {earlier.label}{how}", reuse=reuse)
+        return Files(
+            self.unit, files, with_note(log, f"Unchanged: copied from {earlier.label}{how}"), reuse=reuse
+        )
 
     def _rendered(self, render: Callable[[], Files], key: bytes, reason: str) -> Files:
         self.take_log()  # of the probe
@@ -115,7 +118,7 @@ class FrameReuser:
         files = render()
         reason = "".join(one if one.isprintable() else "?" for one in reason)
         reason = cut_to_bytes(reason, MAX_REASON)
-        log = f"{files.log}\nNot reused: {reason}" if reason else files.log
+        log = with_note(files.log, f"Not reused: {reason}") if reason else files.log
         return replace(
             files, log=log, reuse=FrameReuse(key, reason=reason, full_seconds=time.monotonic() - began)
         )
@@ -138,7 +141,9 @@ class FrameReuser:
             reuse = replace(files.reuse, outcome=ReuseOutcome.CONFIRMED, origin=copy.origin)
         else:
             reuse, verdict = replace(files.reuse, outcome=ReuseOutcome.REFUTED), "differs from"
-        return replace(files, log=f"{files.log}\nSpot check: the full render {verdict} {label}", reuse=reuse)
+        return replace(
+            files, log=with_note(files.log, f"Spot check: the full render {verdict} {label}"), reuse=reuse
+        )
 
 
 def _paths(files: Sequence[File]) -> list[Path]:

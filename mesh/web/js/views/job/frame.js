@@ -8,7 +8,8 @@ import { place, replace, setQuery } from "../../lib/router.js";
 import { callout, empty, iconButton } from "../../lib/widgets.js";
 import { drawBucketMap } from "./buckets.js";
 import { Flipbook } from "./flipbook.js";
-import { drawFrameFacts, drawLog } from "./frame_facts.js";
+import { drawFrameFacts } from "./frame_facts.js";
+import { LogCard } from "./log.js";
 import { Picture } from "./picture.js";
 import { Zoom } from "./zoom.js";
 
@@ -28,6 +29,7 @@ export class FrameView {
   #zoom = new Zoom();
   #picture = new Picture();
   #flipbook;
+  #log;
   #showBuckets = false;
   /** @type {Resource<{frame: number, detail: Api.FrameDetail, log: Api.FrameLog}>} */
   #about;
@@ -42,6 +44,7 @@ export class FrameView {
   constructor(sheet, signal) {
     this.#sheet = sheet;
     this.#flipbook = new Flipbook(sheet);
+    this.#log = new LogCard(signal);
     this.#about = new Resource(() => this.#loadAbout(signal), signal, INTERVAL_MS);
     addEventListener("keydown", (event) => this.#onKey(event), { signal });
     addEventListener("resize", redraw, { signal });
@@ -72,6 +75,7 @@ export class FrameView {
     const mapped = !this.#flipbook.page && (this.#showBuckets || !src) ? buckets : [];
     const unstarted = this.#sheet.loaded ? "This frame has not been rendered yet." : "Loading…";
     const absent = tile ? "This frame failed." : running ? "Rendering…" : unstarted;
+    const log = this.#log.draw(`jobs/${job.job}/frames/${frame}`, known?.log, this.#about.error);
     return h(
       "div.frame",
       { key: "frame" },
@@ -87,7 +91,7 @@ export class FrameView {
         ),
         src && this.#picture.error && callout("warn", this.#picture.error),
       ),
-      h("div.stack", {}, drawFrameFacts(job, frame, this.#sheet, mapped), drawLog(known?.log, this.#about.error)),
+      h("div.stack", {}, drawFrameFacts(job, frame, this.#sheet, mapped), log),
     );
   }
 

@@ -1,11 +1,11 @@
-/** The cards beside the viewer: a frame's state with its actions, and its log. */
+/** The card beside the viewer with a frame's state and its actions. */
 
 import { rerender } from "../../actions/jobs.js";
 import { url } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { capitalised, duration, percent } from "../../lib/format.js";
 import { icon } from "../../lib/icons.js";
-import { badge, callout, card, facts } from "../../lib/widgets.js";
+import { badge, callout, facts } from "../../lib/widgets.js";
 import { may } from "../../session.js";
 import { drawBucketLegend } from "./buckets.js";
 import { FLAGS } from "./sheet.js";
@@ -55,36 +55,4 @@ function drawState(tile, running) {
   if (tile?.state === "done") return badge("good", "Done");
   if (running) return badge("busy", `Rendering, ${percent(running.fraction)}`);
   return tile ? badge("bad", "Failed") : badge("idle", "Waiting");
-}
-
-/**
- * @param {Api.FrameLog | undefined} log
- * @param {string} error
- */
-export function drawLog(log, error) {
-  const nothing = log?.attempts.length === 0 && h("p.muted", {}, "No machine has started this frame.");
-  return card("Log", error && callout("bad", error), nothing, log?.attempts.map(drawAttempt));
-}
-
-/** @param {Api.LoggedAttempt} attempt */
-function drawAttempt({ node, running, seconds, failure, text }) {
-  return h(
-    "div.attempt",
-    {},
-    h("div.row", {}, h("h3.grow.clip", {}, node), h("span.muted", {}, running ? "running" : duration(seconds))),
-    failure && callout("bad", failure),
-    text
-      ? h("pre.log", { tabindex: 0, role: "group", "aria-label": `Log of ${node}`, drawn: followEnd }, text)
-      : h("p.muted", {}, "There is no output from the renderer."),
-  );
-}
-
-/**
- * Keeps the end of a growing log in view, unless the user has scrolled up.
- * @param {HTMLElement} log
- */
-function followEnd(log) {
-  const end = Number(log.dataset.end ?? 0);
-  if (log.scrollTop >= end - 2) log.scrollTop = log.scrollHeight;
-  log.dataset.end = String(log.scrollHeight - log.clientHeight);
 }
