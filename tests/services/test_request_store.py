@@ -179,3 +179,29 @@ def test_a_node_whose_current_folder_was_deleted_can_plan_absolute_paths(tmp_pat
         assert with_absolute_paths(spec) == spec
         assert destination_of(spec.output, (), Look(), Existing.REFUSE).output == spec.output
         assert records.inputs([("shot.txt", scene)])[0].exists
+
+
+@pytest.mark.parametrize("kind", [RequestKind.UPDATE, RequestKind.PRESS])
+def test_an_earlier_release_takes_only_a_press_for_a_press(kind):
+    request = replace(REQUEST, kind=kind, body=replace(BODY, spec={"update": True}))
+    for event in (lifecycle.Begin("token"), lifecycle.Revise(request.body), lifecycle.Defer(RESULT)):
+        request = advance(request, event, 5)
+    record = json.loads(formats.encode(request))
+
+    del record["state"]  # without it, the record is read by the rules of 0.4.0
+
+    assert formats.decode(json.dumps(record).encode()).kind is kind
+
+
+def test_an_update_that_0_5_0_has_stored_keeps_its_date():
+    record = json.loads(formats.encode(replace(REQUEST, kind=RequestKind.UPDATE))) | {"as_of_ns": 7}
+    assert formats.decode(json.dumps(record).encode()).asked_ns == 7
+
+
+def test_an_update_owns_its_job_until_it_has_reported_it():
+    submitting = replace(REQUEST, kind=RequestKind.UPDATE)
+    for event in (lifecycle.Begin("token"), lifecycle.Create(JOB)):
+        submitting = advance(submitting, event, 5)
+
+    assert advance(submitting, lifecycle.NODE_IS_STARTING, 6).owned == (JOB,)
+    assert advance(submitting, lifecycle.Defer(RESULT), 6).owned == ()

@@ -14,11 +14,16 @@ from mesh.model.ids import JobId
 from mesh.model.requests import RequestKind, RequestState
 from mesh.services.requests.request import Request, kind_of
 
+_ASKED = "asked_ns"
+"""The key of `as_of_ns` in any request but a press. Release 0.4.0 takes every record that has `as_of_ns` for a press."""
+
 
 def encode(request: Request) -> bytes:
     """The body keeps its released key, so that an earlier release can still read the record."""
     fields = to_json(request)
     fields["request"] = fields.pop("body")
+    if request.kind is not RequestKind.PRESS and request.as_of_ns:
+        fields[_ASKED] = fields.pop("as_of_ns")
     return json.dumps(fields).encode()
 
 
@@ -26,6 +31,8 @@ def decode(data: bytes) -> Request:
     """Raises ValueError."""
     fields = json.loads(data)
     if isinstance(fields, dict) and "state" in fields:
+        if _ASKED in fields:
+            fields["as_of_ns"] = fields[_ASKED]
         return from_json(Request, {**fields, "body": fields.get("request")}, "request")
     return _converted(from_json(_ReleasedRecord, fields, "request"))
 

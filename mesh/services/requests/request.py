@@ -76,9 +76,15 @@ class Request:
 
     @property
     def owned(self) -> tuple[JobId, ...]:
-        """The jobs that are cancelled with it. Unless an update is submitting, another one may continue its jobs."""
-        is_shared = self.kind is RequestKind.UPDATE and self.state is not RequestState.SUBMITTING
-        return () if is_shared else self.created
+        """The jobs that are cancelled with it.
+
+        A job that an update has reported in its outcome is on its own, because another update may continue it. An attempt that was
+        interrupted has reported none of its jobs.
+        """
+        if self.kind is not RequestKind.UPDATE or self.state is RequestState.SUBMITTING:
+            return self.created
+        reported = self.outcome.jobs if self.outcome else ()
+        return tuple(job for job in self.created if job.hex() not in reported)
 
     @property
     def is_open(self) -> bool:
