@@ -43,6 +43,8 @@ class MeshError(Exception):
     """The name that programs match on in the control API's answers. A released kind never changes, even if its class is
     renamed. It is not inherited: an error that declares none, such as an engine's own, gets its class name."""
     exit_code: ExitCode = ExitCode.REFUSED
+    cause: MeshError | None = None
+    """The error that this one only puts in its place, such as a line of a job file."""
 
     def __init_subclass__(cls, **kwargs: object) -> None:
         super().__init_subclass__(**kwargs)

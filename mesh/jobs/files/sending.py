@@ -5,7 +5,7 @@ from __future__ import annotations
 import errno
 import os
 import time
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -30,6 +30,8 @@ _CROWDED_BYTES = 2_000_000_000
 """With more free space than this, such a scene always has room."""
 _MAX_UPLOADS = 3
 REPORT_SECONDS = 0.5
+_OUT_OF_SPACE = (DiskFull.kind, NoRoomToStore.kind, "SceneNotKept")
+_TEMPORARY = (*_OUT_OF_SPACE, FileChanged.kind, StorageFailed.kind, NotMounted.kind)
 
 Progress = Callable[[TransferStatus], None]
 StoredScene = Digest | tuple[SceneFile, ...]
@@ -43,21 +45,32 @@ class UnknownUpload(MeshError):
 
 
 def is_temporary_failure(error: MeshError) -> bool:
-    """Whether an unattended request should wait and try again."""
-    if all(map(_is_read_only, error.each)):
-        return True
-    passing = (FileChanged.kind, StorageFailed.kind, NotMounted.kind)
-    return error.exit_code is ExitCode.NO_MESH or _kind(error) in passing or is_out_of_space(error)
+    """Whether an unattended request should wait and try again. Of several errors, each must be temporary."""
+    return error.exit_code is ExitCode.NO_MESH or all(map(_is_temporary, _causes(error)))
 
 
 def is_out_of_space(error: MeshError) -> bool:
     """Whether the node has no room for a scene. Other jobs free theirs when they end."""
-    return _kind(error) in (DiskFull.kind, NoRoomToStore.kind, "SceneNotKept")
+    return all(_kind(cause) in _OUT_OF_SPACE for cause in _causes(error))
 
 
-def _is_read_only(error: MeshError) -> bool:
+def is_read_only(error: MeshError) -> bool:
     """A drive that was pulled out often comes back read-only, until its owner has repaired it."""
-    return isinstance(error.__cause__, OSError) and error.__cause__.errno == errno.EROFS
+    os_errors = (cause.__cause__ for cause in _causes(error))
+    return all(isinstance(found, OSError) and found.errno == errno.EROFS for found in os_errors)
+
+
+def _is_temporary(error: MeshError) -> bool:
+    return error.exit_code is ExitCode.NO_MESH or _kind(error) in _TEMPORARY or is_read_only(error)
+
+
+def _causes(error: MeshError) -> Iterator[MeshError]:
+    """Yield the individual errors, without the wrappers that name their places."""
+    for part in error.each:
+        if part.cause is None:
+            yield part
+        else:
+            yield from _causes(part.cause)
 
 
 def _kind(error: MeshError) -> object:
