@@ -62,7 +62,7 @@ class Client(ApiClient):
         Raises the errors of that command.
         """
         from mesh.api.plain_options import check_resolution, terms_from
-        from mesh.jobs.planning.whole import StatusUnknown
+        from mesh.jobs.planning.spec_route import StatusUnknown
         from mesh.jobs.spec.job_spec import JobSpec
         from mesh.jobs.spec.parts import with_terms
 
@@ -96,16 +96,13 @@ class Client(ApiClient):
         It returns once the jobs are submitted, so the frames are written only with `deliver`. Raises the errors of that command.
         """
         from mesh.jobs.planning.caller import Caller
-        from mesh.jobs.planning.whole import plan_and_submit
+        from mesh.jobs.planning.spec_route import SpecRoute
         from mesh.jobs.spec.job_spec import JobSpec
         from mesh.jobs.spec.json_specs import spec_from_json, with_local_paths
 
         request = spec if isinstance(spec, JobSpec) else spec_from_json(to_json(dict(spec)))
-        return plan_and_submit(
-            self,
-            with_local_paths(request),
-            Caller(self._paths, lambda _spec: nullcontext(self), is_dry_run=dry_run),
-        )
+        caller = Caller(self._paths, lambda _spec: nullcontext(self), is_dry_run=dry_run)
+        return SpecRoute(self, with_local_paths(request), caller).submit_and_summarize()
 
     def wait(self, job: str, timeout: float | None = None) -> JobStatus:
         """Return the job once it is done, has failed or is cancelled. Raises TimeoutError after `timeout` seconds."""

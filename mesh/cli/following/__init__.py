@@ -1,6 +1,7 @@
 """Follows jobs until they end, and reports their progress.
 
 waiting        the second half of a command that submits: its jobs, then their movies and packages
+ended_jobs     what it has seen of their results
 follow         writes the frames of several jobs at once
 interrupting   the question after Ctrl-C
 following      one job that is followed, and the advice for fetching its frames later

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Generator, Iterator
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import field, replace
 from pathlib import Path
@@ -12,6 +12,7 @@ import click
 
 from mesh.api.errors import NodeGone
 from mesh.cli.following.delivering import remembered
+from mesh.cli.following.ended_jobs import EndedJobs
 from mesh.cli.following.following import (
     Following,
     LeftBehind,
@@ -55,18 +56,14 @@ class _Job:
     told: set[Remark] = field(default_factory=set)
 
 
-def follow(
-    *followings: Following,
-    on_written: Callable[[str], None] = lambda _job: None,
-    on_frames_taken: Callable[[str], None] = lambda _job: None,
-) -> ExitCode:
+def follow(*followings: Following, ended: EndedJobs | None = None) -> ExitCode:
     """Follow all jobs at once, until they have ended or cannot start, or the user interrupts. They share one client.
 
-    `on_written` gets the ID of each job that has succeeded, and `on_frames_taken` that of each job that has lost files to another.
+    Their results are added to `ended`.
     An error that concerns one job is raised once the others have ended.
     Raises LeftBehind, and the errors of `ClientDelivery`.
     """
-    run, has_summary = _Run(on_written, on_frames_taken), followings[0].has_summary
+    run, has_summary = _Run(ended or EndedJobs()), followings[0].has_summary
     try:
         # On termination, clean up partial files and print the collect command, as for Ctrl-C.
         with (
@@ -109,8 +106,8 @@ def follow(
 
 
 class _Run:
-    def __init__(self, on_written: Callable[[str], None], on_frames_taken: Callable[[str], None]) -> None:
-        self._on_written, self._on_frames_taken = on_written, on_frames_taken
+    def __init__(self, ended: EndedJobs) -> None:
+        self._ended = ended
         self._farm_notes: set[str] = set()
         self.jobs: list[_Job] = []
         self.errors: list[MeshError] = []
@@ -204,7 +201,7 @@ class _Run:
             written, is_whole = status.frames_delivered, status.delivery is DeliveryState.DELIVERED
         elif taken := job.delivery.taken():
             report.note(str(frames_kept(following, taken)))
-            self._on_frames_taken(collector.job)
+            self._ended.replaced.add(collector.job)
             is_whole = False
         elif status.state is JobState.DONE:
             is_whole = True
@@ -227,7 +224,7 @@ class _Run:
             status = replace(status, builds=following.client.job(status.job).status.builds)
         report.close(Closing(status, written, collector.shown_pattern, time.monotonic() - self._started))
         if is_whole and (following.selection or status.state is JobState.DONE):
-            self._on_written(following.job)
+            self._ended.written.add(following.job)
         else:
             self.code = ExitCode.FRAMES_FAILED
 

@@ -9,6 +9,7 @@ import click
 
 from mesh.api.bodies.core import SubmitReceipt
 from mesh.api.bodies.movies import MovieJobs
+from mesh.cli.following.ended_jobs import EndedJobs
 from mesh.cli.shared.printed import collect_command
 from mesh.control.client import Client
 from mesh.engines.protocol import Existing
@@ -39,20 +40,24 @@ class Awaited:
 
 
 @dataclass(frozen=True, slots=True)
+class CommandNode:
+    """The node to which a command has submitted its jobs."""
+
+    client: Client
+    is_temporary: bool
+    """Whether it stops with this command."""
+    in_farm: bool
+    """Whether such a node is connected to other machines."""
+
+
+@dataclass(frozen=True, slots=True)
 class CommandWait:
     """How one command waits for its jobs."""
 
-    client: Client
+    node: CommandNode
+    ended: EndedJobs
     as_json: bool
-    own_node: bool
-    """Whether the node stops with this command."""
-    in_farm: bool
-    """Whether that node is connected to other machines."""
-    has_summary: bool = False
-    written: set[str] = field(default_factory=set)
-    """The jobs, movies and packages that have succeeded so far."""
-    replaced: set[str] = field(default_factory=set)
-    """The jobs that did not write all their files, because another job took them over."""
+    has_summary: bool
 
 
 def wait_for_jobs(waiting: CommandWait, jobs: Sequence[Awaited]) -> ExitCode:
@@ -74,7 +79,7 @@ def wait_for_jobs(waiting: CommandWait, jobs: Sequence[Awaited]) -> ExitCode:
     code = follow(
         *(
             Following(
-                waiting.client,
+                waiting.node.client,
                 one.receipt.job.hex(),
                 one.frames,
                 one.pattern,
@@ -83,9 +88,9 @@ def wait_for_jobs(waiting: CommandWait, jobs: Sequence[Awaited]) -> ExitCode:
                 one.formats,
                 one.look,
                 one.receipt,
-                own_node=waiting.own_node,
+                own_node=waiting.node.is_temporary,
                 existing=one.existing,
-                in_farm=waiting.in_farm,
+                in_farm=waiting.node.in_farm,
                 encodes=one.encodes,
                 awaited=awaited,
                 name=one.name,
@@ -93,8 +98,7 @@ def wait_for_jobs(waiting: CommandWait, jobs: Sequence[Awaited]) -> ExitCode:
             )
             for one, report in zip(jobs, reports, strict=True)
         ),
-        on_written=waiting.written.add,
-        on_frames_taken=waiting.replaced.add,
+        ended=waiting.ended,
     )
     return wait_for_parts(waiting, jobs, code)
 
@@ -108,10 +112,10 @@ def wait_for_parts(waiting: CommandWait, jobs: Sequence[Awaited], code: ExitCode
         return code
     from mesh.cli.following.node_writing import NodeWriting
 
-    writing = NodeWriting(waiting.client, as_json=waiting.as_json, has_summary=waiting.has_summary)
-    writing.add(parts, [waiting.client.job(one.receipt.job.hex()).status.job for one in jobs])
+    writing = NodeWriting(waiting.node.client, as_json=waiting.as_json, has_summary=waiting.has_summary)
+    writing.add(parts, [waiting.node.client.job(one.receipt.job.hex()).status.job for one in jobs])
     code = max(code, writing.wait())
-    waiting.written.update(writing.ended.keys() - writing.failed)
+    waiting.ended.written.update(writing.ended.keys() - writing.failed)
     return code
 
 

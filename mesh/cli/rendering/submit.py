@@ -4,26 +4,20 @@ from __future__ import annotations
 
 import sys
 from contextlib import suppress
-from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
 import click
 
 from mesh.api.bodies.plans import PlanNote
-from mesh.cli.local.consent import before_submitting
-from mesh.cli.options.spec import typed_spec
-from mesh.cli.shared.misuse import slips
 from mesh.cli.shared.named_paths import Use
 from mesh.cli.shared.volume_paths import VolumePath
 from mesh.cli.submitting.command import TYPED, SubmitCommand
 from mesh.cli.submitting.farm import farm_node
-from mesh.cli.submitting.planning import NodeIsNeeded, command_caller, print_notes, print_plan, require_node
-from mesh.cli.submitting.sending import submit_jobs
+from mesh.cli.submitting.planning import NodeIsNeeded, command_caller, print_plan
+from mesh.cli.submitting.route import CommandRoute
 from mesh.errors import ExitCode, MeshError
-from mesh.jobs.planning.caller import Caller
-from mesh.jobs.planning.plan import PlannedJob
-from mesh.jobs.planning.planner import Planner
+from mesh.jobs.planning.whole import plan_and_submit
 
 
 @click.command(cls=SubmitCommand, checks=True)
@@ -71,10 +65,13 @@ def submit(
     """
     caller = command_caller(notes := list[PlanNote](), is_dry_run=dry_run, install_blender=install_blender)
     try:
+        if dry_run:
+            print_plan(plan_and_submit(CommandRoute(caller, scene, job_options)).plan, notes)
+            sys.exit(ExitCode.DONE)
         with suppress(NodeIsNeeded):
-            sys.exit(_submit(scene, job_options, caller, notes))
+            sys.exit(CommandRoute(caller, scene, job_options).submit_and_finish())
         with farm_node():
-            sys.exit(_submit(scene, job_options, caller, notes))
+            sys.exit(CommandRoute(caller, scene, job_options).submit_and_finish())
     except MeshError as error:
         if not any(one.remedies for one in error.each):
             raise
@@ -82,36 +79,3 @@ def submit(
 
         words = answer_refusal(error, click.get_current_context().meta[TYPED])
     submit.main(words, prog_name="mesh submit", standalone_mode=False)
-
-
-def _submit(
-    scenes: tuple[Path, ...], job_options: list[str] | None, caller: Caller, notes: list[PlanNote]
-) -> ExitCode:
-    context, mistakes = click.get_current_context(), slips()
-
-    def plan() -> list[PlannedJob]:
-        if job_options is None:
-            jobs = planner.together(planner.plan(typed_spec(*scenes), mistakes), mistakes)
-        else:
-            from mesh.jobs.planning.job_files import plan_job_files
-
-            assert isinstance(context.command, SubmitCommand)
-            overrides = cache(partial(context.command.overrides, context, job_options))
-            jobs = plan_job_files(planner, scenes, overrides, mistakes)
-        mistakes.tell()
-        return jobs
-
-    with Planner(caller) as planner:
-        jobs = planner.exclusively(plan)
-        needed = [job for job in jobs if job.update is None or job.has_work]
-        for job in jobs if not caller.is_dry_run else ():
-            if job.update and (job.has_work or job.update.stays_stale):
-                require_node(job.spec)
-                break
-        print_notes((note for job in needed for note in job.notes), names_jobs=len(jobs) > 1)
-        if caller.is_dry_run:
-            print_plan(jobs, notes)
-            return ExitCode.DONE
-        for name in dict.fromkeys(job.scene.engine.name for job in needed if job.scene.engine.runs_programs):
-            before_submitting(name)
-        return submit_jobs(planner, jobs, context.meta[TYPED])

@@ -3,7 +3,9 @@
 command       builds the command's options from `JobSpec` and from the scene's renderer
 words         finds job files and a missing URL among the words, before click parses them
 planning      prints the planner's progress and notes, and the plan of a dry run
-sending       submits the planned jobs, then detaches from them or follows them
+route         what the command adds to `plan_and_submit`
+interrupted   what it reports after Ctrl-C
+finishing     detaches from the submitted jobs, or follows them
 updating      prints what `--update` does for each shot, and waits for the film
 sent_request  collects what is known about the request's shots
 outcomes      decides what has become of each shot, and what is left to do

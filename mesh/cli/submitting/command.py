@@ -15,7 +15,7 @@ from mesh.cli.options.spec import KeyOption, typed_values
 from mesh.cli.shared.common import Sectioned
 from mesh.cli.shared.named_paths import Use, check_parameter
 from mesh.cli.shared.volume_paths import on_this_machine
-from mesh.cli.submitting.sending import NothingSubmitted, end_line_of_ctrl_c
+from mesh.cli.submitting.interrupted import NothingSubmitted, end_line_of_ctrl_c
 from mesh.cli.submitting.words import (
     files_of_type,
     split_job_files,
@@ -82,7 +82,7 @@ class SubmitCommand(Sectioned):
             return typed_values(context, context.params)
 
     def invoke(self, ctx: click.Context) -> Any:
-        """`submit_jobs` handles Ctrl-C from the moment at which a job may exist."""
+        """`CommandRoute` handles Ctrl-C from the moment at which a job may exist."""
         try:
             return super().invoke(ctx)
         except KeyboardInterrupt:

@@ -11,6 +11,7 @@ from typing import NamedTuple
 from mesh.api.bodies.plans import ShotPlan, UpdateAction
 from mesh.api.errors import NodeGone, RefusedByNode
 from mesh.cli.following.delivering import remembered
+from mesh.cli.following.ended_jobs import EndedJobs
 from mesh.cli.following.stuck import jobs_before, stopped_by
 from mesh.cli.following.waiting import Awaited
 from mesh.cli.shared.printed import collect_command
@@ -82,17 +83,14 @@ class ShotOutcomes:
         client: Client | None,
         command: str,
         updated: Collection[str],
+        ended: EndedJobs,
         *,
         began_ms: int,
         is_interrupted: bool,
-        replaced: Collection[str] = (),
     ) -> None:
-        """`command` repeats the request as an update, and `updated` are the names of the shots that it updates.
-
-        The command has seen the `replaced` jobs lose files to another job. The node may not have noticed that yet.
-        """
+        """`command` repeats the request as an update, and `updated` are the names of the shots that it updates."""
         self._client, self._updated, self._is_interrupted = client, updated, is_interrupted
-        self._began_ms, self._replaced = began_ms, replaced
+        self._began_ms, self._seen = began_ms, ended
         self._update_again = NextStep("To update what is left", command)
         self._jobs: dict[str, JobStatus] = {}
         with suppress(NodeGone):
@@ -138,23 +136,23 @@ class ShotOutcomes:
         """An update takes the frames that such a job has, so its state is no problem."""
         return job is not None and job.state is JobState.CANCELLED and 0 < job.ended_ms < self._began_ms
 
-    def of_job(self, job: Awaited, written: Collection[str], *, lacks_parts: bool) -> ShotOutcome:
-        """`written` are the jobs, movies and packages whose files the command has seen complete. The job `lacks_parts` if a
-        requested movie or package has no job. The node submits those only once the scene's files exist."""
+    def of_job(self, job: Awaited, *, lacks_parts: bool) -> ShotOutcome:
+        """The job `lacks_parts` if a requested movie or package has no job. The node submits those only once the scene's
+        files exist."""
         existing = Existing.OVERWRITE if job.existing is Existing.OVERWRITE else Existing.SKIP
         command = collect_command(short(job.receipt.job), job.output, job.formats, job.look, existing)
         fetch = NextStep(f"To fetch the frames of {job.name}", command)
         try:
-            outcome = self._progress_of_job(job, written, fetch)
+            outcome = self._progress_of_job(job, fetch)
         except NodeGone:
             return ShotOutcome(ShotResult.UNKNOWN, (_NO_ANSWER,), (fetch,))
         if lacks_parts and outcome.result is ShotResult.RENDERED:
             return ShotOutcome(ShotResult.UNWRITTEN, (PARTS_MISSING,), (self._update_again,))
         return outcome
 
-    def _progress_of_job(self, job: Awaited, written: Collection[str], fetch: NextStep) -> ShotOutcome:
+    def _progress_of_job(self, job: Awaited, fetch: NextStep) -> ShotOutcome:
         ids = (job.receipt.job, *(movie.movie for movie in job.movies), job.package)
-        jobs = {one: self._status(one.hex()) for one in ids if one and one.hex() not in written}
+        jobs = {one: self._status(one.hex()) for one in ids if one and one.hex() not in self._seen.written}
         found, render = self._explain(jobs.values()), jobs.get(job.receipt.job)
         if render is None or render.verdict is Verdict.CURRENT:
             return found or ShotOutcome(ShotResult.RENDERED)
@@ -183,7 +181,9 @@ class ShotOutcomes:
         if status.successor and status.verdict is not Verdict.CURRENT:
             return self._status(status.successor)
         status = as_shown(status)
-        return replace(status, delivery=DeliveryState.REPLACED) if status.job in self._replaced else status
+        if status.job in self._seen.replaced:
+            return replace(status, delivery=DeliveryState.REPLACED)
+        return status
 
     def _explain(self, jobs: Iterable[JobStatus | None]) -> ShotOutcome | None:
         """Movies and packages wait for their shot, so they count only if its frames need no explanation."""

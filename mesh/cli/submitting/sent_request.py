@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from mesh.api.bodies.plans import ShotPlan
+from mesh.cli.following.ended_jobs import EndedJobs
 from mesh.cli.following.waiting import Awaited
 from mesh.control.client import Client
 from mesh.errors import ExitCode
@@ -20,23 +21,27 @@ _INSTEAD_OF_UPDATE = ("--overwrite", "--skip-existing")
 
 
 class SentRequest:
-    def __init__(self, planned: Sequence[PlannedJob], typed: Sequence[str]) -> None:
+    def __init__(self, typed: Sequence[str]) -> None:
         """`typed` are the words after `mesh submit`."""
-        self._planned, self._typed = planned, typed
-        self._began_ms = time.time_ns() // 1_000_000
-        self.as_json = any(job.spec.as_json for job in planned)
-        self.has_summary = len(planned) > 1 and not self.as_json
-        """A single update has one too, but only if it does not succeed."""
+        self._typed = typed
+        self._planned: Sequence[PlannedJob] = ()
+        self._began_ms = 0
+        self.as_json = False
+        self.has_summary = False
+        """Whether it has several shots and no JSON. A single update has one too, but only if it does not succeed."""
         self.jobs: dict[PlannedJob, Awaited] = {}
-        self.written: set[str] = set()
-        """See `CommandWait.written`."""
-        self.replaced: set[str] = set()
-        """See `CommandWait.replaced`."""
-        self.shots: dict[PlannedJob, ShotPlan] = {}
+        self.ended = EndedJobs()
+        self.shots: Mapping[PlannedJob, ShotPlan] = {}
         self.film: AwaitedFilm | None = None
         """Set once the command waits for the shots of an update."""
         self.summary: list[str] = []
         """The lines that end the command. `summarize` sets them while the node still runs."""
+
+    def begin(self, planned: Sequence[PlannedJob]) -> None:
+        """Call this before the first job is sent."""
+        self._planned, self._began_ms = planned, time.time_ns() // 1_000_000
+        self.as_json = any(job.spec.as_json for job in planned)
+        self.has_summary = len(planned) > 1 and not self.as_json
 
     def summarize(self, client: Client | None, code: ExitCode, *, needs_node: bool) -> None:
         """`client` is None if nothing was submitted, and `needs_node` means that no node runs after this command."""
@@ -51,9 +56,9 @@ class SentRequest:
             client,
             self._as_update(),
             {job.name for job in self.shots},
+            self.ended,
             began_ms=self._began_ms,
             is_interrupted=is_interrupted,
-            replaced=self.replaced,
         )
 
         def outcome(job: PlannedJob) -> ShotOutcome:
@@ -64,7 +69,7 @@ class SentRequest:
                 return ShotOutcome(ShotResult.SKIPPED)
             awaited = self.jobs[job]
             lacks_parts = bool((job.movies and not awaited.movies) or (job.package and not awaited.package))
-            return outcomes.of_job(awaited, self.written, lacks_parts=lacks_parts)
+            return outcomes.of_job(awaited, lacks_parts=lacks_parts)
 
         shots = [(job.name, outcome(job)) for job in self._planned]
         self.summary = ["", *summary_lines(shots, is_interrupted=is_interrupted, needs_node=needs_node)]

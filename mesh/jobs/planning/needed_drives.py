@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from mesh.errors import MeshError, NotMounted
+from mesh.jobs.files.sending import is_read_only
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.results.drives import Drives, wait_for_drive
 from mesh.jobs.results.outputs import DEFAULT_FOLDER
@@ -86,6 +87,15 @@ class NeededDrives:
         paths = result_paths(spec, output)
         self.wait_for(paths)
         return Drives(self._caller.paths).missing(paths)
+
+
+def reason_to_wait(error: MeshError) -> str:
+    """The message for a request that is tried again. The error's own advice is to choose another place, which that request cannot do."""
+    if not is_read_only(error):
+        return str(error)
+    details = (error.cause or error).details
+    place = details.get("folder") or details.get("path") or "its output"
+    return f"The drive of {place} is read-only. Repair it, or mount it for writing."
 
 
 def _option_inputs(spec: JobSpec) -> Iterator[str]:

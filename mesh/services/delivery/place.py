@@ -5,6 +5,7 @@ Everything here that touches the disk may block for as long as a network drive h
 
 from __future__ import annotations
 
+import errno
 import os
 from collections.abc import Collection, Iterable, Sequence
 from pathlib import Path
@@ -98,9 +99,11 @@ class Place:
         self.work(job).mkdir(parents=True, exist_ok=True)
 
     def check_reachable(self) -> None:
-        """Call this before changing anything in the folder. Raises NotMounted, LeadsOutside."""
+        """Call this before changing anything in the folder. Raises NotMounted, LeadsOutside, OSError."""
         self._check_mounted()
         if self.within:
+            if not os.path.isdir(self.within):  # if it was renamed, creating it again would split the project
+                raise FileNotFoundError(errno.ENOENT, f"the watched folder {self.within} is missing")
             check_within(Path(self.folder), self.within)
 
     def close(self, job: JobId, written: Iterable[str]) -> None:

@@ -21,7 +21,7 @@ from mesh.engines.registry import engine, engine_for
 from mesh.engines.sandbox.launch import node_environment
 from mesh.jobs.kinds.bake.submitting import CannotBake, submit_bake_jobs
 from mesh.jobs.planning.caller import Caller
-from mesh.jobs.planning.whole import plan_and_submit
+from mesh.jobs.planning.spec_route import SpecRoute
 from mesh.jobs.planning.wishes import single_wish
 from mesh.jobs.spec.job_spec import JobSpec, is_built_in_config
 from mesh.jobs.spec.keys import PathBase, Permission
@@ -183,7 +183,7 @@ class UploadSubmission:
                 read_subtitles=partial(read_subtitles_in_child, self._environment),
                 how_to_fetch="Play or download it on the job's page",
             )
-            return plan_and_submit(client, spec, caller, submitted_by)
+            return SpecRoute(client, spec, caller, submitted_by).submit_and_summarize()
 
 
 def _engine_of(spec: JobSpec) -> Engine[Any]:

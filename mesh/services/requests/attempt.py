@@ -19,11 +19,11 @@ from mesh.jobs.files.sending import is_out_of_space, is_temporary_failure
 from mesh.jobs.planning.caller import Caller, StoredRequest
 from mesh.jobs.planning.clashes import ReadsOldFrames
 from mesh.jobs.planning.namesakes import AnotherShot
-from mesh.jobs.planning.needed_drives import result_paths
+from mesh.jobs.planning.needed_drives import reason_to_wait, result_paths
 from mesh.jobs.planning.plan import PlannedJob, note_lines
 from mesh.jobs.planning.press_guards import in_terms_of_the_panel
+from mesh.jobs.planning.spec_route import SpecRoute
 from mesh.jobs.planning.stored_guards import UpdateOvertaken
-from mesh.jobs.planning.whole import plan_and_submit
 from mesh.jobs.results.drives import Drives, forget_command
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.lazy.dataclasses import dataclass
@@ -61,18 +61,11 @@ class RequestAttempt:
         if self.request.kind is not RequestKind.PRESS:  # its files are there, whereas a press has not waited
             spec = replace(spec, wait_for_files=False)
         try:
-            self._check_current()
+            self.check_current()
             if missing := self._missing_drive():
                 return Block(Blocker(BlockerKind.FILES, _waiting_for_drive(missing)))
             with ApiClient.connect(self.paths) as client, temporary_scope():
-                summary = plan_and_submit(
-                    client,
-                    spec,
-                    self._caller(client),
-                    submitted_by=self.request.body.submitter,
-                    check=self._check_plan,
-                    before_sending=self._check_current,
-                )
+                summary = _AttemptRoute(self, client, spec).submit_and_summarize()
         except MeshError as error:
             return self._after_error(error)
         return self._after_success(summary)
@@ -84,7 +77,7 @@ class RequestAttempt:
             return None
         return Drives(self.paths).missing(result_paths(self.spec, destination.output))
 
-    def _caller(self, client: ApiClient) -> Caller:
+    def caller(self, client: ApiClient) -> Caller:
         request, config = self.request, config_for(self.request, self.config)
         created = [job.hex() for job in request.created]
         if request.kind is RequestKind.PRESS:  # 0.4.0 did not record the jobs of an interrupted press
@@ -108,13 +101,13 @@ class RequestAttempt:
             read_subtitles=partial(read_subtitles_in_child, environment),
         )
 
-    def _check_current(self) -> None:
+    def check_current(self) -> None:
         if not self.is_current():
             raise AttemptObsolete()
 
-    def _check_plan(self, jobs: Sequence[PlannedJob]) -> None:
+    def check_plan(self, jobs: Sequence[PlannedJob]) -> None:
         """The scan may have found files that nobody has watched yet, such as those of a growing cache."""
-        self._check_current()
+        self.check_current()
         if self.arrival is None:
             return
         for prepared in filter(None, (job.scene.prepared for job in jobs)):
@@ -148,6 +141,21 @@ class RequestAttempt:
         return Start(result) if summary.jobs else Skip(result)
 
 
+class _AttemptRoute(SpecRoute):
+    """Gives up as soon as the attempt is obsolete."""
+
+    def __init__(self, attempt: RequestAttempt, client: ApiClient, spec: JobSpec) -> None:
+        super().__init__(client, spec, attempt.caller(client), attempt.request.body.submitter)
+        self._attempt = attempt
+
+    def review(self, plan: Sequence[PlannedJob]) -> None:
+        self._attempt.check_plan(plan)
+        super().review(plan)
+
+    def confirm(self) -> None:
+        self._attempt.check_current()
+
+
 def _waiting_for_drive(missing: NotMounted) -> str:
     mount = missing.mount
     if isinstance(missing, OtherDrive):
@@ -167,7 +175,8 @@ def _blocker_of(error: MeshError) -> Blocker:
     if isinstance(error, ReadsOldFrames):
         details = error.details
         return Blocker(BlockerKind.JOBS, f"it starts when {details['other']} has written {details['file']}")
-    message = f"it cannot start yet: {str(error).rstrip('.')}"
+    reasons = " ".join(dict.fromkeys(map(reason_to_wait, error.each)))
+    message = f"it cannot start yet: {reasons.rstrip('.')}"
     if is_out_of_space(error):
         return Blocker(
             BlockerKind.DISK_SPACE, f"{message}. It also starts once other jobs have freed enough disk space"

@@ -7,7 +7,7 @@ claims         the files by which nodes agree which of them submits a job file
 status         the status file beside each job file
 attempt        one attempt at a job file: holds the claim while a child process submits it
 request        what that child process is given
-submission     that child process
+submission     that child process, and what it adds to `plan_and_submit`
 history        decides which jobs of a file were submitted before
 waiting_shots  lists its waiting shots among the node's requests
 restrictions   what a watched job file may not do, and advice in its terms

@@ -6,12 +6,14 @@ import hashlib
 import os
 import time
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
+from mesh.api.bodies.core import JobAction
 from mesh.api.client import ApiClient
+from mesh.api.errors import RefusedByNode
 from mesh.engines.file_map import is_temporary
 from mesh.jobs.controls import changed_controls, controls_of
 from mesh.jobs.inputs.job_files.reading import JobEntry
@@ -26,7 +28,7 @@ from mesh.jobs.submission import Prepared
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.controls import CONTROL_OPTIONS
 from mesh.model.delivery import DeliveryState
-from mesh.model.status import JobState, JobStatus
+from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.model.verdict import Verdict
 from mesh.services.watching.status import WatchedJob, WatchState
 from mesh.system.real_paths import real_path
@@ -83,6 +85,15 @@ class FileHistory:
         """The name of a job that an update would continue, which only a person should ask for."""
         known = filter(None, (self._known.get(job.job) for job in self._listed))
         return next((job.name for job in known if job.verdict in (Verdict.FAILED, Verdict.CANCELLED)), "")
+
+    def cancel_unlisted(self, names: Container[str]) -> None:
+        """Cancel the jobs of these shots that an interrupted attempt has created. Their rows were all that the user could cancel."""
+        listed = {job.job for job in self._listed}
+        for job in self._known.values():
+            is_unlisted = job.ticket.startswith(f"{self._ticket}/") and job.job not in listed
+            if is_unlisted and job.name in names and job.state not in ENDED:
+                with suppress(RefusedByNode):  # it has just ended
+                    self._client.act(job.job, JobAction.CANCEL)
 
     def identify(self, entry: JobEntry, prepared: Prepared, others: Sequence[Path]) -> JobIdentity:
         """A change to one of the `others`, such as a sound or a colour configuration, makes a new version too."""
@@ -184,7 +195,7 @@ class FileHistory:
 
     def jobs_of_entry(self, entry: JobEntry) -> list[WatchedJob]:
         """Return the jobs that the status lists for an entry which is not inspected now."""
-        requests = _request_digest(entry, _CONTROLS), _request_digest(entry, ())  # its engine is not known
+        requests = entry_digest(entry), _request_digest(entry, ())  # its engine is not known
         return [job for job in self._listed if job.request in requests]
 
 
@@ -197,6 +208,11 @@ def _by_ticket(jobs: Iterable[JobStatus]) -> dict[str, JobStatus]:
         job.ticket: job
         for job in sorted(current, key=lambda job: (job.state is not JobState.CANCELLED, job.submitted_ms))
     }
+
+
+def entry_digest(entry: JobEntry) -> str:
+    """A digest of the keys that decide what an entry renders."""
+    return _request_digest(entry, _CONTROLS)
 
 
 def _request_digest(entry: JobEntry, controls: Iterable[str]) -> str:

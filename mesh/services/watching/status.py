@@ -71,6 +71,8 @@ class WatchedJob:
             state, message = WatchState.FAILED, f"it is outdated: {job.outdated}"
         elif job.state is JobState.DONE and job.verdict is Verdict.REPLACED:
             state, message = WatchState.CANCELLED, message or job.verdict_reason
+        elif job.state is JobState.CANCELLED:
+            message = message or _why_cancelled(job)
         elif job.verdict is Verdict.CURRENT:
             state = WatchState.DONE
         counts = job.frames_total, job.frames_done, job.frames_delivered
@@ -133,6 +135,12 @@ class FileStatus:
             (state for state in worst_first if any(one.state is state for one in jobs)), WatchState.DONE
         )
         return replace(self, state=state, jobs=jobs)
+
+
+def _why_cancelled(job: JobStatus) -> str:
+    if job.newer_version:
+        return "it was cancelled, and a newer version of the shot has taken its place"
+    return "it was cancelled"
 
 
 def status_file(job_file: Path) -> Path:

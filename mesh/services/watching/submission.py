@@ -9,21 +9,25 @@ import time
 from collections.abc import Iterable, Sequence
 from contextlib import nullcontext, suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from mesh.api.bodies.plans import ShotPlan, UpdateAction
 from mesh.api.client import ApiClient
 from mesh.api.convert import from_json, to_json
+from mesh.blocks.errors import FileChanged
 from mesh.config.paths import Paths
 from mesh.errors import MeshError, Mistakes
 from mesh.jobs.files.sending import is_out_of_space, is_temporary_failure
-from mesh.jobs.inputs.job_files.reading import BadJobFile, JobEntry, parse_job_file
+from mesh.jobs.inputs.job_files.reading import JobEntry, parse_job_file
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.clashes import not_yet_written
 from mesh.jobs.planning.job_files import plan_entries
+from mesh.jobs.planning.needed_drives import reason_to_wait
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob
 from mesh.jobs.planning.planner import Planner
-from mesh.jobs.planning.submitting import PlanSubmission, render_ticket
+from mesh.jobs.planning.submitting import render_ticket
+from mesh.jobs.planning.whole import SubmitRoute, Submitted, plan_and_submit
 from mesh.jobs.results.outputs import parse_output
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.parts import subtitles_of
@@ -43,20 +47,26 @@ from mesh.system.child import end_with_parent
 class StillWritten(MeshError):
     """{file} is still being written."""
 
+    kind = FileChanged.kind
+
 
 _CUT_OFF = "ClipsCutOff"
 """The kind of an engine's error about a file whose copy may still be under way."""
 
 
-class WatchedSubmission:
+class WatchedRoute(SubmitRoute):
+    """Adds the folder's restrictions, and the tickets by which a later attempt finds the jobs of this one."""
+
+    may_defer = False
+    """The node would update a shot later without those restrictions. The scanner tries again instead."""
+
     def __init__(self, request: WatchRequest, client: ApiClient, paths: Paths) -> None:
         self._request, self._client = request, client
         self._history = FileHistory(request.ticket, request.jobs, client)
         self._waiting = WaitingShots(client, request)
-        self._specs: dict[JobEntry, JobSpec] = {}
         self._notes: list[str] = []
         root = None if request.config.allow_outside else Path(request.config.folder).expanduser()
-        self._planner = Planner(
+        super().__init__(
             Caller(
                 paths,
                 lambda _spec: nullcontext(client),
@@ -91,13 +101,13 @@ class WatchedSubmission:
 
     def _attempt(self) -> FileStatus:
         try:
-            with self._planner:
-                jobs = self._submit(self._planner.exclusively(self._plan))
+            jobs = self._jobs_of_file(plan_and_submit(self))
         except MeshError as error:
-            waits = (self._expects_files or _is_temporary(error)) and not self._is_refused
-            if waits:
-                self._hold_all(error)
-            return self._status(WatchState.WAITING if waits else WatchState.REFUSED, map(str, error.each))
+            waits = (self._expects_files or is_temporary_failure(error)) and not self._is_refused
+            if not waits:
+                return self._status(WatchState.REFUSED, map(str, error.each))
+            self._hold_all(error)
+            return self._status(WatchState.WAITING, dict.fromkeys(map(reason_to_wait, error.each)))
         listed = {job.job for job in jobs}
         unread = (entry for entry in self._held if entry not in self._entries.values())
         jobs += (
@@ -110,11 +120,11 @@ class WatchedSubmission:
     def _hold_all(self, error: MeshError) -> None:
         """A file is submitted whole or not at all, so each entry without a job waits."""
         blocker = BlockerKind.DISK_SPACE if is_out_of_space(error) else BlockerKind.FILES
-        message = f"it cannot start yet: {in_terms_of_keys(str(error.each[0])).rstrip('.')}"
-        for entry, spec in self._specs.items():
-            if not (self._waiting.keep(spec, blocker, message) or self._history.jobs_of_entry(entry)):
+        message = f"it cannot start yet: {in_terms_of_keys(reason_to_wait(error.each[0])).rstrip('.')}"
+        for entry in self._waiting.entries:
+            if not (self._waiting.keep(entry, blocker, message) or self._history.jobs_of_entry(entry)):
                 with suppress(MeshError):  # the status has the errors of its keys
-                    self._waiting.hold(spec, None, blocker, message)
+                    self._waiting.hold(entry, None, blocker, message)
 
     def _status(
         self, state: WatchState, errors: Iterable[str], jobs: Sequence[WatchedJob] = ()
@@ -126,14 +136,16 @@ class WatchedSubmission:
             tuple(jobs),
         )
 
-    def _plan(self) -> list[PlannedJob]:
+    def plan(self, planner: Planner) -> list[PlannedJob]:
         """Raises every error together, or StillWritten."""
         request, mistakes = self._request, Mistakes()
         # It is planned again if another update has submitted one of its shots meanwhile.
-        for found in (self._notes, self._unfinished, self._held, self._specs, self._waiting):
+        for found in (self._notes, self._unfinished, self._held, self._waiting):
             found.clear()
+        if request.is_retry:
+            self._history.cancel_unlisted(self._waiting.stopped_names)
         entries = parse_job_file(Path(request.file), request.content, self._notes.append)
-        planned = plan_entries(self._planner, entries, self._plan_entry, mistakes)
+        planned = plan_entries(planner, entries, partial(self._plan_entry, planner), mistakes)
         if self._stamps and not self._is_refused:
             time.sleep(request.config.settle_seconds)
             if changed := [file for file, stamp in self._stamps.items() if _stamp(file) != stamp]:
@@ -141,26 +153,29 @@ class WatchedSubmission:
         mistakes.tell()
         return planned
 
+    def connect(self, _plan: Sequence[PlannedJob]) -> ApiClient:
+        return self._client
+
     def _plan_entry(
-        self, entry: JobEntry, spec: JobSpec, after: Sequence[JobEntry], mistakes: Mistakes
+        self, planner: Planner, entry: JobEntry, spec: JobSpec, after: Sequence[JobEntry], mistakes: Mistakes
     ) -> list[PlannedJob]:
         for refusal in refusals(entry, spec, self._request.config):
             mistakes.add(refusal)
         if mistakes:
             self._is_refused = True
             return []
-        self._specs[entry] = spec
-        if stopped := self._stopped_job(spec):
+        self._waiting.add(entry, spec)
+        if stopped := self._stopped_job(entry, spec):
             remedy = f"Save {Path(self._request.file).name} again to continue"
-            self._waiting.keep(spec, BlockerKind.JOBS, f"{stopped} has failed or was cancelled. {remedy}")
+            self._waiting.keep(entry, BlockerKind.JOBS, f"{stopped} has failed or was cancelled. {remedy}")
             self._unfinished[entry] = stopped
             self._held[entry] = (
                 f"{entry.place}: {stopped} has failed or was cancelled. Save this file again to continue."
             )
             return []
         if other := self._awaited_job(spec, after):
-            if not self._waiting.keep(spec, BlockerKind.JOBS, _starts_after(other)):
-                self._waiting.hold(spec, None, BlockerKind.JOBS, _starts_after(other))
+            if not self._waiting.keep(entry, BlockerKind.JOBS, _starts_after(other)):
+                self._waiting.hold(entry, None, BlockerKind.JOBS, _starts_after(other))
             self._unfinished[entry] = other
             self._held[entry] = (
                 f"{entry.place}: This job is submitted once the frames of {other} are written."
@@ -171,18 +186,18 @@ class WatchedSubmission:
         if not spec.checks_out:
             self._remember(spec.scenes)
             waits = waits or not all(scene.exists() for scene in spec.scenes)
-        scenes = self._planner.inspect(spec, mistakes)
+        scenes = planner.inspect(spec, mistakes)
         problems = (problem for scene in scenes if scene.refused for problem in scene.refused.problems)
         waits = waits or any(problem.kind == _CUT_OFF for problem in problems)
-        placed = [self._place(entry, scene, mistakes) for scene in scenes]
+        placed = [self._place(planner, entry, scene, mistakes) for scene in scenes]
         self._expects_files |= waits and bool(mistakes)
         return [job for job in placed if job is not None]
 
-    def _stopped_job(self, spec: JobSpec) -> str:
+    def _stopped_job(self, entry: JobEntry, spec: JobSpec) -> str:
         """Name a job or a waiting shot that was stopped, and that only saving the file may continue."""
         if not self._request.is_retry:
             return ""
-        return self._waiting.stopped(spec) or (self._history.stopped_job() if spec.update else "")
+        return self._waiting.stopped(entry) or (self._history.stopped_job() if spec.update else "")
 
     def _awaited_job(self, spec: JobSpec, after: Sequence[JobEntry]) -> str:
         """Name a job that must have written its frames before this scene is read, because it may use them."""
@@ -196,9 +211,11 @@ class WatchedSubmission:
             on_farm.name if on_farm else "",
         )
 
-    def _place(self, entry: JobEntry, scene: InspectedScene, mistakes: Mistakes) -> PlannedJob | None:
+    def _place(
+        self, planner: Planner, entry: JobEntry, scene: InspectedScene, mistakes: Mistakes
+    ) -> PlannedJob | None:
         if scene.prepared is None:
-            return self._planner.place(scene, mistakes)
+            return planner.place(scene, mistakes)
         self._remember(file.local for file in scene.prepared.files)
         sounds = [Path(one) for one in (scene.spec.sound, *scene.spec.stems) if one]
         with suppress(UnusableSound):  # the planner reports that
@@ -210,11 +227,11 @@ class WatchedSubmission:
         scene = replace(
             scene, spec=replace(scene.spec, ticket=identity.ticket, queued_with=self._history.queue)
         )
-        scene = self._waiting.with_edits(self._specs[entry], scene)
+        scene = self._waiting.with_edits(entry, scene)
         job = (
-            self._planner.place(scene, mistakes)
+            planner.place(scene, mistakes)
             if identity.submitted is None or scene.spec.update
-            else self._kept(scene, identity, mistakes)
+            else self._kept(planner, scene, identity, mistakes)
         )
         is_written = (
             identity.submitted.state is WatchState.DONE if identity.submitted else job and not job.frames
@@ -223,7 +240,9 @@ class WatchedSubmission:
             self._unfinished[entry] = scene.name
         return job
 
-    def _kept(self, scene: InspectedScene, identity: JobIdentity, mistakes: Mistakes) -> PlannedJob | None:
+    def _kept(
+        self, planner: Planner, scene: InspectedScene, identity: JobIdentity, mistakes: Mistakes
+    ) -> PlannedJob | None:
         """Plan a job that was submitted before, and whose own files may be there already."""
         assert identity.submitted is not None
         job_id = (
@@ -233,7 +252,7 @@ class WatchedSubmission:
         )
         if job_id is not None and identity.may_lack_movie:
             with mistakes:
-                return self._planner.place_remaining(scene, job_id.hex())
+                return planner.place_remaining(scene, job_id.hex())
             return None
         pattern = parse_output(
             scene.spec.output, scene.name, scene.spec.formats, len(scene.frames), scene.files
@@ -250,16 +269,15 @@ class WatchedSubmission:
     def _remember(self, files: Iterable[Path]) -> None:
         self._stamps = {file: _stamp(file) for file in files} | self._stamps
 
-    def _submit(self, plan: Sequence[PlannedJob]) -> list[WatchedJob]:
-        """Submit what is new, apply the changed terms of the rest, and return the file's jobs."""
-        # The node would update a shot later without our restrictions. The scanner tries again instead.
-        submission = PlanSubmission(self._client, may_defer=False, keep_folders=self._planner.keep_folders)
-        for one in submission.submit(plan):
-            self._notes += (f"{note.job}: {note.text}" for note in (*one.planned.notes, *one.notes))
+    def _jobs_of_file(self, submitted: Submitted) -> list[WatchedJob]:
+        """Apply the changed terms of the jobs that existed already, and return all jobs for the file's status."""
+        plan = submitted.plan
+        for new in submitted.jobs:
+            self._notes += (f"{note.job}: {note.text}" for note in (*new.planned.notes, *new.notes))
         for job in plan:
             identity = self._identities[job.spec.ticket]
             if (
-                job.update and job.frames and job not in submission.held
+                job.update and job.frames and job not in submitted.held
             ):  # a new job takes the listed one's place
                 self._identities[job.spec.ticket] = replace(identity, submitted=None)
             elif job.submitted_as is not None or self._is_left_running(job, identity):
@@ -267,9 +285,9 @@ class WatchedSubmission:
             elif not (job.frames or job.update) and identity.submitted is None:
                 self._notes.append(f"every frame is already in {job.pattern}")
         jobs = self._history.jobs_of([self._identities[job.spec.ticket] for job in plan])
-        for job, shot in submission.shots.items():
+        for job, shot in submitted.shots.items():
             self._notes += (f"{shot.name}: {text}" for text in (shot.reason, *shot.left))
-            ticket, is_held = self._identities[job.spec.ticket].ticket, job in submission.held
+            ticket, is_held = self._identities[job.spec.ticket].ticket, job in submitted.held
             jobs = [one for one in jobs if not _is_obsolete(one, ticket, shot, is_held=is_held)]
             continued = (one for one in shot.jobs if all(one != listed.job for listed in jobs))
             jobs += [WatchedJob.of(self._client.job(one).status) for one in continued]
@@ -284,32 +302,22 @@ class WatchedSubmission:
                     counts = len(job.scene.frames), 0, 0
                     jobs.append(WatchedJob(shot.name, "", WatchState.WAITING, *counts, f"it {awaited}", ""))
         for job in plan:
-            self._report_shot(job, submission, jobs)
+            self._report_shot(job, submitted, jobs)
         return jobs
 
-    def _report_shot(self, job: PlannedJob, submission: PlanSubmission, listed: Sequence[WatchedJob]) -> None:
+    def _report_shot(self, job: PlannedJob, submitted: Submitted, listed: Sequence[WatchedJob]) -> None:
         """Once a shot has a job, commands reach that, even if its movie still has to wait."""
-        spec, shot = self._specs[self._entries[job.spec.ticket]], submission.shots.get(job)
-        if job.update and shot and job in submission.held and not shot.jobs:
+        entry, shot = self._entries[job.spec.ticket], submitted.shots.get(job)
+        if job.update and shot and job in submitted.held and not shot.jobs:
             if job.update.is_deferred:
-                self._waiting.hold(spec, job.scene, BlockerKind.JOBS, f"it {shot.reason}")
+                self._waiting.hold(entry, job.scene, BlockerKind.JOBS, f"it {shot.reason}")
             else:
                 self._waiting.hold(
-                    spec, job.scene, BlockerKind.DISK_SPACE, "it waits for more room on the disk"
+                    entry, job.scene, BlockerKind.DISK_SPACE, "it waits for more room on the disk"
                 )
             return
         own = [watched.job for watched in listed if watched.ticket == job.spec.ticket]
-        self._waiting.release(spec, job.scene, dict.fromkeys((*own, *(shot.jobs if shot else ()))))
-
-
-def _is_temporary(error: MeshError) -> bool:
-    """The errors of an entry are wrapped, so that they name its place in the file."""
-    causes = ((part.cause or part) if isinstance(part, BadJobFile) else part for part in error.each)
-    return (
-        error.kind == StillWritten.kind
-        or is_temporary_failure(error)
-        or all(map(is_temporary_failure, causes))
-    )
+        self._waiting.release(entry, job.scene, dict.fromkeys((*own, *(shot.jobs if shot else ()))))
 
 
 def _starts_after(name: str) -> str:
@@ -336,7 +344,7 @@ def _stamp(file: Path) -> Stamp | None:
 def submit_watched(request: WatchRequest, paths: Paths) -> FileStatus:
     try:
         with ApiClient.connect(paths) as client:
-            return WatchedSubmission(request, client, paths).run()
+            return WatchedRoute(request, client, paths).run()
     except MeshError as error:  # the node has stopped
         return FileStatus(WatchState.WAITING, (str(error),))
 

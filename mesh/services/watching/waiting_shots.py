@@ -8,8 +8,9 @@ from dataclasses import replace
 from pathlib import Path
 
 from mesh.api.bodies.core import PendingRequest
-from mesh.api.bodies.watched import HeldShot, ReleasedShot, WatchReport
+from mesh.api.bodies.watched import HeldShot, ReleasedShot, WatchedShot, WatchReport
 from mesh.api.client import ApiClient
+from mesh.jobs.inputs.job_files.reading import JobEntry
 from mesh.jobs.planning.plan import InspectedScene
 from mesh.jobs.planning.wishes import renderer_of
 from mesh.jobs.spec.job_spec import JobSpec
@@ -18,37 +19,56 @@ from mesh.jobs.submission import submitter
 from mesh.model.frames import parse_frames
 from mesh.model.requests import BlockerKind
 from mesh.model.words import harmless
+from mesh.services.watching.history import entry_digest
 from mesh.services.watching.request import WatchRequest
 
 _MAX_NAME = 100
 
 
 class WaitingShots:
-    """Serves one attempt. `spec` is always that of an entry. An entry whose scene cannot be read yet is one row for all its jobs."""
+    """Serves one attempt. An entry whose scene cannot be read yet is one row for all its jobs."""
 
     def __init__(self, client: ApiClient, request: WatchRequest) -> None:
         self._client, self._request = client, request
         own = (shot for shot in client.watched_shots() if shot.file == request.file)
         self._listed = {shot.key: shot for shot in own if request.is_retry or not shot.is_stopped}
+        self._specs: dict[JobEntry, JobSpec] = {}
+        self._keys: dict[JobEntry, str] = {}
         self._held: dict[str, HeldShot] = {}
         self._released: dict[str, list[str]] = {}
 
-    def stopped(self, spec: JobSpec) -> str:
+    @property
+    def entries(self) -> Iterable[JobEntry]:
+        return self._specs
+
+    @property
+    def stopped_names(self) -> set[str]:
+        return {shot.request.name for shot in self._listed.values() if shot.is_stopped}
+
+    def add(self, entry: JobEntry, spec: JobSpec) -> None:
+        """An entry's key outlasts edits of its other options, unless only those tell it apart from an earlier entry."""
+        shot = [spec.files, spec.name, spec.output]
+        key, twin = json.dumps(shot), json.dumps([*shot, entry_digest(entry)])
+        was_twin = any(listed.startswith(twin) for listed in self._listed)
+        self._specs[entry], self._keys[entry] = spec, twin if was_twin or key in self._keys.values() else key
+
+    def stopped(self, entry: JobEntry) -> str:
         """The name of a cancelled or deleted shot that holds this entry up. An update may read the files of any other."""
-        shots = (shot for shot in self._listed.values() if spec.update or shot.key.startswith(_key(spec)))
+        shots = self._listed.values() if self._specs[entry].update else self._rows(entry)
         return next((shot.request.name for shot in shots if shot.is_stopped), "")
 
-    def with_edits(self, spec: JobSpec, scene: InspectedScene) -> InspectedScene:
+    def with_edits(self, entry: JobEntry, scene: InspectedScene) -> InspectedScene:
         """A shot that was paused while it waited must not render a frame before the node pauses its job."""
-        shot = self._listed.get(self._row(spec, scene))
+        shot = self._listed.get(self._row(entry, scene))
         if shot is None or scene.prepared is None:
             return scene
         return replace(
             scene, prepared=replace(scene.prepared, terms=shot.edits.applied_to(scene.prepared.terms))
         )
 
-    def hold(self, spec: JobSpec, scene: InspectedScene | None, blocker: BlockerKind, message: str) -> None:
+    def hold(self, entry: JobEntry, scene: InspectedScene | None, blocker: BlockerKind, message: str) -> None:
         """Raises the errors of an invalid spec."""
+        spec = self._specs[entry]
         request = PendingRequest(
             name=harmless(scene.name if scene else spec.name or Path(spec.files[0]).stem)[:_MAX_NAME],
             submitter=submitter(),
@@ -60,20 +80,21 @@ class WaitingShots:
             options=b"",
             terms=replace(terms_of(spec), after=()),
         )
-        key = self._row(spec, scene)
+        key = self._row(entry, scene)
         self._held[key] = HeldShot(key, request, blocker, harmless(message))
 
-    def keep(self, spec: JobSpec, blocker: BlockerKind, message: str) -> bool:
+    def keep(self, entry: JobEntry, blocker: BlockerKind, message: str) -> bool:
         """Keep the rows that an entry has already, and return whether there are any."""
-        own = [shot for shot in self._listed.values() if shot.key.startswith(_key(spec))]
+        own = self._rows(entry)
         self._held |= {shot.key: HeldShot(shot.key, shot.request, blocker, harmless(message)) for shot in own}
         return bool(own)
 
-    def release(self, spec: JobSpec, scene: InspectedScene, jobs: Iterable[str]) -> None:
-        self._released.setdefault(self._row(spec, scene), []).extend(jobs)
+    def release(self, entry: JobEntry, scene: InspectedScene, jobs: Iterable[str]) -> None:
+        self._released.setdefault(self._row(entry, scene), []).extend(jobs)
 
     def clear(self) -> None:
-        self._held.clear()
+        for found in (self._specs, self._keys, self._held):
+            found.clear()
 
     def report(self) -> None:
         released = tuple(ReleasedShot(key, tuple(jobs)) for key, jobs in self._released.items())
@@ -82,10 +103,9 @@ class WaitingShots:
         )
         self._client.report_watched(report)
 
-    def _row(self, spec: JobSpec, scene: InspectedScene | None) -> str:
-        entry = _key(spec)
-        return entry if scene is None or entry in self._listed else entry + scene.name
+    def _rows(self, entry: JobEntry) -> list[WatchedShot]:
+        return [shot for shot in self._listed.values() if shot.key.startswith(self._keys[entry])]
 
-
-def _key(spec: JobSpec) -> str:
-    return json.dumps([spec.files, spec.name, spec.output])
+    def _row(self, entry: JobEntry, scene: InspectedScene | None) -> str:
+        key = self._keys[entry]
+        return key if scene is None or key in self._listed else key + scene.name
