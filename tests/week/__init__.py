@@ -14,5 +14,6 @@ film_steps.py  what people do to the film
 film_rules.py  what must hold for its verdicts and its updates
 lights.py      its two scenes with the same file name, and their model
 waiting.py     makes a shot wait, for the matrix of routes, reasons, commands and crashes
+test_known_faults.py  the faults that are not mended yet, as tests that are expected to fail
 painter.py     the renderer, whose pixels identify the scene's version and the frame
 """

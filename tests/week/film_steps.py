@@ -159,6 +159,18 @@ def update_after_abandoning(film: Film, shot: str) -> None:
     update(film)
 
 
+@film_step(2, shot=("hall", "yard"), then=("undo", "shorten"))
+def update_after_pausing(film: Film, shot: str, then: str) -> None:
+    """A change is submitted paused, and the artist has second thoughts before any frame is rendered."""
+    edit(film, shot)
+    submit(film, [shot], "--update", "--deliver", "--paused")
+    if then == "undo":
+        edit(film, shot, -1)
+    else:
+        film.set_length(shot, 1)
+    update(film)
+
+
 @film_step(1, shot=lambda film: [name for name, shot in film.shots.items() if shot.movie or shot.package])
 def update_at_other_rate(film: Film, shot: str) -> None:
     """The rate alternates, so a request can equal an earlier one whose file has been replaced."""

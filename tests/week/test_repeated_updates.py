@@ -383,3 +383,14 @@ def test_a_shortened_shot_is_restored_by_a_job_that_has_lost_its_other_frames(fi
     assert (code, "continues" in output) == (0, True), output
     files = film.files()
     assert film.is_clean(film.shots["hall"], 1, files["out/hall/hall.0001.png"], files)
+
+
+@pytest.mark.parametrize("output", ["out/hall/hall.####.png", "again"])
+def test_the_update_of_an_archive_renders_no_frame_twice(film, output):
+    assert submit(film, ["hall"], "--update")[0] == 0
+    succeed(film, "archive", "hall", film.folder / "hall.zip")
+    words = ("submit", film.folder / "hall.zip", "-o", film.folder / output, "--template=paint", "--update")
+    if output == "again":
+        succeed(film, *words)
+
+    assert "hall: up to date" in succeed(film, *words)

@@ -221,6 +221,10 @@ FILMS = {
         edit(name="yard")
         update(only="yard")
         update_after_abandoning(shot="yard")""",
+    "paused_changes": """
+        update(only="yard")
+        update_after_pausing(shot="yard", then="undo")
+        update_after_pausing(shot="yard", then="shorten")""",
     "restored_backup": """
         update(only="yard")
         edit(name="yard")

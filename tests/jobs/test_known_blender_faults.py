@@ -1,0 +1,68 @@
+"""Known faults of `--update` that need a stand-in for Blender, which cannot run in the process of `tests/week/test_known_faults.py`."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from mesh.engines.blender import plan as plans
+from mesh.engines.blender.builds import BuildLocation
+from mesh.engines.contract import Build
+from tests.engines.test_blender import FACTS
+from tests.jobs.test_updating import update
+from tests.support.blender_stand_in import write_stand_in
+from tests.support.known_faults import expect, known_fault
+
+pytest_plugins = ("tests.support.cli_fixtures",)
+
+CUT_AT_FRAME_2 = {
+    "cuts": [2],
+    "carried": {
+        "has_cuts": True,
+        "reads_camera": True,
+        "late_readers": ["the compositor"],
+        "frames_after_cuts": [2],
+        **dict.fromkeys(("in_kept_data", "unrepeatable"), ()),
+        **dict.fromkeys(
+            ("starts_with_other_camera", "has_fallible_drivers", "keeps_data", "has_frame_handlers"), False
+        ),
+    },
+}
+
+
+@pytest.fixture(autouse=True)
+def stand_in(home, tmp_path, monkeypatch):
+    build = Build("4.5.1", str(BuildLocation(str(write_stand_in(tmp_path)), ())))
+    monkeypatch.setattr(plans, "find", lambda _settings: (build,))
+
+
+def save_shot(**facts):
+    Path("shot.blend").write_text(json.dumps(FACTS | {"files": [], "frames": [1, 3, 1], "frame": 1} | facts))
+
+
+def update_shot(**keys):
+    return update(".", file="shot.blend", name="shot", format=[], **keys)
+
+
+@known_fault
+def test_the_command_line_keeps_the_frames_of_the_panel():
+    """The panel always names the scene."""
+    save_shot()
+    assert update_shot(scene="Scene").frames == "1-3"
+
+    shot = update_shot()
+
+    expect(not shot.frames, shot)
+
+
+@known_fault
+def test_an_update_of_the_frame_at_a_cut_keeps_the_frame_of_the_animation():
+    save_shot(**CUT_AT_FRAME_2)
+    assert update_shot().frames == "1-3"
+    assert not update_shot(frames="1-2").frames
+
+    shot = update_shot(frames="2")
+
+    expect(not shot.frames, shot)

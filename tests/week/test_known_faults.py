@@ -1,0 +1,296 @@
+"""Known faults, each as a test of the right behaviour. When one is mended, move its test to the file of its topic."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import sys
+import time
+from contextlib import closing
+from dataclasses import replace
+
+import pytest
+
+from mesh.engines.command import Command
+from mesh.engines.scene_movie import MovieExport, SceneMovie
+from mesh.media.settings import MovieSettings
+from mesh.model.status import ENDED, JobState
+from mesh.model.verdict import Verdict
+from tests.support.known_faults import expect, known_fault
+from tests.support.one_process.disks import small_disks
+from tests.week.farm import virtual_farm
+from tests.week.film import Film
+from tests.week.film_rules import settle
+from tests.week.film_steps import edit, run, submit
+from tests.week.model import DESK
+from tests.week.test_restored_folders import deliver_newer_version
+from tests.week.waiting import rows, send, succeed, until
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
+
+SETTLING_SECONDS = 60
+"""Of the virtual clock. The nodes do all that is due in that time."""
+
+
+@pytest.fixture(scope="module")
+def farm(tmp_path_factory):
+    with virtual_farm(tmp_path_factory.mktemp("faults")) as running:
+        yield running
+
+
+@pytest.fixture
+def film(farm):
+    with closing(Film(farm, "local")) as studio:
+        farm.set_conditions(0, ())
+        yield studio
+
+
+def update(film, *flags, shots=("hall",)):
+    code, output = submit(film, shots, "--update", *flags)
+    assert code == 0, output
+    return output
+
+
+def planned(film, *flags, shot="hall"):
+    """What an update would do for the shot."""
+    output = submit(film, [shot], "--update", "--dry-run", "--json", *flags)[1]
+    return json.JSONDecoder().raw_decode(output, output.index("{"))[0]["shots"][0]
+
+
+def row_of(film, job):
+    return next(line for line in succeed(film, "jobs").splitlines() if job.short in line)
+
+
+# --- can replace or mislead -------------------------------------------------------------------------------
+
+
+@known_fault
+def test_a_job_that_has_filled_the_gaps_between_stale_frames_has_no_check_mark(film):
+    update(film)
+    film.delete("out/hall/hall.0002.png")
+    edit(film, "hall")
+    assert submit(film, ["hall"], "--skip-existing")[0] == 0
+    partial = settle(film)[0]
+    assert len({stamp.version for stamp in film.files().values()}) == 2
+
+    expect("✓" not in row_of(film, partial), row_of(film, partial))
+
+
+@known_fault
+def test_an_update_names_the_movie_of_an_earlier_frame_range(film, monkeypatch):
+    def plan_with_movie(engine, wish):
+        """As in Blender, the movie's name has its frames."""
+        movie = SceneMovie(
+            film.folder / f"0001-{film.shots['hall'].length:04}.mp4", MovieSettings(), None, ()
+        )
+        return replace(plan(engine, wish), movie=MovieExport(lambda _folder: movie))
+
+    plan = Command.plan
+    monkeypatch.setattr(Command, "plan", plan_with_movie)
+    update(film)
+    film.set_length("hall", 3)
+
+    output = update(film)
+
+    assert sorted(file.name for file in film.folder.glob("out/hall/*.mp4")) == [
+        "0001-0002.mp4",
+        "0001-0003.mp4",
+    ], output
+    expect("0001-0002.mp4" in output, output)
+
+
+# --- restored data folders --------------------------------------------------------------------------------
+
+
+@known_fault
+def test_a_job_that_was_finished_in_the_backup_loses_its_check_mark_with_its_files(film):
+    update(film)
+    (old,), backup = settle(film), film.back_up(DESK)
+    deliver_newer_version(film, "hall")
+
+    film.restore_backup(DESK, backup)
+    assert submit(film, ["hall"], "--update")[0] == 1, "it has seen that the files are not the job's"
+    time.sleep(SETTLING_SECONDS)
+
+    expect(film.client(DESK).job(old.job).status.verdict is not Verdict.CURRENT)
+
+
+@known_fault
+def test_a_forgotten_job_loses_its_check_mark_if_a_held_one_fills_its_gap(film):
+    send(film, "command", "hall", overwrite=True, paused=True)
+    (old,), backup = rows(film, "hall"), film.back_up(DESK)
+    edit(film, "hall")
+    assert submit(film, ["hall"], "--overwrite")[0] == 0
+    (newer,) = (job for job in rows(film, "hall") if job.job != old.job)
+    until(film, lambda: film.client(DESK).job(newer.job).status.verdict is Verdict.CURRENT)
+    film.restore_backup(DESK, backup)
+    film.delete("out/hall/hall.0002.png")
+
+    succeed(film, "resume", old.job)
+    until(film, lambda: film.client(DESK).job(old.job).status.frames_delivered == 1)
+    time.sleep(SETTLING_SECONDS)
+
+    assert len({stamp.version for stamp in film.files().values()}) == 2
+    expect(film.client(DESK).job(newer.job).status.verdict is not Verdict.CURRENT)
+
+
+@known_fault
+def test_a_forgotten_job_loses_its_check_mark_to_a_job_with_another_name(film):
+    backup = film.back_up(DESK)
+    update(film)
+    (forgotten,) = settle(film)
+    film.restore_backup(DESK, backup)
+    until(film, lambda: rows(film, "hall"))
+
+    assert submit(film, ["van"], "--overwrite", "-o", film.folder / "out/hall/hall.####.png")[0] == 0
+    time.sleep(SETTLING_SECONDS)
+
+    expect(film.client(DESK).job(forgotten.job).status.verdict is not Verdict.CURRENT)
+
+
+@known_fault
+def test_show_lists_the_held_frames_that_were_kept(film):
+    send(film, "command", "hall", overwrite=True, paused=True)
+    (old,), backup = rows(film, "hall"), film.back_up(DESK)
+    deliver_newer_version(film, "hall")
+    film.restore_backup(DESK, backup)
+    succeed(film, "resume", old.job)
+    until(film, lambda: "frames 1-2" in rows(film, "hall")[0].delivery_waiting)
+
+    succeed(film, "collect", old.job, "--deliver", "--skip-existing")
+    until(film, lambda: rows(film, "hall")[0].delivery == "delivered")
+
+    shown = succeed(film, "show", old.job)
+    expect(any("kept" in line.lower() and "1-2" in line for line in shown.splitlines()), shown)
+
+
+@known_fault
+def test_a_shot_that_was_updated_after_the_backup_is_up_to_date_while_the_farm_has_its_job(film):
+    update(film, shots=["yard"])
+    backup = film.back_up(DESK)
+    edit(film, "yard")
+    update(film, shots=["yard"])
+    settle(film)
+    film.restore_backup(DESK, backup)
+    until(film, lambda: len(rows(film, "yard")) == 2)
+
+    code, output = submit(film, ["yard"], "--update")
+
+    expect(code == 0, output)
+
+
+@known_fault
+def test_an_update_gives_one_reason_for_one_restore(film):
+    update(film)
+    backup = film.back_up(DESK)
+    for shot in ("hall", "van"):
+        deliver_newer_version(film, shot, "--update")
+    film.restore_backup(DESK, backup)
+
+    notes = [" ".join(planned(film, shot=shot)["left"]) for shot in ("hall", "van")]
+
+    reasons = {note.partition("because ")[2].partition(".")[0] for note in notes}
+    expect(len(reasons) == 1, reasons)
+
+
+# --- needless renders -------------------------------------------------------------------------------------
+
+
+@known_fault
+def test_a_change_that_is_paused_and_then_reverted_renders_nothing(film):
+    update(film)
+    film.farm.clear()  # as if the job had expired, so only the files have its frames
+    edit(film, "hall")
+    update(film, "--deliver", "--paused")
+    edit(film, "hall", -1)
+
+    shot = planned(film)
+
+    expect(not shot["frames"], shot)
+
+
+@known_fault
+def test_the_cut_frames_of_a_shortened_paused_shot_are_not_rendered(film):
+    film.set_length("hall", 3)
+    update(film, "--deliver", "--paused")
+    film.set_length("hall", 1)
+
+    update(film)
+
+    rendered = sum(job.frames_done for job in settle(film))
+    expect((rendered, list(film.files())) == (1, ["out/hall/hall.0001.png"]), film.files())
+
+
+@known_fault
+def test_the_remaining_frames_of_a_job_are_not_scouted_again(film):
+    """The add-on's button resubmits them."""
+    film.set_length("hall", 4)
+    send(film, "command", "hall", scout="1")
+    until(film, lambda: (scouting := rows(film, "hall")[0].scouting) and scouting.finished)
+    succeed(film, "cancel", "hall")
+    until(film, film.files)
+    remaining = {1, 2, 3, 4} - {stamp.frame for stamp in film.files().values()}
+
+    succeed(film, "resubmit", "hall", "--frames", ",".join(map(str, remaining)))
+
+    until(film, lambda: rows(film, "hall")[0].state in (JobState.PAUSED, JobState.DONE))
+    expect(rows(film, "hall")[0].state is JobState.DONE)
+
+
+# --- requests ---------------------------------------------------------------------------------------------
+
+
+@known_fault
+def test_retry_leaves_the_older_job_of_a_shot_whose_update_has_failed(film):
+    film.farm.set_conditions(0, [2])
+    assert submit(film, ["yard"], "--update")[0] == 1
+    (old,) = rows(film, "yard")
+    film.farm.set_conditions(0, ())
+    edit(film, "yard")
+    send(film, "python", "hall", paused=True)
+    send(film, "command", "yard", update=True, after="hall")
+    (film.folder / "yard.txt").unlink()
+    succeed(film, "resume", "hall")
+    until(film, lambda: any(job.is_request and job.state is JobState.FAILED for job in rows(film, "yard")))
+
+    _, output = run(film, DESK, "retry", "yard")
+
+    expect(film.client(DESK).job(old.job).status.frames_failed and old.short not in output, output)
+
+
+@known_fault
+def test_the_update_of_a_moved_project_leaves_no_paused_job_behind(film):
+    shot = film.job_file([film.shots["hall"]]).replace('with = "lib/chair.txt"', "")
+    film.save("old/hall.txt", "1")
+    succeed(film, "submit", film.save("old/.job.toml", shot), "--update", "--deliver", "--paused")
+    (film.folder / "old").rename(film.folder / "new")
+
+    succeed(film, "submit", film.folder / "new/.job.toml", "--update")
+
+    expect(all(job.state in ENDED for job in film.client(DESK).jobs()), succeed(film, "jobs"))
+
+
+@known_fault
+def test_a_movie_that_is_left_over_does_not_split_a_new_version(film):
+    entries = film.job_file([film.shots["hall"], film.shots["yard"]])
+    entries = entries.replace("out/hall", "review").replace("out/yard", "review")
+    words = ("submit", film.save(".review.toml", entries), "--update", "--new-version")
+    succeed(film, *words)
+    shutil.rmtree(film.folder / "review")
+    edit(film, "chair")
+
+    succeed(film, *words)
+
+    assert (film.folder / "v001/yard.mp4").exists()
+    versions = [folder.name for folder in film.folder.glob("review/v*")]
+    expect(len(versions) == 1, versions)
+
+
+@known_fault
+def test_an_update_fails_if_a_scene_is_larger_than_the_whole_disk(film):
+    film.save("hall.txt", "1" + " " * 3_000_000)
+
+    with small_disks({film.farm.nodes[DESK].home: 1_000_000}):
+        code, output = submit(film, ["hall", "van"], "--update", "--deliver")
+
+    expect(code != 0, output)
