@@ -1,8 +1,8 @@
 """Runs a scenario in virtual time: `python -m tools.simulate SCENARIO --seed N [--nodes N] [--log]`.
 
-The log goes to standard output and is the same, byte for byte, for the same seed. The last line holds the
-figures. `--seeds A-B` tries many seeds, with `--jobs N` in several processes, and stops at the first that
-fails, telling how to replay it.
+The log goes to standard output, and is identical for the same seed. The last line holds the figures.
+`--seeds A-B` tries a range of seeds, and `--jobs N` runs them in several processes. The command stops
+at the first failure, and prints how to replay it.
 """
 
 from __future__ import annotations
@@ -39,13 +39,13 @@ def _arguments() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def _run(story: tuple[str, int], arguments: argparse.Namespace) -> tuple[bool, str]:
-    """Whether all held in one story, and its line of figures; else what was raised."""
-    name, seed = story
+def _run(case: tuple[str, int], arguments: argparse.Namespace) -> tuple[bool, str]:
+    """Run one scenario with one seed. Return whether it passed, and its figures as JSON or the traceback."""
+    name, seed = case
     log = Log(print) if arguments.log else Log()
     try:
         figures = play(name, seed, arguments.nodes, log, arguments.check_every, arguments.sites)
-    except Exception:  # noqa: BLE001  # whatever fails, the person wants the replay command under it
+    except Exception:  # noqa: BLE001 # any failure is printed with its replay command
         return False, traceback.format_exc().rstrip()
     return True, json.dumps(
         {"scenario": name, "seed": seed, "log": log.digest, "lines": log.lines, **figures}
@@ -56,17 +56,17 @@ def main() -> int:
     arguments = _arguments()
     first, _, last = (arguments.seeds or str(arguments.seed)).partition("-")
     names = list(SCENARIOS) if arguments.scenario == "all" else [arguments.scenario]
-    stories = list(product(names, range(int(first), int(last or first) + 1)))
+    cases = list(product(names, range(int(first), int(last or first) + 1)))
     run = partial(_run, arguments=arguments)
     with ExitStack() as stack:
-        outcomes: Iterator[tuple[bool, str]] = map(run, stories)
+        outcomes: Iterator[tuple[bool, str]] = map(run, cases)
         if arguments.jobs > 1 and not arguments.log:
             pool = stack.enter_context(ProcessPoolExecutor(arguments.jobs, mp_context=get_context("spawn")))
             stack.callback(pool.shutdown, cancel_futures=True)
-            outcomes = pool.map(run, stories)
-        for held, text in outcomes:
+            outcomes = pool.map(run, cases)
+        for passed, text in outcomes:
             print(text, flush=True)
-            if not held:
+            if not passed:
                 return 1
     return 0
 

@@ -1,4 +1,4 @@
-"""A planted bug: a few characters of one file replaced, and the tests that must fail because of it."""
+"""A planted bug: a small replacement in one file, and the tests that must fail because of it."""
 
 from __future__ import annotations
 
@@ -10,21 +10,21 @@ from pathlib import Path
 class Mutant:
     name: str
     module: str
-    """Below `mesh`, such as `sched/thief`."""
+    """The module's path below `mesh`, such as `sched/thief`."""
     old: str
     """Must occur exactly once in the file."""
     new: str
     tests: str
-    """Arguments of pytest: the smallest part of the suite that notices."""
+    """The pytest arguments for the smallest part of the suite that catches the bug."""
 
     @property
     def file(self) -> str:
-        """Relative to the project's root."""
+        """The module's file, relative to the project's root."""
         return f"mesh/{self.module}.py"
 
     def apply(self, root: Path) -> None:
-        """Plants the bug in the copy of the project at `root`. Raises ValueError where the code is no
-        longer what the mutant expects."""
+        """Plant the bug in the copy of the project at `root`. Raise ValueError unless `old` occurs exactly
+        once."""
         path = root / self.file
         text = path.read_text()
         if text.count(self.old) != 1:

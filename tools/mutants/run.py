@@ -1,7 +1,7 @@
-"""Plants each bug in a copy of the project and runs the tests that should notice.
+"""Mutation testing: plants each bug in a copy of the project, and runs the tests that should catch it.
 
-`python -m tools.mutants.run [NAME ...] [--jobs N] [--sites N]` prints a line for each mutant and ends with status 1
-where one survives.
+`python -m tools.mutants.run [NAME ...] [--jobs N] [--sites N]` prints a line for each mutant, and exits
+with status 1 unless all are caught.
 """
 
 from __future__ import annotations
@@ -74,13 +74,17 @@ class Fate(Enum):
     CAUGHT = "caught"
     SURVIVED = "SURVIVED"
     BROKEN = "BROKEN"
-    """The tests could not be run at all, or did not end."""
+    """The tests could not be run, or timed out."""
     UNTRIED = "UNTRIED"
-    """Its tests are about one site, and fail among several without any bug."""
+    """Some of its tests fail with several sites even without the bug, and no other test caught it."""
 
 
 def run(mutant: Mutant, sites: int = 1) -> Fate:
-    """Plants one bug in a temporary copy, and runs its tests there, with simulated nodes at so many sites."""
+    """Plant one bug in a temporary copy and run its tests there, with simulated nodes spread over `sites`
+    sites.
+
+    With several sites, a test that also fails without the bug proves nothing, so it is deselected.
+    """
     with tempfile.TemporaryDirectory(prefix="mutant-") as folder:
         copy = Path(folder)
         for part in ("mesh", "tools", "tests"):
@@ -101,7 +105,7 @@ def run(mutant: Mutant, sites: int = 1) -> Fate:
 
 @cache
 def _holds(test: str, sites: int) -> bool:
-    """Whether it passes where no bug is planted."""
+    """Return whether a test passes without any planted bug."""
     return _test(ROOT, sites, test)[0] == pytest.ExitCode.OK
 
 

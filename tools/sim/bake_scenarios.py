@@ -67,7 +67,7 @@ class BakedShot:
                 return b""
             self.bakers[host] = None
             frame, run = effect.unit.frame, 0 if runs_agree else host
-            return b"".join(f"{run} {one}".encode().ljust(STATE_BYTES) for one in (frame - 1, frame))
+            return b"".join(f"{run} {number}".encode().ljust(STATE_BYTES) for number in (frame - 1, frame))
 
         self.made.world.lineage = lineage
         traits = Traits(in_order=True, chained=True)
@@ -96,7 +96,7 @@ class BakedShot:
         self.run_until(lambda: self.states() == [JobState.DONE] * 2)
         views = self.made.scheduler(0).views
         caches, frames = (
-            [one.pixels for one in views.results(job, 0, 10**9)[1]] for job in (self.bake, self.shot)
+            [result.pixels for result in views.results(job, 0, 10**9)[1]] for job in (self.bake, self.shot)
         )
         assert frames
         assert all(set(self.pictures.pieces[frame]) <= set(caches) for frame in frames), (
@@ -131,7 +131,7 @@ def _killed(*, runs_agree: bool) -> Callable[[int, int, Log | None, int], Figure
             assert shot.pictures.count("shot") <= 3, "frames were rendered from the second run"
         shot.finish()
         assert bool(views.rerenders(shot.bake)) != runs_agree
-        assert len({one.renderer for one in views.results(shot.bake, 0, 10**9)[1]}) == 1 + runs_agree
+        assert len({result.renderer for result in views.results(shot.bake, 0, 10**9)[1]}) == 1 + runs_agree
         return {"baked": shot.pictures.count("bake")}
 
     return story

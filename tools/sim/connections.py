@@ -1,6 +1,7 @@
-"""Reliable connections between simulated nodes: ordered, never doubled, and broken by kills and partitions.
+"""Reliable connections between simulated nodes. They keep order, never duplicate, and break on kills and
+partitions.
 
-A pair of nodes shares one, as `mesh/net/links/manager.py` has it: who was dialled answers on the same connection.
+As in `mesh/net/links/manager.py`, two nodes share one connection: the dialled node answers on it.
 """
 
 from __future__ import annotations
@@ -8,14 +9,14 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 REFUSED = 0.01
-"""Seconds until a dial to a host without our process fails."""
+"""Seconds until a dial fails if no node is running on the host."""
 TIMED_OUT = 5.0
-"""Seconds until a dial into nothing fails, or a broken connection is noticed."""
+"""Seconds until a dial to an unreachable host fails, or until a broken connection is noticed."""
 
 
 @dataclass(slots=True)
 class Connection:
-    """One direction between two lives of two nodes."""
+    """One direction of a connection, tied to one process run at each end."""
 
     lives: tuple[int, int]
     usable_from: float = 0.0
@@ -24,7 +25,7 @@ class Connection:
     """When the last byte written so far will have arrived."""
     broken: bool = False
     relays: tuple[int, ...] = ()
-    """The hosts that it goes through."""
+    """The indices of the hosts that relay it."""
 
 
 @dataclass(slots=True)
@@ -32,7 +33,7 @@ class Connections:
     _open: dict[tuple[int, int], Connection] = field(default_factory=dict)
 
     def partners(self, index: int, life: int) -> list[int]:
-        """Who has a connection with that life of a host."""
+        """Return the hosts that have an open connection to this process run of host `index`."""
         found: dict[int, None] = {}
         for (source, to), connection in self._open.items():
             if not connection.broken and (index, life) in zip((source, to), connection.lives, strict=True):
@@ -40,23 +41,26 @@ class Connections:
         return list(found)
 
     def standing(self, source: int, to: int, lives: tuple[int, int]) -> Connection | None:
-        """One between these two lives, whoever has dialled it."""
-        for pair, theirs in (((source, to), lives), ((to, source), lives[::-1])):
+        """Return an open connection between these two process runs, whichever side dialled it."""
+        for pair, runs in (((source, to), lives), ((to, source), lives[::-1])):
             connection = self._open.get(pair)
-            if connection is not None and not connection.broken and connection.lives == theirs:
+            if connection is not None and not connection.broken and connection.lives == runs:
                 return connection
         return None
 
     def break_through(self, relay: int) -> None:
-        """That host's process has ended."""
+        """Break the connections that go through `relay`, whose process has ended."""
         for connection in self._open.values():
             connection.broken |= relay in connection.relays
 
     def forget(self, index: int) -> None:
-        self._open = {pair: one for pair, one in self._open.items() if index not in pair}
+        self._open = {pair: connection for pair, connection in self._open.items() if index not in pair}
 
     def between(self, source: int, to: int, lives: tuple[int, int], now: float) -> tuple[Connection, bool]:
-        """The connection from `source` to `to`, and whether it has to be dialled anew."""
+        """Return the connection from `source` to `to`, and whether it must be dialled first.
+
+        No dial is needed if the other side has already established the opposite direction.
+        """
         connection = self._open.get((source, to))
         if connection is not None and not connection.broken and connection.lives == lives:
             return connection, False

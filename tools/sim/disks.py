@@ -10,7 +10,7 @@ from mesh.wire.effects import Unpin
 
 @dataclass(slots=True)
 class Disk:
-    """What survives a kill."""
+    """The stored state of a host, which survives a kill."""
 
     records: dict[tuple[JobId, tuple[str, ...]], object] = field(default_factory=dict)
     blobs: dict[Digest, None] = field(default_factory=dict)
@@ -19,7 +19,7 @@ class Disk:
     files: dict[Digest, None] = field(default_factory=dict)
     """The results that can be read from delivered files, which are on another drive."""
     capacity: int | None = None
-    """Without one, a blob that expires is evicted at once, and all others stay."""
+    """In bytes. If it is None, a blob that expires is evicted at once, and all others stay."""
     fresh: Digest | None = None
     """The newest result, which is kept until it is pinned."""
     overflows: int = 0
@@ -36,13 +36,13 @@ class Disk:
         return root in self.blobs or root in self.files
 
     def store(self, root: Digest, size: int) -> bool:
-        """Returns whether the blob fits."""
+        """Store a blob, evicting unpinned ones if necessary. Return False if it does not fit."""
         if self.capacity is not None and root not in self.blobs:
             if size > self.room:
                 self.overflows += 1
                 return False
-            excess = size + sum(self._sizes.get(one, 0) for one in self.blobs) - self.capacity
-            for victim in [one for one in self.blobs if not self._is_kept(one)]:
+            excess = size + sum(self._sizes.get(blob, 0) for blob in self.blobs) - self.capacity
+            for victim in [blob for blob in self.blobs if not self._is_kept(blob)]:
                 if excess > 0:
                     excess -= self._sizes.get(victim, 0)
                     del self.blobs[victim]

@@ -1,7 +1,7 @@
-"""A simulated farm: nodes that host the scheduler alone, and an oracle that plays gossip for them.
+"""A simulated farm whose nodes run only the scheduler. An oracle replaces gossip.
 
-The oracle tells every node who is there after the times that membership takes: half a second for a join,
-two to four seconds for a death, and the same for the far side of a partition.
+The oracle notifies each node of membership changes with realistic delays: up to half a second for a
+join, and two to four seconds for a death or for the far side of a partition.
 """
 
 from __future__ import annotations
@@ -54,9 +54,9 @@ TRAITS = {
 }
 Loss = type[PeerDown | PeerAway]
 LIMIT = 300.0
-"""Seconds after which a job that is not done counts as lost."""
+"""Virtual seconds after which an unfinished job fails the scenario."""
 IMPATIENT = SchedConfig(recopy_seconds=4.0, wait_most_seconds=4.0, away_seconds=5.0)
-"""Nodes that mend within a story of a minute what they would else mend after it."""
+"""Short timeouts, so that repairs happen within a scenario that lasts a minute."""
 
 
 def manifest(
@@ -68,7 +68,10 @@ def manifest(
     engine: EngineBuild = ENGINE,
     has_last_step: bool = False,
 ) -> Manifest:
-    """`buckets` of 64 pixels, in one row; frames with a last step where `has_last_step`."""
+    """Return a job whose frames are one row of `buckets` buckets of 64 pixels.
+
+    With `has_last_step`, each frame also needs post-processing.
+    """
     return Manifest(
         name=name,
         submitter="somebody@somewhere",
@@ -84,25 +87,28 @@ def manifest(
     )
 
 
-def job_id(of: Manifest) -> JobId:
-    text = f"{of.name} {of.submitted_ms} {len(of.frames)}"
+def job_id(job_manifest: Manifest) -> JobId:
+    text = f"{job_manifest.name} {job_manifest.submitted_ms} {len(job_manifest.frames)}"
     return JobId(hashlib.sha256(text.encode()).digest())
 
 
 def check_pixels(
     name: str,
     job: JobId,
-    of: Manifest,
+    job_manifest: Manifest,
     results: Iterable[JobResult],
     disks: Mapping[NodeId, Disk],
     world: FarmWorld,
     policy: JobPolicy | None = None,
 ) -> None:
-    """That the results `name` knows cover the job, are what an engine makes, and are on a holder's disk."""
-    layout = Layout(of, (policy or JobPolicy()).order)
+    """Assert that the results known to node `name` are correct, and that those on a holder's disk cover
+    the job."""
+    layout = Layout(job_manifest, (policy or JobPolicy()).order)
     covered = IntervalSet()
     for result in results:
-        assert world.pictures.is_true(job, of, result.unit, result.pixels), "pixels that no engine made"
+        assert world.pictures.is_true(job, job_manifest, result.unit, result.pixels), (
+            "pixels that no engine made"
+        )
         if any(node in disks and result.pixels in disks[node].blobs for node in result.holders):
             covered.add(*layout.covered_by(*layout.span(result.unit)))
     assert covered.size == layout.total, f"{name} says done, but pixels are nowhere"
@@ -110,19 +116,21 @@ def check_pixels(
 
 @dataclass
 class Farm:
+    """The simulated nodes, the membership oracle, and helpers that inject faults and check invariants."""
+
     simulation: Simulation
     world: FarmWorld
     infos: list[PeerInfo]
     rng: random.Random
     capacity: Callable[[int], SetCapacity]
-    """What a host offers at the moment."""
+    """Returns the capacity that a host currently offers."""
     detect: tuple[float, float] = (2.0, 4.0)
-    """Seconds until a death is known, at least and at most."""
+    """The minimum and maximum seconds until the oracle reports a death."""
     join: tuple[float, float] = (0.1, 0.5)
     finished: dict[tuple[int, JobId], float] = field(default_factory=dict)
     events: list[tuple[float, int, object]] = field(default_factory=list)
     _seen: dict[tuple[int, int], int] = field(default_factory=dict)
-    """(who, whom) -> the life that `who` holds alive."""
+    """For each (observer, peer), the process run of the peer that the observer considers alive."""
 
     @property
     def hosts(self) -> list[Host]:
@@ -136,7 +144,7 @@ class Farm:
         assert isinstance(machine, Scheduler)
         return machine
 
-    # --- coming and going ---------------------------------------------------------------------------
+    # --- membership and fault injection ---------------------------------------------------------------
 
     def boot(self, index: int) -> None:
         self.simulation.boot(index)
@@ -146,15 +154,16 @@ class Farm:
                 self._learn_soon(other.place.index, index)
 
     def start_all(self) -> None:
-        """Everybody runs, and knows everybody."""
+        """Boot all nodes, and introduce them to each other without delay."""
         for host in self.hosts:
             self.simulation.boot(host.place.index)
-        for who in self.hosts:
-            for whom in self.hosts:
-                if who is not whom:
-                    self._learn(who.place.index, whom.place.index)
+        for observer in self.hosts:
+            for peer in self.hosts:
+                if observer is not peer:
+                    self._learn(observer.place.index, peer.place.index)
 
     def kill(self, index: int) -> None:
+        """Kill a node. Connected peers see the connection break, and the oracle reports the death later."""
         for host in self.simulation.connected_with(index):
             self.simulation.deliver(host, PeerVanished(self.node(index)), REFUSED)
         self.simulation.kill(index)
@@ -165,62 +174,81 @@ class Farm:
             del self._seen[key]
 
     def fill_disk(self, index: int, *, full: bool = True) -> None:
-        """Its disk takes nothing from now on, or takes everything again; the node notices at once."""
+        """Make a node's disk full, or writable again. The node notices at once."""
         host = self.hosts[index]
         self.world.disk(host).full = full
         if host.running:
             self.simulation.deliver(host, self.capacity(index))
 
     def partition(self, groups: Iterable[Iterable[int]], news: Loss = PeerDown) -> None:
-        """`news`: how each side hears of the other, as dead or, where these are sites, as out of reach."""
+        """Partition the network. `news` reports the other side as dead or, for sites, as unreachable."""
         self.simulation.network.partition([list(group) for group in groups])
-        for who in range(len(self.hosts)):
-            for whom in range(len(self.hosts)):
-                if who != whom and not self.simulation.network.connectable(who, whom):
-                    self._lose_soon(who, whom, news)
+        for observer in range(len(self.hosts)):
+            for peer in range(len(self.hosts)):
+                if observer != peer and not self.simulation.network.connectable(observer, peer):
+                    self._lose_soon(observer, peer, news)
 
     def heal(self) -> None:
         self.simulation.network.heal()
-        for who in self.hosts:
-            for whom in self.hosts:
-                if who is not whom and who.running and whom.running:
-                    self._learn_soon(who.place.index, whom.place.index)
+        for observer in self.hosts:
+            for peer in self.hosts:
+                if observer is not peer and observer.running and peer.running:
+                    self._learn_soon(observer.place.index, peer.place.index)
 
-    def _learn_soon(self, who: int, whom: int) -> None:
-        self.simulation.at(self.simulation.now + self.rng.uniform(*self.join), lambda: self._learn(who, whom))
+    def _learn_soon(self, observer: int, peer: int) -> None:
+        self.simulation.at(
+            self.simulation.now + self.rng.uniform(*self.join), lambda: self._learn(observer, peer)
+        )
 
-    def _learn(self, who: int, whom: int) -> None:
-        seer, seen = self.hosts[who], self.hosts[whom]
-        if not seer.running or not seen.running or not self.simulation.network.connectable(who, whom):
+    def _learn(self, observer: int, peer: int) -> None:
+        """Report `peer` to `observer` as alive, if it is reachable and this process run is new to the
+        observer."""
+        observer_host, peer_host = self.hosts[observer], self.hosts[peer]
+        if (
+            not observer_host.running
+            or not peer_host.running
+            or not self.simulation.network.connectable(observer, peer)
+        ):
             return
-        known = self._seen.get((who, whom))
-        if known == seen.life:
+        known = self._seen.get((observer, peer))
+        if known == peer_host.life:
             return
-        self._seen[who, whom] = seen.life
-        self.simulation.deliver(seer, PeerUp(replace(self.infos[whom], boot=Boot(seen.life))))
+        self._seen[observer, peer] = peer_host.life
+        self.simulation.deliver(observer_host, PeerUp(replace(self.infos[peer], boot=Boot(peer_host.life))))
 
-    def _lose_soon(self, who: int, whom: int, news: Loss = PeerDown) -> None:
+    def _lose_soon(self, observer: int, peer: int, news: Loss = PeerDown) -> None:
         after = self.rng.uniform(*self.detect)
-        self.simulation.at(self.simulation.now + after, lambda: self._lose(who, whom, news))
+        self.simulation.at(self.simulation.now + after, lambda: self._lose(observer, peer, news))
 
-    def _lose(self, who: int, whom: int, news: Loss) -> None:
-        seer, seen = self.hosts[who], self.hosts[whom]
-        reachable = seen.running and self.simulation.network.connectable(who, whom)
-        if reachable and self._seen.get((who, whom)) == seen.life:
+    def _lose(self, observer: int, peer: int, news: Loss) -> None:
+        """Report the loss of `peer` to `observer`, unless the same process run is reachable again.
+
+        If the peer has restarted in the meantime, its new run is reported shortly afterwards.
+        """
+        observer_host, peer_host = self.hosts[observer], self.hosts[peer]
+        reachable = peer_host.running and self.simulation.network.connectable(observer, peer)
+        if reachable and self._seen.get((observer, peer)) == peer_host.life:
             return
-        if self._seen.pop((who, whom), None) is not None and seer.running:
-            self.simulation.deliver(seer, news(self.node(whom)))
+        if self._seen.pop((observer, peer), None) is not None and observer_host.running:
+            self.simulation.deliver(observer_host, news(self.node(peer)))
         if reachable:
-            self._learn_soon(who, whom)
+            self._learn_soon(observer, peer)
 
     # --- jobs ---------------------------------------------------------------------------------------
 
-    def submit(self, index: int, of: Manifest, policy: JobPolicy | None = None) -> JobId:
+    def submit(self, index: int, job_manifest: Manifest, policy: JobPolicy | None = None) -> JobId:
         host = self.hosts[index]
-        self.world.disk(host).blobs |= dict.fromkeys((of.scene_root, *self.world.part_keys(of.scene_root)))
-        job = job_id(of)
+        self.world.disk(host).blobs |= dict.fromkeys(
+            (job_manifest.scene_root, *self.world.part_keys(job_manifest.scene_root))
+        )
+        job = job_id(job_manifest)
         event = SubmitJob(
-            job, of, host.place.node, b"", policy or JobPolicy(), self.world.parts(host, of.scene_root)
+            job,
+            job_manifest,
+            host.place.node,
+            b"",
+            policy or JobPolicy(),
+            self.world.parts(host, job_manifest.scene_root),
         )
         self.simulation.deliver(host, event)
         return job
@@ -232,12 +260,12 @@ class Farm:
         return view is not None and view.complete_view and view.state is JobState.DONE
 
     def everybody_done(self, job: JobId) -> bool:
-        """Whether some running node follows the ledger and sees the job complete."""
+        """Return whether at least one running node has the whole ledger and sees the job as done."""
         return any(self.knows_finished(host.place.index, job) for host in self.hosts if host.running)
 
     def run_until_done(self, job: JobId, limit: float) -> float:
-        """Runs until the job is done in somebody's ledger. Returns the seconds from now; raises
-        AssertionError after `limit`."""
+        """Run until any node sees the job as done, and return the seconds that took. Fail after `limit`
+        seconds."""
         start = self.simulation.now
         while not self.everybody_done(job):
             assert self.simulation.now - start < limit, self.explain(job)
@@ -245,6 +273,7 @@ class Farm:
         return self.simulation.now - start
 
     def explain(self, job: JobId) -> str:
+        """Describe each node's progress, for the message of a failed assertion."""
         lines = [f"job not done at {self.simulation.now:.1f} s"]
         for host in self.hosts:
             view = self.scheduler(host.place.index).views.job(job) if host.running else None
@@ -259,18 +288,21 @@ class Farm:
                 )
         return "\n".join(lines)
 
-    def check_results(self, job: JobId, of: Manifest, policy: JobPolicy | None = None) -> None:
-        """DONE implies retrievable from those who are there, and what was accepted is what one node alone would have
-        rendered."""
+    def check_results(self, job: JobId, job_manifest: Manifest, policy: JobPolicy | None = None) -> None:
+        """Assert the invariant of a finished job: its results are correct, and running nodes can serve
+        them all."""
         disks = {host.place.node: self.world.disk(host) for host in self.hosts if host.running}
         for host in self.hosts:
             if host.running and self.knows_finished(host.place.index, job):
                 _, results = self.scheduler(host.place.index).views.results(job, 0, 10**9)
-                check_pixels(host.place.name, job, of, results, disks, self.world, policy)
+                check_pixels(host.place.name, job, job_manifest, results, disks, self.world, policy)
 
     def copies_of(self, index: int, job: JobId) -> list[int]:
-        """For each bucket that a node knows to be done: on how many disks of running nodes its pixels are. What was
-        rendered twice, by a node that has died since, counts by the copies of the other."""
+        """For each bucket that node `index` knows to be done, count the running nodes that store its
+        result.
+
+        If a bucket was rendered twice, the result with more replicas counts.
+        """
         _, results = self.scheduler(index).views.results(job, 0, 10**9)
         running = [self.world.disk(host) for host in self.hosts if host.running]
         copies: dict[tuple[int, int], int] = {}
@@ -285,7 +317,7 @@ class Farm:
         return list(copies.values())
 
     def told(self, kind: type[object]) -> list[tuple[float, int, object]]:
-        """All notices of one kind: (when, who, notice)."""
+        """Return all notifications of one type, as (time, host index, event)."""
         return [notice for notice in self.events if isinstance(notice[2], kind)]
 
 
@@ -304,18 +336,22 @@ def farm(
     shared: bool = False,
     sites: Callable[[int], str] | None = None,
 ) -> Farm:
-    """`shared`: all nodes see one table of peers, everybody alive for good; for very many nodes. With `sites`,
-    nodes know where others are and not how far away that is; without, that all are near."""
+    """Create a farm whose nodes are not running yet.
+
+    With `shared`, all nodes use one peer table in which every node is always alive, which saves memory
+    in very large farms. With `sites`, nodes know their peers' sites but no round-trip times. Without
+    it, all peers are near.
+    """
     chosen = config or SchedConfig()
     rng = random.Random(f"{seed}/farm")
     world = FarmWorld(random.Random(f"{seed}/world"), bucket_seconds)
     infos: list[PeerInfo] = []
     hosts: list[Host] = []
-    everybody = Peers()
+    all_peers = Peers()
 
-    def birth(at: Place, boot: Boot, own: random.Random) -> Birth:
-        peers = SharedPeers(at.node, everybody) if shared else None
-        machine = Scheduler(at.node, boot, chosen, own, peers)
+    def birth(at: Place, boot: Boot, node_rng: random.Random) -> Birth:
+        peers = SharedPeers(at.node, all_peers) if shared else None
+        machine = Scheduler(at.node, boot, chosen, node_rng, peers)
         start = Start(round(simulation.now * 1000), others=nodes > 1)
         return Birth(machine, (Restore(world.records(hosts[at.index])), capacity(at.index), start))
 
@@ -325,56 +361,59 @@ def farm(
         return SetCapacity(1, engines(index), tags(index), host.place.site, memory(index), full=full)
 
     simulation = Simulation(seed, birth, world=world, log=log, check_every=check_every, size_of=size_of)
-    made = Farm(simulation, world, infos, rng, capacity)
+    sim_farm = Farm(simulation, world, infos, rng, capacity)
     for index in range(nodes):
-        cast = place(index, sites and sites(index))
-        rtt = None if cast.site else 0.002
-        hosts.append(simulation.add(cast))
+        host_place = place(index, sites and sites(index))
+        rtt = None if host_place.site else 0.002
+        hosts.append(simulation.add(host_place))
         infos.append(
             PeerInfo(
-                cast.node,
+                host_place.node,
                 Boot(0),
-                cast.name,
+                host_place.name,
                 engines(index),
                 tags=tags(index),
-                site=cast.site,
+                site=host_place.site,
                 rtt=rtt,
                 memory_bytes=memory(index),
             )
         )
-        everybody.put(replace(infos[-1], boot=Boot(1)))
+        all_peers.put(replace(infos[-1], boot=Boot(1)))
 
     def watch(host: Host, event: object, now: float) -> None:
-        made.events.append((now, host.place.index, event))
+        sim_farm.events.append((now, host.place.index, event))
         assert not isinstance(event, JobUnreadable), event
         if isinstance(event, JobFinished):
-            made.finished.setdefault((host.place.index, event.job), now)
+            sim_farm.finished.setdefault((host.place.index, event.job), now)
 
     simulation.on_notify.append(watch)
-    return made
+    return sim_farm
 
 
-def begin(made: Farm) -> None:
-    """Everybody runs for a second and knows everybody."""
-    made.start_all()
-    made.simulation.run(1.0)
+def begin(sim_farm: Farm) -> None:
+    """Start all nodes and run them for a second."""
+    sim_farm.start_all()
+    sim_farm.simulation.run(1.0)
 
 
-def settle(made: Farm, job: JobId, seconds: float = 30.0) -> None:
-    """After the end: ledgers agree, and every bucket is held twice where two nodes run."""
-    made.simulation.run(made.simulation.now + seconds)
-    running = [host.place.index for host in made.hosts if host.running]
-    keepers = [index for index in running if made.scheduler(index).views.keeps(job)]
+def settle(sim_farm: Farm, job: JobId, seconds: float = 30.0) -> None:
+    """Run for `seconds`, then assert that the keepers' ledgers agree.
+
+    If at least two nodes are running, every bucket must also have two replicas.
+    """
+    sim_farm.simulation.run(sim_farm.simulation.now + seconds)
+    running = [host.place.index for host in sim_farm.hosts if host.running]
+    keepers = [index for index in running if sim_farm.scheduler(index).views.keeps(job)]
     assert keepers, "nobody keeps the ledger"
-    sums = {made.scheduler(index).views.ledger_sum(job) for index in keepers}
+    sums = {sim_farm.scheduler(index).views.ledger_sum(job) for index in keepers}
     assert len(sums) == 1, f"ledgers differ after healing: {sums}"
     if len(running) > 1:
-        assert min(made.copies_of(keepers[0], job)) >= 2, "a bucket has one copy left"
+        assert min(sim_farm.copies_of(keepers[0], job)) >= 2, "a bucket has one copy left"
 
 
-def see_through(made: Farm, job: JobId, of: Manifest) -> dict[str, float]:
-    """Until the job is done, all its frames are right and held twice: how long it took to be done."""
-    seconds = made.run_until_done(job, LIMIT)
-    made.check_results(job, of)
-    settle(made, job)
+def see_through(sim_farm: Farm, job: JobId, job_manifest: Manifest) -> dict[str, float]:
+    """Run the job to its end, check its results and their replicas, and return how long it took."""
+    seconds = sim_farm.run_until_done(job, LIMIT)
+    sim_farm.check_results(job, job_manifest)
+    settle(sim_farm, job)
     return {"seconds": seconds}

@@ -1,7 +1,7 @@
-"""Stories of nodes that die at one time with all copies of some results, and stay away, or come back.
+"""Scenarios in which two nodes die together, and take all replicas of some results with them.
 
-A result is held by two nodes, so what both of them hold is gone when they die together. Nothing of that needs a
-person: the survivors wait for a while, since both may only be starting anew, and then render it again.
+A result has two holders. If both die, no user has to act: the survivors wait for a while, because the
+holders may only be restarting, and then render it again.
 """
 
 from __future__ import annotations
@@ -17,61 +17,70 @@ from tools.sim.log import Log
 
 Figures = dict[str, float]
 AWAY_SECONDS = 20.0
-_LOOK_SECONDS = 0.001
+_POLL_SECONDS = 0.001
 _KNOWN_SECONDS = 6.0
-"""After so long all know of a death and of what it took along."""
+"""After this time, all nodes know of a death and of the results that were lost with it."""
 
 
 def two_killed(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Any two nodes die together at any moment, and stay away: the others finish, and every frame can be had from them.
-    Pairs take turns by seed; the moments are those that hurt, and some at random."""
-    made = farm(seed, nodes, config=SchedConfig(away_seconds=AWAY_SECONDS), log=log, check_every=check_every)
-    rng = made.simulation.rng("story")
-    begin(made)
-    of = manifest(frames=4 * nodes, buckets=16)
-    job = made.submit(0, of)
+    """Two nodes die together and never return. The others finish the job, and can serve every frame.
+
+    Consecutive seeds go through the pairs. The kill comes at one of the critical moments, or at random.
+    """
+    sim_farm = farm(
+        seed, nodes, config=SchedConfig(away_seconds=AWAY_SECONDS), log=log, check_every=check_every
+    )
+    rng = sim_farm.simulation.rng("story")
+    begin(sim_farm)
+    job_manifest = manifest(frames=4 * nodes, buckets=16)
+    job = sim_farm.submit(0, job_manifest)
     pairs = list(combinations(range(nodes), 2))
     pair = pairs[seed % len(pairs)]
     gap = rng.choice((0.0, 0.0, 0.01, rng.uniform(0.0, 3.0)))
     moment = rng.choice((_durable, _stored, _published, _at_the_end, _whenever))
-    _kill_when(made, moment(made, job, pair), pair, gap)
-    made.simulation.run(made.simulation.now + gap + _KNOWN_SECONDS)
-    seconds = made.run_until_done(job, LIMIT)
-    made.check_results(job, of)
-    settle(made, job)
+    _kill_when(sim_farm, moment(sim_farm, job, pair), pair, gap)
+    sim_farm.simulation.run(sim_farm.simulation.now + gap + _KNOWN_SECONDS)
+    seconds = sim_farm.run_until_done(job, LIMIT)
+    sim_farm.check_results(job, job_manifest)
+    settle(sim_farm, job)
     return {
         "seconds": seconds,
-        "redone": made.world.rendered / (64 * nodes) - 1,
-        "given up": len(made.told(ResultsGivenUp)),
+        "redone": sim_farm.world.rendered / (64 * nodes) - 1,
+        "given up": len(sim_farm.told(ResultsGivenUp)),
     }
 
 
 def two_back(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Two nodes die together after the end. Where one is back in time, nothing is rendered again; where both come back
-    too late, what they hold counts again."""
-    made = farm(seed, nodes, config=SchedConfig(away_seconds=AWAY_SECONDS), log=log, check_every=check_every)
-    rng = made.simulation.rng("story")
-    begin(made)
-    of = manifest(frames=4 * nodes, buckets=16)
-    job = made.submit(0, of)
-    made.run_until_done(job, LIMIT)
-    made.simulation.run(made.simulation.now + 2.0)
-    before = made.world.rendered
-    pair = [0, rng.randrange(1, nodes)]  # the submitter, who keeps most copies, and another
+    """Two nodes die together after the job is done.
+
+    If one returns in time, nothing is rendered again. If both return too late, their results count
+    again.
+    """
+    sim_farm = farm(
+        seed, nodes, config=SchedConfig(away_seconds=AWAY_SECONDS), log=log, check_every=check_every
+    )
+    rng = sim_farm.simulation.rng("story")
+    begin(sim_farm)
+    job_manifest = manifest(frames=4 * nodes, buckets=16)
+    job = sim_farm.submit(0, job_manifest)
+    sim_farm.run_until_done(job, LIMIT)
+    sim_farm.simulation.run(sim_farm.simulation.now + 2.0)
+    before = sim_farm.world.rendered
+    pair = [0, rng.randrange(1, nodes)]  # the submitter, which holds most replicas, and one more
     rng.shuffle(pair)
     for index in pair:
-        made.kill(index)
+        sim_farm.kill(index)
     in_time = seed % 2 == 0
     pause = rng.uniform(1.0, AWAY_SECONDS - 2.0) if in_time else AWAY_SECONDS + rng.uniform(0.0, 10.0)
-    made.simulation.run(made.simulation.now + pause)
+    sim_farm.simulation.run(sim_farm.simulation.now + pause)
     for index in pair[: 1 if in_time else 2]:
-        made.boot(index)
-    made.simulation.run(made.simulation.now + 2 * _KNOWN_SECONDS)
-    made.run_until_done(job, LIMIT)
-    made.check_results(job, of)
-    again = made.world.rendered - before
+        sim_farm.boot(index)
+    sim_farm.simulation.run(sim_farm.simulation.now + 2 * _KNOWN_SECONDS)
+    sim_farm.run_until_done(job, LIMIT)
+    sim_farm.check_results(job, job_manifest)
+    again = sim_farm.world.rendered - before
     assert not (in_time and again), f"{again} buckets were rendered twice though a holder came back in time"
-    settle(made, job)
+    settle(sim_farm, job)
     return {"again": again}
 
 
@@ -81,67 +90,72 @@ Pair = tuple[int, int]
 Moment = Callable[[], bool]
 
 
-def _durable(made: Farm, _job: JobId, _pair: Pair) -> Moment:
-    """As soon as the job is promised to be safe."""
-    return lambda: bool(made.told(JobDurable))
+def _durable(sim_farm: Farm, _job: JobId, _pair: Pair) -> Moment:
+    """Trigger as soon as the job is reported as durable."""
+    return lambda: bool(sim_farm.told(JobDurable))
 
 
-def _stored(made: Farm, job: JobId, pair: Pair) -> Moment:
-    """Pixels are on a disk, and no ledger knows."""
-    count = made.simulation.rng("count").randrange(1, 40)
+def _stored(sim_farm: Farm, job: JobId, pair: Pair) -> Moment:
+    """Trigger when one of the pair has stored a result that is not in a ledger yet, or else at the job's
+    end."""
+    count = sim_farm.simulation.rng("count").randrange(1, 40)
     seen: set[tuple[int, tuple[str, ...]]] = set()
 
     def now() -> bool:
         stored = {
             (index, key)
             for index in pair
-            for of, key in made.world.disk(made.hosts[index]).records
-            if of == job and key[0] == "stored"
+            for owner, key in sim_farm.world.disk(sim_farm.hosts[index]).records
+            if owner == job and key[0] == "stored"
         }
         seen.update(stored)
         return bool(stored) and len(seen) >= count
 
-    return lambda: now() or bool(made.told(JobFinished))
+    return lambda: now() or bool(sim_farm.told(JobFinished))
 
 
-def _published(made: Farm, _job: JobId, pair: Pair) -> Moment:
-    """One of the two has just said that it has a result, of which the other may have the copy."""
-    count = made.simulation.rng("count").randrange(1, 12)
-    nodes = {made.node(index) for index in pair}
+def _published(sim_farm: Farm, _job: JobId, pair: Pair) -> Moment:
+    """Trigger when one of the pair has just published a result, or else at the job's end.
+
+    The other node of the pair may hold its only replica.
+    """
+    count = sim_farm.simulation.rng("count").randrange(1, 12)
+    nodes = {sim_farm.node(index) for index in pair}
 
     def now() -> bool:
         mine = [
             event
-            for _, who, event in made.told(ResultKnown)
-            if who in pair and isinstance(event, ResultKnown) and event.result.renderer in nodes
+            for _, host, event in sim_farm.told(ResultKnown)
+            if host in pair and isinstance(event, ResultKnown) and event.result.renderer in nodes
         ]
         return len(mine) >= count
 
-    return lambda: now() or bool(made.told(JobFinished))
+    return lambda: now() or bool(sim_farm.told(JobFinished))
 
 
-def _at_the_end(made: Farm, _job: JobId, _pair: Pair) -> Moment:
-    """Somebody has just said that the job is done."""
-    return lambda: bool(made.told(JobFinished))
+def _at_the_end(sim_farm: Farm, _job: JobId, _pair: Pair) -> Moment:
+    """Trigger as soon as any node reports the job as done."""
+    return lambda: bool(sim_farm.told(JobFinished))
 
 
-def _whenever(made: Farm, _job: JobId, _pair: Pair) -> Moment:
-    at = made.simulation.rng("moment").uniform(1.5, 12.0)
-    return lambda: made.simulation.now >= at and bool(made.told(JobDurable))
+def _whenever(sim_farm: Farm, _job: JobId, _pair: Pair) -> Moment:
+    """Trigger at a random time, but not before the job is durable."""
+    at = sim_farm.simulation.rng("moment").uniform(1.5, 12.0)
+    return lambda: sim_farm.simulation.now >= at and bool(sim_farm.told(JobDurable))
 
 
-def _kill_when(made: Farm, moment: Moment, pair: Pair, gap: float) -> None:
-    """Runs until that moment, and kills the two, one `gap` after the other."""
-    simulation = made.simulation
+def _kill_when(sim_farm: Farm, moment: Moment, pair: Pair, gap: float) -> None:
+    """Run until `moment` triggers, and then kill the two nodes `gap` seconds apart."""
+    simulation = sim_farm.simulation
     while not moment():
         assert simulation.now < LIMIT, "the moment never came"
-        simulation.run(simulation.now + _LOOK_SECONDS)
-    made.kill(pair[0])
-    simulation.at(simulation.now + gap, lambda: made.kill(pair[1]))
+        simulation.run(simulation.now + _POLL_SECONDS)
+    sim_farm.kill(pair[0])
+    simulation.at(simulation.now + gap, lambda: sim_farm.kill(pair[1]))
 
 
 STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] = {
     "farm-two-killed": (4, two_killed),
     "farm-two-back": (5, two_back),
 }
-"""By name: the number of nodes by default, and the story."""
+"""By name: the default number of nodes, and the scenario."""

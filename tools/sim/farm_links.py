@@ -1,4 +1,4 @@
-"""Stories of a site behind a slow link: it takes part in a job where the scene gets there in time, and else the link is spared."""
+"""Scenarios with a site behind a slow link. It joins a job only if the scene can arrive in time to help."""
 
 from __future__ import annotations
 
@@ -12,47 +12,50 @@ from tools.sim.log import Log
 
 Figures = dict[str, float]
 NEAR = 4
-"""Nodes at the submitter's site, which would render the job in `JOB_SECONDS`."""
+"""The number of nodes at the submitter's site. Alone, they would render the job in `JOB_SECONDS`."""
 JOB_SECONDS = 40
 
 
 def too_slow(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """The scene would take five times as long as the job: its transfer ends within seconds, and the submitter can tell why."""
-    made, job, of = _submitted(seed, nodes, log, check_every, 5 * JOB_SECONDS)
-    figures = see_through(made, job, of)
-    spent = max(made.world.transfers.spent.values())
+    """The transfer would take five times as long as the job. It stops within seconds, and the submitter
+    reports why."""
+    sim_farm, job, job_manifest = _submitted(seed, nodes, log, check_every, 5 * JOB_SECONDS)
+    figures = see_through(sim_farm, job, job_manifest)
+    spent = max(sim_farm.world.transfers.spent.values())
     assert spent <= 12.0, f"the link carried the scene for {spent:.0f} s in vain"
-    assert _left_out(made, job) == ["far"]
+    assert _left_out(sim_farm, job) == ["far"]
     return figures | {"link": spent}
 
 
 def in_time(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """It takes half as long as the job: the far site helps with the rest."""
-    made, job, of = _submitted(seed, nodes, log, check_every, JOB_SECONDS / 2)
-    figures = see_through(made, job, of)
+    """The transfer takes half as long as the job, so the far site helps with the rest."""
+    sim_farm, job, job_manifest = _submitted(seed, nodes, log, check_every, JOB_SECONDS / 2)
+    figures = see_through(sim_farm, job, job_manifest)
     assert figures["seconds"] < 0.85 * JOB_SECONDS, "the far site was of no use"
-    assert not _left_out(made, job)
+    assert not _left_out(sim_farm, job)
     return figures
 
 
 def needed_after_all(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A site was left out, and then all near nodes but one die: now its transfer pays, and goes on."""
-    made, job, of = _submitted(seed, nodes, log, check_every, 1.5 * JOB_SECONDS)
-    made.simulation.run(made.simulation.now + 12.0)
-    assert _left_out(made, job) == ["far"]
+    """A site is left out, and then all near nodes but one die. The transfer is now worthwhile, and
+    resumes."""
+    sim_farm, job, job_manifest = _submitted(seed, nodes, log, check_every, 1.5 * JOB_SECONDS)
+    sim_farm.simulation.run(sim_farm.simulation.now + 12.0)
+    assert _left_out(sim_farm, job) == ["far"]
     for index in range(1, NEAR):
-        made.kill(index)
-    made.simulation.run(made.simulation.now + 2 * JOB_SECONDS)
-    assert any(index >= NEAR for _, index, _ in made.world.started), "the far site stays out"
-    assert not _left_out(made, job)
-    seconds = made.run_until_done(job, LIMIT)
-    made.check_results(job, of)
+        sim_farm.kill(index)
+    sim_farm.simulation.run(sim_farm.simulation.now + 2 * JOB_SECONDS)
+    assert any(index >= NEAR for _, index, _ in sim_farm.world.started), "the far site stays out"
+    assert not _left_out(sim_farm, job)
+    seconds = sim_farm.run_until_done(job, LIMIT)
+    sim_farm.check_results(job, job_manifest)
     return {"seconds": seconds}
 
 
 def crumbs(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A job for another site is shorter than a steal from there: what the submitter holds is fetched all the same."""
-    made = farm(
+    """A job for another site is shorter than one steal's round trip. That site still steals it from the
+    submitter."""
+    sim_farm = farm(
         seed,
         nodes,
         bucket_seconds=lambda _host, _job, _frame: 0.004,
@@ -60,19 +63,20 @@ def crumbs(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
         log=log,
         check_every=check_every,
     )
-    made.simulation.network.site_delay = 0.045
-    begin(made)
-    of = manifest(frames=3, buckets=16)
-    job = made.submit(0, of, JobPolicy(site=f"home{1 + seed % (nodes - 1)}"))
-    seconds = made.run_until_done(job, 10.0)
-    made.check_results(job, of)
+    sim_farm.simulation.network.site_delay = 0.045
+    begin(sim_farm)
+    job_manifest = manifest(frames=3, buckets=16)
+    job = sim_farm.submit(0, job_manifest, JobPolicy(site=f"home{1 + seed % (nodes - 1)}"))
+    seconds = sim_farm.run_until_done(job, 10.0)
+    sim_farm.check_results(job, job_manifest)
     return {"seconds": seconds}
 
 
 def _submitted(
     seed: int, nodes: int, log: Log | None, check_every: int, transfer: float
 ) -> tuple[Farm, JobId, Manifest]:
-    made = farm(
+    """Start a farm and submit a job whose scene needs `transfer` seconds to reach the far site."""
+    sim_farm = farm(
         seed,
         nodes,
         bucket_seconds=lambda _host, _job, _frame: 2.0,
@@ -80,15 +84,17 @@ def _submitted(
         log=log,
         check_every=check_every,
     )
-    made.world.steps = 1
-    begin(made)
-    of = manifest(frames=NEAR * JOB_SECONDS // 2, buckets=1)
-    made.world.transfers.slow = {(index, of.scene_root): transfer for index in range(NEAR, nodes)}
-    return made, made.submit(0, of), of
+    sim_farm.world.steps = 1
+    begin(sim_farm)
+    job_manifest = manifest(frames=NEAR * JOB_SECONDS // 2, buckets=1)
+    sim_farm.world.transfers.slow = {
+        (index, job_manifest.scene_root): transfer for index in range(NEAR, nodes)
+    }
+    return sim_farm, sim_farm.submit(0, job_manifest), job_manifest
 
 
-def _left_out(made: Farm, job: JobId) -> list[str]:
-    view = made.scheduler(0).views.job(job)
+def _left_out(sim_farm: Farm, job: JobId) -> list[str]:
+    view = sim_farm.scheduler(0).views.job(job)
     assert view is not None
     return [site for site, _ in view.too_far]
 
@@ -99,4 +105,4 @@ STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] =
     "farm-link-crumbs": (5, crumbs),
     "farm-link-needed": (10, needed_after_all),
 }
-"""By name: the number of nodes by default, and the story."""
+"""By name: the default number of nodes, and the scenario."""

@@ -25,7 +25,7 @@ class Machine:
     site: str = STUDIO
     slowness: float = 1.0
     has_card: bool = True
-    """Only a job with `uses_any_device` cares."""
+    """Whether it has a GPU. This matters only to a job with `uses_any_device`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +67,7 @@ def start(plan: Plan, seed: int, log: Log | None = None, check_every: int = 50) 
         is_finished = unit.stop > plan.buckets
         return plan.frame_bytes if is_finished else plan.frame_bytes * unit.size // plan.buckets
 
-    made = farm(
+    sim_farm = farm(
         seed,
         len(plan.machines),
         bucket_seconds=bucket_seconds,
@@ -76,32 +76,32 @@ def start(plan: Plan, seed: int, log: Log | None = None, check_every: int = 50) 
         log=log,
         check_every=check_every,
     )
-    made.simulation.network.site_delay = 0.02
-    world = made.world
+    sim_farm.simulation.network.site_delay = 0.02
+    world = sim_farm.world
     world.result_bytes = result_bytes
     world.uplinks.lines = plan.lines
     world.last_step_slowness = lambda host: plan.machines[host].slowness
     world.measures = True
     world.reports_samples = plan.reports_progress
     world.steps = plan.buckets if plan.reports_progress else 0
-    begin(made)
-    return made, made.submit(0, plan.manifest())
+    begin(sim_farm)
+    return sim_farm, sim_farm.submit(0, plan.manifest())
 
 
-def finish(plan: Plan, made: Farm, job: JobId) -> float:
+def finish(plan: Plan, sim_farm: Farm, job: JobId) -> float:
     """Run until the job is done, and return the seconds since it was submitted. The submitter must have every frame by then."""
-    while (0, job) not in made.finished:
-        assert made.simulation.now < _MAX_SECONDS, made.explain(job)
-        made.simulation.run(made.simulation.now + 0.25)
-    made.check_results(job, plan.manifest())
-    _, results = made.scheduler(0).views.results(job, 0, 10**9)
-    disk = made.world.disk(made.hosts[0])
+    while (0, job) not in sim_farm.finished:
+        assert sim_farm.simulation.now < _MAX_SECONDS, sim_farm.explain(job)
+        sim_farm.simulation.run(sim_farm.simulation.now + 0.25)
+    sim_farm.check_results(job, plan.manifest())
+    _, results = sim_farm.scheduler(0).views.results(job, 0, 10**9)
+    disk = sim_farm.world.disk(sim_farm.hosts[0])
     finished = [result for result in results if not plan.has_last_step or result.unit.stop > plan.buckets]
     assert all(result.pixels in disk.blobs for result in finished), "a result has not reached the submitter"
-    departures = made.world.uplinks.departures
+    departures = sim_farm.world.uplinks.departures
     from_helpers = [departure for departure in departures if departure[0] != STUDIO]
     assert len(from_helpers) == len(set(from_helpers)), "a result has crossed an uplink twice"
-    return made.finished[0, job] - 1.0
+    return sim_farm.finished[0, job] - 1.0
 
 
 def compare(
@@ -191,4 +191,4 @@ STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] =
     "farm-cards-and-processors": (10, cards_and_processors),
     "farm-slow-uplinks": (8, slow_uplinks),
 }
-"""By name: the largest number of nodes by default, and the story."""
+"""By name: the default maximum number of nodes, and the scenario."""

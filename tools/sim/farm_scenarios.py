@@ -1,4 +1,4 @@
-"""All stories of the scheduler alone, by name: a farm, a job, things that go wrong, and what must hold in the end."""
+"""The registry of the scenarios that run the scheduler alone."""
 
 from __future__ import annotations
 
@@ -40,4 +40,4 @@ STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] =
     "farm-last-steps": (5, last_steps),
     "farm-slow-links-storm": (5, slow_links),
 }
-"""By name: the number of nodes by default, and the story."""
+"""By name: the default number of nodes, and the scenario."""

@@ -1,11 +1,12 @@
-"""Every fault at once, drawn from the seed: what must hold of a farm however bad its day was.
+"""Scenarios that inject every kind of fault at once, as drawn from the seed.
 
-For half a minute messages are lost, late, and delivered though their sender is told otherwise; half of the
-one-way links fail and come back; half of the nodes are killed and born again over and over, records torn off
-their disks; others stand still, are slow, have full disks, fail units, or take a living node's process for ended; and
-disks lose half of the pixels on them.
-Then all that ends, and: no unit is lost, what was accepted is what one node alone would have rendered and can be
-had, all keepers agree, and nobody is left with anything under way, or remembers more and more.
+For `STORM_SECONDS`, messages are lost, delayed, or delivered although the sender gets an error. Half of
+the one-way links fail and recover. Half of the nodes are killed and restarted repeatedly, and may lose
+their last records. Other nodes freeze, slow down, fill their disks, fail units, or wrongly see a peer's
+process end. Disks lose half of their results.
+
+When the faults have ended, these invariants must hold: no unit is lost, every accepted result is
+correct and retrievable, all keepers agree, and no node has pending work or leaked state.
 """
 
 from __future__ import annotations
@@ -25,14 +26,14 @@ STORM_SECONDS = 20.0
 
 
 def storm(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Everything at once; see the file's first lines."""
-    made = farm(seed, nodes, config=IMPATIENT, log=log, check_every=check_every)
-    return _play(made, manifest(frames=4 * nodes, buckets=8))
+    """Run a job through all the faults that the module's docstring lists."""
+    sim_farm = farm(seed, nodes, config=IMPATIENT, log=log, check_every=check_every)
+    return _run_storm(sim_farm, manifest(frames=4 * nodes, buckets=8))
 
 
 def long_buckets(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """The same with few buckets, which take long."""
-    made = farm(
+    """Run the storm with a few slow buckets."""
+    sim_farm = farm(
         seed,
         nodes,
         config=IMPATIENT,
@@ -40,12 +41,12 @@ def long_buckets(seed: int, nodes: int, log: Log | None, check_every: int) -> Fi
         log=log,
         check_every=check_every,
     )
-    return _play(made, manifest(frames=nodes, buckets=2))
+    return _run_storm(sim_farm, manifest(frames=nodes, buckets=2))
 
 
 def last_steps(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """The same with frames that have a last step, so few that they are cut."""
-    made = farm(
+    """Run the storm with frames that need post-processing. There are so few that they are split."""
+    sim_farm = farm(
         seed,
         nodes,
         config=IMPATIENT,
@@ -53,14 +54,14 @@ def last_steps(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
         log=log,
         check_every=check_every,
     )
-    made.world.last_step_seconds = made.simulation.rng("step").choice((0.1, 5.0))
-    return _play(made, manifest(frames=max(1, nodes // 2), buckets=24, has_last_step=True))
+    sim_farm.world.last_step_seconds = sim_farm.simulation.rng("step").choice((0.1, 5.0))
+    return _run_storm(sim_farm, manifest(frames=max(1, nodes // 2), buckets=24, has_last_step=True))
 
 
 def slow_links(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """The same at three sites whose uplinks need several seconds for a result."""
+    """Run the storm at three sites whose uplinks may need several seconds for a result."""
     sites = ("studio", "home", "cabin")
-    made = farm(
+    sim_farm = farm(
         seed,
         nodes,
         config=IMPATIENT,
@@ -69,127 +70,138 @@ def slow_links(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
         log=log,
         check_every=check_every,
     )
-    rng = made.simulation.rng("lines")
-    made.world.uplinks.lines = {
+    rng = sim_farm.simulation.rng("lines")
+    sim_farm.world.uplinks.lines = {
         site: Line(rng.choice((2, 4, 100)) * MEGABIT, 100 * MEGABIT) for site in sites
     }
-    made.world.result_bytes = lambda _job, _unit: 1_000_000
-    return _play(made, manifest(frames=4 * nodes, buckets=1), settle_seconds=120.0)
+    sim_farm.world.result_bytes = lambda _job, _unit: 1_000_000
+    return _run_storm(sim_farm, manifest(frames=4 * nodes, buckets=1), settle_seconds=120.0)
 
 
-def _play(made: Farm, of: Manifest, settle_seconds: float = 30.0) -> Figures:
-    simulation, rng = made.simulation, made.simulation.rng("story")
-    nodes = len(made.hosts)
-    _weather(made)
-    made.start_all()
+def _run_storm(sim_farm: Farm, job_manifest: Manifest, settle_seconds: float = 30.0) -> Figures:
+    """Submit a job, inject each fault at a random time, end all faults, and check the invariants."""
+    simulation, rng = sim_farm.simulation, sim_farm.simulation.rng("story")
+    nodes = len(sim_farm.hosts)
+    _draw_conditions(sim_farm)
+    sim_farm.start_all()
     simulation.run(1.0)
-    job = made.submit(0, of)
+    job = sim_farm.submit(0, job_manifest)
     simulation.run(2.5)  # durable on two more nodes
     churning = rng.sample(range(nodes), nodes // 2)
     others = [index for index in range(nodes) if index not in churning]
-    acts: list[Callable[[], None]] = [
-        *[partial(_toggle, made, index) for index in churning] * 3,
-        *[partial(_stop, made, index, rng.uniform(0.2, 6.0)) for index in others],
-        partial(_slow_down, made, rng.choice(others), rng.uniform(1.0, 15.0)),
-        partial(_fill_disk, made, rng.choice(others), rng.uniform(1.0, 10.0)),
-        partial(_swizzle, made, rng.uniform(1.0, 8.0)),
-        partial(_cut, made, rng.sample(range(nodes), rng.randrange(1, nodes)), rng.uniform(1.0, 8.0)),
-        *[partial(_mistake, made, *rng.sample(range(nodes), 2)) for _ in range(nodes)],
-        # Who has forgotten with its records what it held, and has lost that too, is believed to hold it all the same.
-        *[partial(_spoil, made, index, of) for index in (others if made.world.torn else range(nodes))],
+    faults: list[Callable[[], None]] = [
+        *[partial(_kill_or_boot, sim_farm, index) for index in churning] * 3,
+        *[partial(_freeze, sim_farm, index, rng.uniform(0.2, 6.0)) for index in others],
+        partial(_slow_down, sim_farm, rng.choice(others), rng.uniform(1.0, 15.0)),
+        partial(_fill_disk, sim_farm, rng.choice(others), rng.uniform(1.0, 10.0)),
+        partial(_swizzle, sim_farm, rng.uniform(1.0, 8.0)),
+        partial(
+            _partition, sim_farm, rng.sample(range(nodes), rng.randrange(1, nodes)), rng.uniform(1.0, 8.0)
+        ),
+        *[partial(_refuse_connection, sim_farm, *rng.sample(range(nodes), 2)) for _ in range(nodes)],
+        # A node that lost both a blob and its record of it cannot report the loss, and still counts as a
+        # holder. So with torn writes, only nodes that are never killed lose blobs.
+        *[
+            partial(_damage_results, sim_farm, index, job_manifest)
+            for index in (others if sim_farm.world.torn else range(nodes))
+        ],
     ]
-    for act in acts:
-        simulation.at(simulation.now + rng.uniform(0.0, STORM_SECONDS), act)
+    for fault in faults:
+        simulation.at(simulation.now + rng.uniform(0.0, STORM_SECONDS), fault)
     simulation.run(simulation.now + STORM_SECONDS + 0.5)
-    _clear_up(made)
+    _end_faults(sim_farm)
     simulation.run(simulation.now + 5.0)
-    simulation.deliver(made.hosts[0], RetryJob(job))
-    seconds = made.run_until_done(job, LIMIT)
+    simulation.deliver(sim_farm.hosts[0], RetryJob(job))
+    seconds = sim_farm.run_until_done(job, LIMIT)
     simulation.run(simulation.now + 10.0)
-    made.check_results(job, of)
-    settle(made, job, settle_seconds)
-    for host in made.hosts:
-        made.scheduler(host.place.index).check_quiet()
-    return {"seconds": seconds, "redone": made.world.rendered / (of.picture.positions * len(of.frames)) - 1}
+    sim_farm.check_results(job, job_manifest)
+    settle(sim_farm, job, settle_seconds)
+    for host in sim_farm.hosts:
+        sim_farm.scheduler(host.place.index).check_quiet()
+    return {
+        "seconds": seconds,
+        "redone": sim_farm.world.rendered / (job_manifest.picture.positions * len(job_manifest.frames)) - 1,
+    }
 
 
-def _weather(made: Farm) -> None:
-    rng, network = made.simulation.rng("weather"), made.simulation.network
+def _draw_conditions(sim_farm: Farm) -> None:
+    """Draw the background conditions: packet loss, delay, torn writes, progress reports and failing units."""
+    rng, network = sim_farm.simulation.rng("weather"), sim_farm.simulation.network
     network.loss = rng.choice((0.0, rng.uniform(0.0, 0.3)))
     network.delay = rng.choice((0.0005, rng.uniform(0.001, 0.1)))
     network.jitter = network.delay
     network.doubt = rng.choice((0.0, rng.uniform(0.0, 0.02)))
-    made.world.torn = rng.choice((0.0, 0.5))
-    made.world.steps = rng.choice((0, 4, 8))
-    bad_luck, chance = made.simulation.rng("luck"), rng.choice((0.0, 0.02))
-    made.world.fails = lambda _host, _unit: "bad luck" if bad_luck.random() < chance else None
+    sim_farm.world.torn = rng.choice((0.0, 0.5))
+    sim_farm.world.steps = rng.choice((0, 4, 8))
+    bad_luck, chance = sim_farm.simulation.rng("luck"), rng.choice((0.0, 0.02))
+    sim_farm.world.fails = lambda _host, _unit: "bad luck" if bad_luck.random() < chance else None
 
 
-def _toggle(made: Farm, index: int) -> None:
-    if made.hosts[index].running:
-        made.kill(index)
+def _kill_or_boot(sim_farm: Farm, index: int) -> None:
+    if sim_farm.hosts[index].running:
+        sim_farm.kill(index)
     else:
-        made.boot(index)
+        sim_farm.boot(index)
 
 
-def _stop(made: Farm, index: int, seconds: float) -> None:
-    made.simulation.pause(index)
-    made.simulation.at(made.simulation.now + seconds, partial(made.simulation.resume, index))
+def _freeze(sim_farm: Farm, index: int, seconds: float) -> None:
+    sim_farm.simulation.pause(index)
+    sim_farm.simulation.at(sim_farm.simulation.now + seconds, partial(sim_farm.simulation.resume, index))
 
 
-def _mistake(made: Farm, who: int, whom: int) -> None:
-    """A firewall refuses where a node listens."""
-    if made.hosts[who].running:
-        made.simulation.deliver(made.hosts[who], PeerVanished(made.node(whom)))
+def _refuse_connection(sim_farm: Farm, observer: int, peer: int) -> None:
+    """Make `observer` see a running peer's process end, as when a firewall refuses the connection."""
+    if sim_farm.hosts[observer].running:
+        sim_farm.simulation.deliver(sim_farm.hosts[observer], PeerVanished(sim_farm.node(peer)))
 
 
-def _fill_disk(made: Farm, index: int, seconds: float) -> None:
-    made.fill_disk(index)
-    made.simulation.at(made.simulation.now + seconds, partial(made.fill_disk, index, full=False))
+def _fill_disk(sim_farm: Farm, index: int, seconds: float) -> None:
+    sim_farm.fill_disk(index)
+    sim_farm.simulation.at(sim_farm.simulation.now + seconds, partial(sim_farm.fill_disk, index, full=False))
 
 
-def _spoil(made: Farm, index: int, of: Manifest) -> None:
-    """Half of the pixels on its disk turn out to be damaged."""
-    rng, host = made.simulation.rng("spoilt"), made.hosts[index]
-    blobs = made.world.disk(host).blobs
-    for root in [root for root in blobs if root != of.scene_root and rng.random() < 0.5]:
+def _damage_results(sim_farm: Farm, index: int, job_manifest: Manifest) -> None:
+    """Destroy about half of the results on a node's disk, and notify the node."""
+    rng, host = sim_farm.simulation.rng("spoilt"), sim_farm.hosts[index]
+    blobs = sim_farm.world.disk(host).blobs
+    for root in [root for root in blobs if root != job_manifest.scene_root and rng.random() < 0.5]:
         del blobs[root]
     if host.running:
-        made.simulation.deliver(host, DiskDamaged())
+        sim_farm.simulation.deliver(host, DiskDamaged())
 
 
-def _slow_down(made: Farm, index: int, seconds: float) -> None:
-    """Its renderer nearly stands still; the node itself is well."""
-    usual = made.world.bucket_seconds
-    until = made.simulation.now + seconds
+def _slow_down(sim_farm: Farm, index: int, seconds: float) -> None:
+    """Make a node's renderer 40 times slower for a while. The node itself stays responsive."""
+    usual = sim_farm.world.bucket_seconds
+    until = sim_farm.simulation.now + seconds
 
     def slower(host: int, job: JobId, frame: int) -> float:
-        slow = host == index and made.simulation.now < until
+        slow = host == index and sim_farm.simulation.now < until
         return usual(host, job, frame) * (40 if slow else 1)
 
-    made.world.bucket_seconds = slower
+    sim_farm.world.bucket_seconds = slower
 
 
-def _swizzle(made: Farm, seconds: float) -> None:
-    made.simulation.network.swizzle(range(len(made.hosts)))
-    made.partition([range(len(made.hosts))])
-    made.simulation.at(made.simulation.now + seconds, made.heal)
+def _swizzle(sim_farm: Farm, seconds: float) -> None:
+    sim_farm.simulation.network.swizzle(range(len(sim_farm.hosts)))
+    sim_farm.partition([range(len(sim_farm.hosts))])
+    sim_farm.simulation.at(sim_farm.simulation.now + seconds, sim_farm.heal)
 
 
-def _cut(made: Farm, side: list[int], seconds: float) -> None:
-    rest = [index for index in range(len(made.hosts)) if index not in side]
-    made.partition([rest, side])
-    made.simulation.at(made.simulation.now + seconds, made.heal)
+def _partition(sim_farm: Farm, side: list[int], seconds: float) -> None:
+    rest = [index for index in range(len(sim_farm.hosts)) if index not in side]
+    sim_farm.partition([rest, side])
+    sim_farm.simulation.at(sim_farm.simulation.now + seconds, sim_farm.heal)
 
 
-def _clear_up(made: Farm) -> None:
-    """All faults end, and all nodes run."""
-    network = made.simulation.network
-    network.loss = network.doubt = made.world.torn = 0.0
-    made.world.fails = lambda _host, _unit: None
-    made.heal()
-    for host in made.hosts:
-        made.fill_disk(host.place.index, full=False)
-        made.simulation.resume(host.place.index)
+def _end_faults(sim_farm: Farm) -> None:
+    """End the faults, and start every node that is not running."""
+    network = sim_farm.simulation.network
+    network.loss = network.doubt = sim_farm.world.torn = 0.0
+    sim_farm.world.fails = lambda _host, _unit: None
+    sim_farm.heal()
+    for host in sim_farm.hosts:
+        sim_farm.fill_disk(host.place.index, full=False)
+        sim_farm.simulation.resume(host.place.index)
         if not host.running:
-            made.boot(host.place.index)
+            sim_farm.boot(host.place.index)

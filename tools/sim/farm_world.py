@@ -1,7 +1,7 @@
-"""Disks and engines of simulated render nodes: what Fetch, Render, Persist and their kin do.
+"""The disks and engines of simulated nodes, which perform effects such as Fetch, Render and Persist.
 
-A disk outlives its node's lives; a kill may tear off the last records written. Engines render one unit after
-the other, its buckets in ascending order, and say how far they are.
+A disk survives restarts, but a kill may lose the last records written. An engine renders one unit at a
+time, with its buckets in ascending order, and reports progress.
 """
 
 from __future__ import annotations
@@ -52,46 +52,47 @@ from tools.sim.uplinks import Uplinks
 
 PIXEL_BYTES = 100_000
 SMALL_BYTES = 100
-"""Of every other unit's pixels, which travel with the request to keep them."""
+"""The size of about half of all results. These are sent inline with the request to replicate them."""
 WORKING_SECONDS = 5.0
-"""Between two signs of an engine that computes."""
+"""The interval between the heartbeats of an engine that is computing."""
 _ROUNDING = 1e-6
-"""Seconds; sums of less may not move the clock at all."""
+"""Shorter waits count as over, because adding them to the clock might not advance it."""
 STORE_SECONDS = 0.005
-"""From the end of rendering until the pixels are durable."""
+"""The time from the end of rendering until the result is durable."""
 _MERGE_SECONDS = 0.1
 _SAMPLE_REPORTS = (0.02, 0.1, 0.4, 0.7)
 
 
 @dataclass(slots=True)
 class FarmWorld:
-    """`bucket_seconds` says how long one bucket takes on a host; `fails` whether a unit fails there."""
+    """Performs the scheduler's effects. Scenarios set its fields to inject faults, and read its counters."""
 
     rng: random.Random
     bucket_seconds: Callable[[int, JobId, int], float]
     """(host, job, frame) -> seconds."""
     fails: Callable[[int, Unit], str | None] = lambda _host, _unit: None
+    """Returns the reason why a unit fails on a host, or None."""
     lineage: Callable[[int, Render], bytes] = lambda _host, _effect: b""
     """What a host states for a unit of a chained job."""
     scene_too_large: Callable[[int], int] = lambda _host: 0
-    """Bytes that a scene takes at least, where a host finds out that it has fewer; 0 where it has enough."""
+    """Returns the minimum bytes that a scene needs if the host has too little memory, and 0 otherwise."""
     opening_seconds: Callable[[int], float] = lambda _host: 0.0
-    """How long an engine is at opening a scene, unless it is still open; infinite where it hangs then."""
+    """Returns how long a host takes to load a scene that is not open. Infinity means that it hangs."""
     stuck: Callable[[int, Render], Stuck | None] = lambda _host, _effect: None
     """Whether a host's renderer shows no progress for a while before it renders a unit."""
     open_scenes: int = OPEN_JOBS
-    """So many stay open on a host."""
+    """The number of scenes that a host keeps open."""
     loading: float = 0.0
     """Seconds that all hosts have spent on opening scenes."""
     lies: Callable[[int, Unit], bool] = lambda _host, _unit: False
-    """Whether a host makes false pixels of a unit."""
+    """Returns whether a host produces an incorrect result for a unit."""
     postpones: Callable[[int, Digest], bool] = lambda _host, _root: False
     """Whether a host has no room for a scene yet."""
     last_step_seconds: float = 0.5
-    """Where frames have one."""
+    """The duration of post-processing, for frames that have it."""
     last_step_slowness: Callable[[int], float] = lambda _host: 1.0
     steps: int = 10
-    """Progress reports of a unit; 0 for an engine that says nothing until it is done."""
+    """The number of progress reports for a unit. With 0, the engine is silent until it is done."""
     reports_samples: bool = False
     """Whether an engine also reports progress within a unit of one bucket, as Blender does for a whole frame."""
     measures: bool = False
@@ -100,17 +101,18 @@ class FarmWorld:
     transfers: Transfers = field(default_factory=Transfers)
     uplinks: Uplinks = field(default_factory=Uplinks)
     torn: float = 0.0
-    """Probability that a kill tears off the last few records."""
+    """The probability that a kill loses the last few records written."""
     lacking: int = 0
-    """Last steps that were to begin where a piece was not on the disk, as happens only where that loses things."""
+    """How often a unit started without one of its pieces on disk. Only a disk that loses blobs causes
+    that."""
     result_bytes: Callable[[JobId, Unit], int] = lambda _job, _unit: 0
     """The size of a result, if it matters."""
     rendered: int = 0
-    """Buckets, whether they were needed or not."""
+    """The number of buckets rendered, including duplicates."""
     pictures: Pictures = field(default_factory=HashedPictures)
     sums: SimulatedSums = field(default_factory=SimulatedSums)
     sizes: dict[Digest, int] = field(default_factory=dict)
-    """Of the blobs that take space on a finite disk."""
+    """The sizes of the blobs that take space on a finite disk."""
     started: list[tuple[float, int, Unit]] = field(default_factory=list)
     disks: dict[int, Disk] = field(default_factory=dict)
     busy: dict[int, float] = field(default_factory=dict)
@@ -120,16 +122,17 @@ class FarmWorld:
     split: dict[Digest, tuple[FrameRange, ...]] = field(default_factory=dict)
     """The scenes that are split. A disk has each part under the key of its selection."""
     _opened: dict[tuple[int, int], dict[Digest, float]] = field(default_factory=dict)
-    """By host and life: when each scene is open. The one that was used last comes last."""
+    """By host and process run, the time at which each scene has loaded. The most recently used is
+    last."""
     _engines: dict[int, dict[Attempt, Rendering]] = field(default_factory=dict)
-    """What each host's engine has, in its order; it renders the first."""
+    """Each host's queue of units. The first one is being rendered."""
     _written: dict[int, list[tuple[JobId, tuple[str, ...]]]] = field(default_factory=dict)
 
     def disk(self, host: Host) -> Disk:
         return self.disks.setdefault(host.place.index, Disk())
 
     def records(self, host: Host) -> tuple[RestoredRecord, ...]:
-        """What a new life of `host` is given back, in key order."""
+        """Return the records that `host` restores when it boots, in key order."""
         found = sorted(self.disk(host).records.items(), key=lambda item: item[0])
         return tuple(RestoredRecord(job, key, record) for (job, key), record in found)
 
@@ -162,10 +165,10 @@ class FarmWorld:
             case Shorten(_, unit, attempt, stop):
                 rendering = self._engine(host).get(attempt)
                 if rendering is not None:
-                    in_hand = rendering.effect.seconds is not None  # a sample is always completed
-                    rendering.stop = min(rendering.stop, max(stop, unit.start + rendering.done + in_hand))
+                    in_progress = rendering.effect.seconds is not None  # a sample is always completed
+                    rendering.stop = min(rendering.stop, max(stop, unit.start + rendering.done + in_progress))
             case StopRender():
-                self._leave(simulation, host, effect.attempt)
+                self._dequeue(simulation, host, effect.attempt)
             case Persist():
                 self._persist(host, effect)
             case Compare():
@@ -184,6 +187,7 @@ class FarmWorld:
     # --- disks --------------------------------------------------------------------------------------
 
     def _persist(self, host: Host, effect: Persist) -> None:
+        """Write a record. An empty key deletes all of the job's records, and a record of None deletes one."""
         records = self.disk(host).records
         if not effect.key:
             for key in [key for key in records if key[0] == effect.job]:
@@ -196,6 +200,8 @@ class FarmWorld:
                 self._written.setdefault(host.place.index, []).append((effect.job, effect.key))
 
     def _fetch(self, simulation: Simulation, host: Host, effect: Fetch) -> None:
+        """Simulate a fetch. The holders and the disk are checked when the transfer ends, since they may
+        change."""
         disk = self.disk(host)
         if effect.root in disk.blobs or (effect.root in disk.files and self._store(disk, effect.root)):
             simulation.deliver(host, BlobReady(effect.root, self.parts(host, effect.root)))
@@ -241,12 +247,12 @@ class FarmWorld:
         return SceneParts(self.split[scene], sum(1 << number for number, key in keys if key in blobs))
 
     def _reachable(self, simulation: Simulation, host: Host, effect: Fetch) -> list[Host]:
-        """The live holders that can be reached."""
+        """Return the holders that are running and that `host` can connect to."""
         others = (simulation.host_of(node) for node in effect.holders)
         return [
-            one
-            for one in others
-            if one.running and simulation.network.connectable(host.place.index, one.place.index)
+            holder
+            for holder in others
+            if holder.running and simulation.network.connectable(host.place.index, holder.place.index)
         ]
 
     def _store(self, disk: Disk, root: Digest) -> bool:
@@ -263,27 +269,31 @@ class FarmWorld:
         return self._engines.setdefault(host.place.index, {})
 
     def _render(self, simulation: Simulation, host: Host, effect: Render) -> None:
-        here = self.disk(host).blobs
-        assert effect.manifest.scene_root in here, f"{host.place.index} was to render without the scene"
+        """Assert that the host has the unit's scene files, and queue the unit on its engine."""
+        blobs = self.disk(host).blobs
+        assert effect.manifest.scene_root in blobs, f"{host.place.index} was to render without the scene"
         if parts := self.parts(host, effect.manifest.scene_root):
             assert not parts.read_by(effect.unit.frame) & ~(parts.here & effect.parts), (
                 "a frame lacks its files"
             )
-        alone = self._finishes(effect.manifest, effect.unit.start) or effect.manifest.inputs is not None
-        assert bool(effect.pieces) == alone, "a last step without pieces, or pieces for something else"
+        needs_pieces = (
+            self._is_post_processing(effect.manifest, effect.unit.start) or effect.manifest.inputs is not None
+        )
+        assert bool(effect.pieces) == needs_pieces, "a last step without pieces, or pieces for something else"
         engine = self._engine(host)
         engine[effect.attempt] = rendering = Rendering(effect, effect.unit.stop, simulation.now)
         if len(engine) == 1:
             self._begin(simulation, host, rendering)
 
-    def _leave(self, simulation: Simulation, host: Host, attempt: Attempt) -> None:
-        """One unit less; if it was the one being rendered, the next is begun."""
+    def _dequeue(self, simulation: Simulation, host: Host, attempt: Attempt) -> None:
+        """Remove a unit from the engine's queue. If it was being rendered, start the next one."""
         engine = self._engine(host)
         was_first = bool(engine) and next(iter(engine)) == attempt
         if engine.pop(attempt, None) is not None and was_first and engine:
             self._begin(simulation, host, next(iter(engine.values())))
 
     def _begin(self, simulation: Simulation, host: Host, rendering: Rendering) -> None:
+        """Start the unit at the head of the queue, unless a piece is missing or a failure is injected."""
         effect = rendering.effect
         self.started.append((simulation.now, host.place.index, effect.unit))
         rendering.began = simulation.now
@@ -305,7 +315,7 @@ class FarmWorld:
         self._open(simulation, host, rendering)
 
     def _open(self, simulation: Simulation, host: Host, rendering: Rendering) -> None:
-        """Renders, once the scene is open; says until then that it works, unless it hangs."""
+        """Load the scene if necessary, and then render. Send heartbeats while it loads, unless it hangs."""
         effect = rendering.effect
         seconds = self.opening_seconds(host.place.index)
         scenes, scene = self._opened.setdefault((host.place.index, host.life), {}), effect.manifest.scene_root
@@ -319,40 +329,42 @@ class FarmWorld:
         if left == math.inf:
             return
         if left < _ROUNDING:
-            self._hold(simulation, host, rendering, self.stuck(host.place.index, effect))
+            self._wait_while_stuck(simulation, host, rendering, self.stuck(host.place.index, effect))
             return
 
-        def look() -> None:
+        def heartbeat() -> None:
             simulation.deliver(host, RenderWorking(effect.job, effect.unit, effect.attempt))
             self._open(simulation, host, rendering)
 
-        self._after(simulation, host, rendering, min(left, WORKING_SECONDS), look)
+        self._after(simulation, host, rendering, min(left, WORKING_SECONDS), heartbeat)
 
-    def _hold(self, simulation: Simulation, host: Host, rendering: Rendering, stuck: Stuck | None) -> None:
-        """Render once the renderer is no longer stuck. Until then, it sends the signs that a real one would."""
+    def _wait_while_stuck(
+        self, simulation: Simulation, host: Host, rendering: Rendering, stuck: Stuck | None
+    ) -> None:
+        """Render once the renderer is no longer stuck. Until then, send the events that a real one would."""
         if stuck is None or stuck.seconds <= 0:
-            self._go_on(simulation, host, rendering)
+            self._render_chunk(simulation, host, rendering)
             return
         effect, rest = rendering.effect, replace(stuck, seconds=stuck.seconds - WORKING_SECONDS)
 
-        def look() -> None:
+        def heartbeat() -> None:
             if stuck.computes:
                 simulation.deliver(host, RenderWorking(effect.job, effect.unit, effect.attempt))
             if stuck.pass_seconds:
                 fraction = (simulation.now - rendering.began) / stuck.pass_seconds % 1.0
                 simulation.deliver(host, RenderProgress(effect.job, effect.unit, effect.attempt, fraction))
-            self._hold(simulation, host, rendering, rest)
+            self._wait_while_stuck(simulation, host, rendering, rest)
 
-        self._after(simulation, host, rendering, WORKING_SECONDS, look)
+        self._after(simulation, host, rendering, WORKING_SECONDS, heartbeat)
 
-    def _go_on(self, simulation: Simulation, host: Host, rendering: Rendering) -> None:
-        """Renders the next few buckets."""
+    def _render_chunk(self, simulation: Simulation, host: Host, rendering: Rendering) -> None:
+        """Render the next few buckets, and then report progress or finish the unit."""
         effect = rendering.effect
         unit = effect.unit
         chunk = max(1, unit.size // self.steps) if self.steps else unit.size
         count = min(chunk, rendering.left) if effect.seconds is None else 1
         seconds = count * self.bucket_seconds(host.place.index, effect.job, unit.frame)
-        if count and self._finishes(effect.manifest, unit.start + rendering.done + count - 1):
+        if count and self._is_post_processing(effect.manifest, unit.start + rendering.done + count - 1):
             last_step = self.last_step_seconds * self.last_step_slowness(host.place.index)
             seconds = seconds * (count - 1) / count + last_step
 
@@ -368,7 +380,7 @@ class FarmWorld:
                 return
             fraction = rendering.done / unit.size
             simulation.deliver(host, RenderProgress(effect.job, unit, effect.attempt, fraction))
-            self._go_on(simulation, host, rendering)
+            self._render_chunk(simulation, host, rendering)
 
         if self.reports_samples and unit.size == 1:
             for fraction in _SAMPLE_REPORTS:
@@ -378,11 +390,14 @@ class FarmWorld:
                 )
         self._after(simulation, host, rendering, seconds, step)
 
-    def _finishes(self, of: Manifest, bucket: int) -> bool:
-        """Whether it is the last step of a frame."""
-        return (of.picture.has_last_step or of.is_progressive) and bucket == of.divisions
+    def _is_post_processing(self, job_manifest: Manifest, bucket: int) -> bool:
+        """Return whether this position stands for a frame's post-processing."""
+        return (
+            job_manifest.picture.has_last_step or job_manifest.is_progressive
+        ) and bucket == job_manifest.divisions
 
     def _finish(self, simulation: Simulation, host: Host, rendering: Rendering) -> None:
+        """Store the result of the buckets that were rendered and report it, or report a full disk."""
         effect = rendering.effect
         unit = Unit(effect.unit.frame, effect.unit.start, effect.unit.start + rendering.done)
         full = RenderFailed(effect.job, unit, effect.attempt, "the disk is full", unstored=True)
@@ -405,11 +420,11 @@ class FarmWorld:
         self.disk(host).fresh = pixels
         lineage = self.lineage(host.place.index, effect)
         done = RenderDone(effect.job, unit, effect.attempt, pixels, size, seconds, block, lineage=lineage)
-        self._leave(simulation, host, effect.attempt)
+        self._dequeue(simulation, host, effect.attempt)
         simulation.deliver(host, done, STORE_SECONDS)
 
     def _end(self, simulation: Simulation, host: Host, rendering: Rendering, event: object) -> None:
-        self._leave(simulation, host, rendering.effect.attempt)
+        self._dequeue(simulation, host, rendering.effect.attempt)
         simulation.deliver(host, event)
 
     def _after(
@@ -420,7 +435,7 @@ class FarmWorld:
         seconds: float,
         action: Callable[[], None],
     ) -> None:
-        """Does it if the rendering is still wanted then, and waits while its host is stopped."""
+        """Call `action` after `seconds` unless the rendering was stopped. A paused host defers the call."""
         attempt = rendering.effect.attempt
 
         def later() -> None:

@@ -1,6 +1,6 @@
-"""Stories of frames that have a last step and are rendered in pieces: it begins when all of them are there, and once.
+"""Scenarios with split frames that need post-processing. It must run once, after all pieces have results.
 
-Whoever does it may die, and a piece may turn out to be false afterwards: then the frame is finished anew.
+If its node dies, or a piece later proves incorrect, the frame is post-processed again.
 """
 
 from __future__ import annotations
@@ -17,99 +17,107 @@ from tools.sim.log import Log
 Figures = dict[str, float]
 BUCKETS = 16
 EXACT = EngineBuild("builtin", "1")
-"""Whose results are looked at again."""
+"""An engine whose results are audited."""
 
 
 def still(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """One frame and many nodes: all take part, one of them finishes it, and nothing is done twice."""
-    made, job, of = _still(seed, nodes, log, check_every)
-    made.run_until_done(job, LIMIT)
-    made.check_results(job, of)
-    (finished,) = _last_steps(made, of)
-    assert finished >= _pieces_known(made, job, of), "the last step began before all pieces had results"
-    assert made.world.rendered == of.picture.positions, "something was rendered twice"
-    view = made.scheduler(0).views.job(job)
+    """All nodes render pieces of one frame, one of them post-processes it, and nothing is done twice."""
+    sim_farm, job, job_manifest = _still(seed, nodes, log, check_every)
+    sim_farm.run_until_done(job, LIMIT)
+    sim_farm.check_results(job, job_manifest)
+    (finished,) = _post_processing_starts(sim_farm, job_manifest)
+    assert finished >= _pieces_known(sim_farm, job, job_manifest), (
+        "the last step began before all pieces had results"
+    )
+    assert sim_farm.world.rendered == job_manifest.picture.positions, "something was rendered twice"
+    view = sim_farm.scheduler(0).views.job(job)
     assert view is not None
     assert len(view.shares) == nodes, "somebody was idle all the time"
-    settle(made, job)
-    ideal = BUCKETS * 0.05 + made.world.last_step_seconds
-    return {"efficiency": ideal / (made.finished[0, job] - 1.0)}
+    settle(sim_farm, job)
+    ideal = BUCKETS * 0.05 + sim_farm.world.last_step_seconds
+    return {"efficiency": ideal / (sim_farm.finished[0, job] - 1.0)}
 
 
 def whole(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """More frames than nodes: most are rendered whole, and each is finished once."""
-    made = farm(seed, nodes, log=log, check_every=check_every)
-    begin(made)
-    of = manifest(frames=8 * nodes, buckets=BUCKETS, has_last_step=True)
-    job = made.submit(0, of)
-    seconds = made.run_until_done(job, LIMIT)
-    made.check_results(job, of)
-    assert made.world.rendered == of.picture.positions * len(of.frames), "something was rendered twice"
-    alone = len(_last_steps(made, of))
-    assert alone <= nodes, f"{alone} frames were cut though there were enough of them"
-    settle(made, job)
-    return {"efficiency": 8 * (BUCKETS * 0.05 + made.world.last_step_seconds) / seconds, "cut": alone}
+    """With more frames than nodes, most frames are not split, and each is post-processed once."""
+    sim_farm = farm(seed, nodes, log=log, check_every=check_every)
+    begin(sim_farm)
+    job_manifest = manifest(frames=8 * nodes, buckets=BUCKETS, has_last_step=True)
+    job = sim_farm.submit(0, job_manifest)
+    seconds = sim_farm.run_until_done(job, LIMIT)
+    sim_farm.check_results(job, job_manifest)
+    assert sim_farm.world.rendered == job_manifest.picture.positions * len(job_manifest.frames), (
+        "something was rendered twice"
+    )
+    split_frames = len(_post_processing_starts(sim_farm, job_manifest))
+    assert split_frames <= nodes, f"{split_frames} frames were cut though there were enough of them"
+    settle(sim_farm, job)
+    return {
+        "efficiency": 8 * (BUCKETS * 0.05 + sim_farm.world.last_step_seconds) / seconds,
+        "cut": split_frames,
+    }
 
 
 def finisher_killed(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Whoever does the last step dies in the middle of it: another node finishes the frame at once, of the same pieces."""
-    made, job, of = _still(seed, nodes, log, check_every)
-    while not _last_steps(made, of):
-        made.simulation.run(made.simulation.now + 0.01)
-        assert made.simulation.now < LIMIT, made.explain(job)
-    made.simulation.run(made.simulation.now + made.simulation.rng("story").uniform(0.0, 0.4))
-    _, finisher, _ = made.world.started[-1]
-    made.kill(finisher)
-    seconds = made.run_until_done(job, LIMIT)
-    made.check_results(job, of)
-    assert seconds <= made.world.last_step_seconds + 1.5, "the frame waited"
-    assert made.world.rendered == of.picture.positions, "pieces were rendered again"
-    settle(made, job)
+    """A node dies during post-processing. Another node repeats it at once, from the same pieces."""
+    sim_farm, job, job_manifest = _still(seed, nodes, log, check_every)
+    while not _post_processing_starts(sim_farm, job_manifest):
+        sim_farm.simulation.run(sim_farm.simulation.now + 0.01)
+        assert sim_farm.simulation.now < LIMIT, sim_farm.explain(job)
+    sim_farm.simulation.run(sim_farm.simulation.now + sim_farm.simulation.rng("story").uniform(0.0, 0.4))
+    _, finisher, _ = sim_farm.world.started[-1]
+    sim_farm.kill(finisher)
+    seconds = sim_farm.run_until_done(job, LIMIT)
+    sim_farm.check_results(job, job_manifest)
+    assert seconds <= sim_farm.world.last_step_seconds + 1.5, "the frame waited"
+    assert sim_farm.world.rendered == job_manifest.picture.positions, "pieces were rendered again"
+    settle(sim_farm, job)
     return {"seconds": seconds}
 
 
 def piece_false(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A frame is finished with false pieces, whose renderer is caught in another job: it is finished anew, of true ones."""
-    made, job, of = _still(seed, nodes, log, check_every, EXACT)
+    """A frame includes incorrect pieces, whose renderer is banned in another job. It is redone from
+    correct ones."""
+    sim_farm, job, job_manifest = _still(seed, nodes, log, check_every, EXACT)
     bad = nodes - 1
-    made.world.lies = lambda host, _unit: host == bad
-    made.run_until_done(job, LIMIT)
-    before = len(_last_steps(made, of))
-    other = made.submit(0, manifest("other", frames=20 * nodes, buckets=BUCKETS, engine=EXACT))
-    made.run_until_done(other, LIMIT)
-    made.simulation.run(made.simulation.now + 10.0)
-    made.run_until_done(job, LIMIT)
-    assert made.told(NodeConvicted), "the liar was not caught"
-    made.check_results(job, of)
-    settle(made, job)
-    return {"before": before, "after": len(_last_steps(made, of)) - before}
+    sim_farm.world.lies = lambda host, _unit: host == bad
+    sim_farm.run_until_done(job, LIMIT)
+    before = len(_post_processing_starts(sim_farm, job_manifest))
+    other = sim_farm.submit(0, manifest("other", frames=20 * nodes, buckets=BUCKETS, engine=EXACT))
+    sim_farm.run_until_done(other, LIMIT)
+    sim_farm.simulation.run(sim_farm.simulation.now + 10.0)
+    sim_farm.run_until_done(job, LIMIT)
+    assert sim_farm.told(NodeConvicted), "the liar was not caught"
+    sim_farm.check_results(job, job_manifest)
+    settle(sim_farm, job)
+    return {"before": before, "after": len(_post_processing_starts(sim_farm, job_manifest)) - before}
 
 
 def _still(
     seed: int, nodes: int, log: Log | None, check_every: int, engine: EngineBuild = ENGINE
 ) -> tuple[Farm, JobId, Manifest]:
-    """A farm that renders one frame."""
-    made = farm(seed, nodes, engines=lambda _: (engine,), log=log, check_every=check_every)
-    begin(made)
-    of = manifest(frames=1, buckets=BUCKETS * nodes, engine=engine, has_last_step=True)
-    return made, made.submit(0, of), of
+    """Start a farm and submit a job of one frame."""
+    sim_farm = farm(seed, nodes, engines=lambda _: (engine,), log=log, check_every=check_every)
+    begin(sim_farm)
+    job_manifest = manifest(frames=1, buckets=BUCKETS * nodes, engine=engine, has_last_step=True)
+    return sim_farm, sim_farm.submit(0, job_manifest), job_manifest
 
 
-def _last_steps(made: Farm, of: Manifest) -> list[float]:
-    """When frames that were rendered in pieces were finished, or were to be."""
-    return [at for at, _, unit in made.world.started if unit.start == of.grid.count]
+def _post_processing_starts(sim_farm: Farm, job_manifest: Manifest) -> list[float]:
+    """Return the times at which the post-processing of split frames started."""
+    return [at for at, _, unit in sim_farm.world.started if unit.start == job_manifest.grid.count]
 
 
-def _pieces_known(made: Farm, job: JobId, of: Manifest) -> float:
-    """When somebody first knew the last of a frame's pieces."""
+def _pieces_known(sim_farm: Farm, job: JobId, job_manifest: Manifest) -> float:
+    """Return the time by which each piece of the frame had a result on some node."""
     known = [
         (at, event.result.unit)
-        for at, _, event in made.told(ResultKnown)
+        for at, _, event in sim_farm.told(ResultKnown)
         if isinstance(event, ResultKnown) and event.job == job
     ]
     first: dict[int, float] = {}
     for at, unit in known:
-        if unit.stop <= of.grid.count:
+        if unit.stop <= job_manifest.grid.count:
             first.setdefault(unit.start, at)
     return max(first.values())
 
@@ -120,4 +128,4 @@ STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] =
     "finish-killed": (6, finisher_killed),
     "finish-false": (6, piece_false),
 }
-"""By name: the number of nodes by default, and the story."""
+"""By name: the default number of nodes, and the scenario."""

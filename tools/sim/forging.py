@@ -1,7 +1,7 @@
-"""A member that writes into a job's ledger in the names of others.
+"""A member that forges ledger entries in the names of other nodes.
 
-It hears what they write like any keeper, and at once tells everybody what can be made of that, so that its version may be
-there before theirs. All that it says in its own name is true: so whatever goes wrong, its forgeries did.
+It receives their entries like any keeper and broadcasts forged variants at once, so a forgery may
+arrive before the original. Its own entries are honest, so any failure is due to the forgeries.
 """
 
 from __future__ import annotations
@@ -33,13 +33,13 @@ class ForgingNode(WholeNode):
         self._others = others
         self._rights = rights
         self._rng = rng
-        self._heard: list[tuple[JobId, LogRun]] = []
-        self._ways: tuple[Callable[[JobId, LogRun], tuple[JobId, LogRun]], ...] = (
+        self._received: list[tuple[JobId, LogRun]] = []
+        self._forgeries: tuple[Callable[[JobId, LogRun], tuple[JobId, LogRun]], ...] = (
             self._add,
             self._change,
             self._cut,
             self._reorder,
-            self._of_another_life,
+            self._of_another_boot,
             self._of_another_job,
             self._signed_here,
             self._replay,
@@ -54,12 +54,15 @@ class ForgingNode(WholeNode):
         return effects
 
     def _spread(self, job: JobId, run: LogRun) -> list[Effect]:
-        self._heard = [*self._heard[-_REMEMBERED:], (job, run)]
-        of, forged = self._rng.choice(self._ways)(job, run)
-        return [Send(node, LedgerDelta(of, (forged,), ())) for node in self._others if node != run.author]
+        """Forge a variant of `run`, and send it to all other nodes except its author."""
+        self._received = [*self._received[-_REMEMBERED:], (job, run)]
+        forged_job, forged = self._rng.choice(self._forgeries)(job, run)
+        return [
+            Send(node, LedgerDelta(forged_job, (forged,), ())) for node in self._others if node != run.author
+        ]
 
     def _lie(self, run: LogRun) -> bytes:
-        """That a frame cannot be rendered, or that its pixels are gone."""
+        """Return a false entry, which states that a frame has failed or that a result is gone."""
         result = read(self._rng.choice(run.entries)).result
         if result is not None and self._rng.random() < 0.5:
             return encode_record(Entry(holder=HolderFact(result.pixels, held=False)))
@@ -78,17 +81,17 @@ class ForgingNode(WholeNode):
     def _reorder(self, job: JobId, run: LogRun) -> tuple[JobId, LogRun]:
         return job, replace(run, entries=run.entries[::-1])
 
-    def _of_another_life(self, job: JobId, run: LogRun) -> tuple[JobId, LogRun]:
+    def _of_another_boot(self, job: JobId, run: LogRun) -> tuple[JobId, LogRun]:
         return job, replace(run, boot=Boot(run.boot + 1))
 
     def _of_another_job(self, _job: JobId, run: LogRun) -> tuple[JobId, LogRun]:
-        return self._rng.choice(self._heard)[0], run
+        return self._rng.choice(self._received)[0], run
 
     def _signed_here(self, job: JobId, run: LogRun) -> tuple[JobId, LogRun]:
-        """The best it can do: a log that is right in all but the signature."""
+        """Return the best possible forgery: a log that is valid except for who signed it."""
         _, lying = self._add(job, run)
         head = LogHead(job, run.boot, run.first - 1 + len(lying.entries), last_of(digests_of(lying)))
         return job, replace(lying, proof=self._rights.sign_log(head))
 
     def _replay(self, _job: JobId, _run: LogRun) -> tuple[JobId, LogRun]:
-        return self._rng.choice(self._heard)
+        return self._rng.choice(self._received)

@@ -1,7 +1,7 @@
-"""Membership in the simulator: made-up keys, remembered checks, and a mesh that is ready to run.
+"""A simulated mesh whose nodes run only membership, with fake keys and cached verification.
 
-Signatures are keyed hashes that anyone could make; no simulated node does, except those of tests that
-try to. What was checked once is remembered for all nodes, as is the size of every record.
+Signatures are keyed hashes that any node could forge, and only tests of forgery do. All nodes share one
+cache of verified records and of their sizes.
 """
 
 from __future__ import annotations
@@ -49,12 +49,12 @@ class SimKeys:
         return hashlib.blake2b(data, key=self.public_key).digest()
 
     def verify(self, node: NodeId, public_key: bytes, data: bytes, signature: bytes) -> bool:
-        made = hashlib.blake2b(data, key=public_key).digest()
-        return made == signature and hashlib.sha256(public_key).digest() == node
+        expected = hashlib.blake2b(data, key=public_key).digest()
+        return expected == signature and hashlib.sha256(public_key).digest() == node
 
     @property
     def warrant(self) -> bytes:
-        """As long as a real one."""
+        """A fake warrant with the length of a real one."""
         role = POOL_WORKER if self.pooled else b"a"
         return role + hashlib.blake2b(self.public_key, key=b"issuer").digest() + bytes(7)
 
@@ -64,7 +64,7 @@ class SimKeys:
 
 @dataclass(slots=True)
 class Memory:
-    """What any node would compute alike, computed once."""
+    """Caches the results that all nodes would compute identically."""
 
     _opened: dict[Record, Known | None] = field(default_factory=dict)
     _sizes: dict[Message, int] = field(default_factory=dict)
@@ -80,7 +80,7 @@ class Memory:
         return self._opened[record]
 
     def size_of(self, message: Message) -> int:
-        """Exact, but for a few bytes of the integers in probes."""
+        """Return the encoded size of a message. For probes and batches it may be off by a few bytes."""
         if isinstance(message, (Record, Accusation)):
             size = self._sizes.get(message)
             if size is None:
@@ -98,19 +98,19 @@ class Memory:
 
 
 def answer_greetings(simulation: Simulation) -> None:
-    """Has connections dialled where a node asks for that."""
+    """Make the simulation dial an address whenever a node emits `Greet`, and report which node answered."""
 
-    def told(host: Host, event: object, _now: float) -> None:
-        if isinstance(event, Greet) and (answers := simulation.dial(host, event.address)) is not None:
-            delay = sum(simulation.network.segment(host.place.index, answers.place.index) for _ in range(4))
-            simulation.deliver(host, Met(answers.place.node, event.address), delay)
+    def on_notify(host: Host, event: object, _now: float) -> None:
+        if isinstance(event, Greet) and (peer := simulation.dial(host, event.address)) is not None:
+            delay = sum(simulation.network.segment(host.place.index, peer.place.index) for _ in range(4))
+            simulation.deliver(host, Met(peer.place.node, event.address), delay)
 
-    simulation.on_notify.append(told)
+    simulation.on_notify.append(on_notify)
 
 
 @dataclass(slots=True)
 class GossipMesh:
-    """A simulation of nodes that host Membership alone."""
+    """A simulation whose nodes run only `Membership`."""
 
     simulation: Simulation
     memory: Memory
@@ -135,13 +135,13 @@ class GossipMesh:
         return self.hosts[index].place.node
 
     def start_cold(self, spread: float = 1.0) -> None:
-        """Boots everyone within `spread` seconds; they know the first few addresses and nothing else."""
+        """Boot all nodes within `spread` seconds. They know only the seed addresses."""
         rng = self.simulation.rng("cold start")
         for index in range(len(self.hosts)):
             self.simulation.at(rng.uniform(0, spread), partial(self.simulation.boot, index))
 
     def start_warm(self, count: int | None = None) -> None:
-        """Boots everyone, or the first so many, as members of a mesh that has been running for long."""
+        """Boot all nodes, or the first `count`, with member tables that have already converged."""
         for index in range(len(self.hosts) if count is None else count):
             self.simulation.boot(index)
         opened = [self.memory.open_record(machine.record) for machine in self.running()]
@@ -150,14 +150,14 @@ class GossipMesh:
             machine.load(everyone, self.simulation.now)
 
     def agreed(self) -> bool:
-        """Whether all running nodes see exactly the running nodes alive."""
+        """Return whether every running node sees exactly the running nodes as alive."""
         running = [host.place.node for host in self.hosts if host.running]
         return all(machine.live == len(running) for machine in self.running()) and all(
             machine.alive() == tuple(sorted(running)) for machine in self.running()
         )
 
     def states(self, index: int) -> list[NodeState | None]:
-        """How each running node sees node `index`."""
+        """Return the state of node `index` in the view of each other running node."""
         node = self.node(index)
         views = [machine.view(node) for machine in self.running() if machine.me != node]
         return [None if view is None else view.state for view in views]
@@ -176,10 +176,13 @@ def gossip_mesh(
     count_traffic: bool = False,
     machine_class: type[Membership] = Membership,
 ) -> GossipMesh:
-    """`nodes` places that know the first `seeds` addresses, all of one site unless `sites` or `spread_over` says otherwise."""
+    """Create a mesh of stopped nodes that know the first `seeds` addresses.
+
+    They share one site unless `sites` or `spread_over` assigns others.
+    """
     memory = Memory()
     chosen = GossipConfig() if config is None else config
-    cast = [place(index, sites and sites(index)) for index in range(nodes)]
+    places = [place(index, sites and sites(index)) for index in range(nodes)]
 
     def birth(at: Place, boot: Boot, rng: random.Random) -> Birth:
         meta = replace(USUAL_META, site=at.site, fitness=fitness(at.index))
@@ -195,12 +198,12 @@ def gossip_mesh(
             size_of=memory.size_of,
             open_record=memory.open_record,
         )
-        doors = tuple(other.address for other in cast[:seeds] if other.index != at.index)
-        return Birth(machine, (Start(), Heard(doors, keep=True)))
+        seed_addresses = tuple(other.address for other in places[:seeds] if other.index != at.index)
+        return Birth(machine, (Start(), Heard(seed_addresses, keep=True)))
 
     size_of = memory.size_of if count_traffic else None
     simulation = Simulation(seed, birth, size_of=size_of, log=log, check_every=check_every)
     answer_greetings(simulation)
-    for each in cast:
-        simulation.add(each)
+    for host_place in places:
+        simulation.add(host_place)
     return GossipMesh(simulation, memory)

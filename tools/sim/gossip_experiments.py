@@ -1,5 +1,8 @@
-"""The measurements behind `tools.bench gossip`, in virtual time. Each returns plain figures, and takes the
-protocol's configuration, so that plain SWIM can be its own control."""
+"""The experiments behind `tools.bench gossip`, in virtual time.
+
+Each returns plain figures and takes the protocol's configuration, so plain SWIM can serve as the
+control.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,7 @@ def percentile(values: Sequence[float], share: float) -> float:
 
 
 def _warm(seed: int, nodes: int, config: GossipConfig, *, count_traffic: bool = False) -> GossipMesh:
-    """A mesh that has been running for long; with the configuration of plain SWIM, of that protocol."""
+    """Return a converged mesh. It runs plain SWIM if `config` is `PLAIN_SWIM`."""
     protocol = PlainSwim if config is PLAIN_SWIM else Membership
     mesh = gossip_mesh(
         seed, nodes, config, check_every=0, count_traffic=count_traffic, machine_class=protocol
@@ -41,7 +44,7 @@ class Spread:
 
 
 def spread(seed: int, nodes: int, loss: float, config: GossipConfig) -> Spread:
-    """One node changes its metadata while datagrams are lost everywhere."""
+    """Measure how fast one node's metadata update spreads under packet loss."""
     mesh = _warm(seed, nodes, config)
     simulation = mesh.simulation
     simulation.network.loss = loss
@@ -61,18 +64,18 @@ def spread(seed: int, nodes: int, loss: float, config: GossipConfig) -> Spread:
 
 
 def crash_known(seed: int, nodes: int, crashes: int, config: GossipConfig) -> list[float]:
-    """Some nodes are killed together: the seconds until each survivor knew of each death."""
+    """Kill several nodes at once. Return the seconds until each survivor detected each death."""
     mesh = _warm(seed, nodes, config)
     simulation = mesh.simulation
     known: list[float] = []
     dead: set[NodeId] = set()
 
-    def told(_host: Host, event: object, now: float) -> None:
+    def on_notify(_host: Host, event: object, now: float) -> None:
         if isinstance(event, MemberDown) and event.reason is DownReason.DEAD:
             assert event.node in dead, "a living node was declared dead"
             known.append(now - 5.0)
 
-    simulation.on_notify.append(told)
+    simulation.on_notify.append(on_notify)
     simulation.run(5.0)
     for index in range(nodes - crashes, nodes):
         dead.add(mesh.node(index))
@@ -88,7 +91,7 @@ class FalseDeaths:
     anywhere: int
     """Times that some node declared a healthy member dead."""
     at_healthy: int
-    """Of these, by nodes that were healthy themselves."""
+    """How many of those declarations came from healthy nodes."""
 
 
 def slow_members(
@@ -100,8 +103,11 @@ def slow_members(
     config: GossipConfig,
     seconds: float = 90.0,
 ) -> FalseDeaths:
-    """Lifeguard's experiment (arXiv 1707.00788, section 5): `slow` members are blocked for `blocked`
-    seconds and run for `runs` in between, for so many `seconds`; false are the deaths of all others."""
+    """Run Lifeguard's experiment (arXiv 1707.00788, section 5) for `seconds`.
+
+    `slow` members alternate between being blocked for `blocked` seconds and running for `runs` seconds.
+    Declaring any other member dead is a false positive.
+    """
     mesh = _warm(seed, nodes, config)
     simulation = mesh.simulation
     watch = Watch(mesh)
@@ -113,9 +119,11 @@ def slow_members(
             simulation.at(start + blocked, partial(simulation.resume, index))
             start += blocked + runs
     simulation.run(20.0 + seconds)
-    ill = {mesh.node(index) for index in range(slow)}
-    false = [by for _, by, node, reason in watch.downs if reason is DownReason.DEAD and node not in ill]
-    return FalseDeaths(len(false), sum(by >= slow for by in false))
+    faulty = {mesh.node(index) for index in range(slow)}
+    false_positives = [
+        by for _, by, node, reason in watch.downs if reason is DownReason.DEAD and node not in faulty
+    ]
+    return FalseDeaths(len(false_positives), sum(by >= slow for by in false_positives))
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,7 +137,7 @@ class Grey:
 
 
 def flip_flop(seed: int, nodes: int, faulty: int, config: GossipConfig, seconds: float = 100.0) -> Grey:
-    """Rapid's experiment (ATC'18, figure 9): some nodes hear nothing for 20 s out of every 40."""
+    """Run Rapid's experiment (ATC'18, figure 9): some nodes receive nothing for 20 s out of every 40."""
     mesh = _warm(seed, nodes, config)
     simulation, network = mesh.simulation, mesh.simulation.network
     watch = Watch(mesh)
@@ -138,20 +146,22 @@ def flip_flop(seed: int, nodes: int, faulty: int, config: GossipConfig, seconds:
         simulation.at(start, lambda: network.ingress_loss.update(deaf))
         simulation.at(start + 20, network.ingress_loss.clear)
     simulation.run(5.0 + seconds)
-    ill = [mesh.node(index) for index in range(faulty)]
-    evicted = sum(n not in ill for _, _, n, reason in watch.downs if reason is DownReason.DEAD)
+    faulty_nodes = [mesh.node(index) for index in range(faulty)]
+    evicted = sum(n not in faulty_nodes for _, _, n, reason in watch.downs if reason is DownReason.DEAD)
     by_healthy = [(at, by, node) for at, by, node in watch.quarantines if by >= faulty]
-    wrong = sum(node not in ill for _, _, node in by_healthy)
-    pairs = {(by, node): at - 5.0 for at, by, node in reversed(by_healthy) if node in ill}
+    wrong = sum(node not in faulty_nodes for _, _, node in by_healthy)
+    pairs = {(by, node): at - 5.0 for at, by, node in reversed(by_healthy) if node in faulty_nodes}
     missed = sum(
-        any(pairs.get((by, node), float("inf")) > 60.0 for by in range(faulty, nodes)) for node in ill
+        any(pairs.get((by, node), float("inf")) > 60.0 for by in range(faulty, nodes))
+        for node in faulty_nodes
     )
     complete = len(pairs) == faulty * (nodes - faulty)
     return Grey(evicted, wrong, missed, max(pairs.values()) if complete else float("inf"))
 
 
 def cold_join(seed: int, nodes: int, config: GossipConfig) -> float:
-    """All start within a second with one address to go by: seconds until everyone knows everyone."""
+    """Start all nodes within a second, with one seed address. Return the seconds until their views
+    converge."""
     mesh = gossip_mesh(seed, nodes, config, check_every=0)
     mesh.start_cold()
     mesh.simulation.run(1.0)
@@ -159,21 +169,21 @@ def cold_join(seed: int, nodes: int, config: GossipConfig) -> float:
 
 
 def newcomer(seed: int, nodes: int, config: GossipConfig) -> float:
-    """One more joins a mesh: seconds from the first member it knows until everyone knows it."""
+    """Add a node to a mesh. Return the seconds from its first contact until all members know it."""
     mesh = gossip_mesh(seed, nodes, config, check_every=0)
     simulation, last = mesh.simulation, nodes - 1
     mesh.start_warm(last)
     first: list[float] = []
     known: list[float] = []
 
-    def told(host: Host, event: object, now: float) -> None:
+    def on_notify(host: Host, event: object, now: float) -> None:
         if isinstance(event, MemberUp) and host.place.index == last:
             first.append(now)
         elif isinstance(event, MemberUp) and event.node == mesh.node(last):
             known.append(now)
 
     simulation.run(5.0)
-    simulation.on_notify.append(told)
+    simulation.on_notify.append(on_notify)
     simulation.boot(last)
     simulation.run(65.0, stop=lambda: len(known) >= last)
     return known[-1] - first[0] if len(known) >= last else float("inf")
@@ -184,12 +194,12 @@ class Traffic:
     mean: float
     """Bytes per second that a node sent, over all nodes and seconds."""
     p99: float
-    """Over all (node, second)."""
+    """The 99th percentile of the bytes that one node sent in one second."""
     peak: float
 
 
 def traffic(seed: int, nodes: int, crashes: int, config: GossipConfig, seconds: int = 60) -> Traffic:
-    """What nodes send while some crash together after ten seconds."""
+    """Measure the bytes that the survivors send. After ten seconds, `crashes` nodes crash together."""
     mesh = _warm(seed, nodes, config, count_traffic=True)
     simulation = mesh.simulation
     sent = [[0] * (nodes - crashes) for _ in range(seconds)]
@@ -211,19 +221,19 @@ def traffic(seed: int, nodes: int, crashes: int, config: GossipConfig, seconds: 
 @dataclass(frozen=True, slots=True)
 class Many:
     crash_known: float
-    """Seconds until 99 % of the nodes knew of one crash; infinite where that took more than half a minute."""
+    """Seconds until 99 % of the nodes knew of one crash, or infinity if the run ended first."""
     mean: float
-    """Bytes per second that a node sent, over the half minute from the crash on."""
+    """Bytes per second that a node sent, from the crash to the end of the run."""
 
 
 def many_nodes(seed: int, nodes: int, config: GossipConfig, seconds: float = 30.0) -> Many:
-    """A mesh so large that only some seconds of it can be had: after five, one node crashes."""
+    """Crash one node after five seconds, in a mesh so large that only a short run is affordable."""
     mesh = _warm(seed, nodes, config, count_traffic=True)
     simulation = mesh.simulation
     known: list[float] = []
     sent = 0
 
-    def told(_host: Host, event: object, now: float) -> None:
+    def on_notify(_host: Host, event: object, now: float) -> None:
         if isinstance(event, MemberDown) and event.reason is DownReason.DEAD:
             known.append(now - 5.0)
 
@@ -232,7 +242,7 @@ def many_nodes(seed: int, nodes: int, config: GossipConfig, seconds: float = 30.
         sent += size
 
     simulation.run(5.0)
-    simulation.on_notify.append(told)
+    simulation.on_notify.append(on_notify)
     simulation.on_traffic.append(count)
     simulation.kill(nodes - 1)
     simulation.run(5.0 + seconds)

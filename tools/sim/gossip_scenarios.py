@@ -1,4 +1,4 @@
-"""Stories of membership: each sets up a mesh, does something to it, and asserts what must come of it."""
+"""Membership scenarios. Each sets up a mesh, injects a fault, and asserts the outcome."""
 
 from __future__ import annotations
 
@@ -16,15 +16,16 @@ Figures = dict[str, float]
 
 
 class Watch:
-    """What the nodes of a mesh told: who went down or into quarantine, in whose eyes, and when."""
+    """Records which members were reported down or quarantined, by which node and when, and counts
+    suspicions."""
 
     def __init__(self, mesh: GossipMesh) -> None:
         self.downs: list[tuple[float, int, NodeId, DownReason]] = []
         self.quarantines: list[tuple[float, int, NodeId]] = []
         self.suspicions = 0
-        mesh.simulation.on_notify.append(self._told)
+        mesh.simulation.on_notify.append(self._on_notify)
 
-    def _told(self, host: Host, event: object, now: float) -> None:
+    def _on_notify(self, host: Host, event: object, now: float) -> None:
         if isinstance(event, MemberDown):
             self.downs.append((now, host.place.index, event.node, event.reason))
         elif isinstance(event, MemberQuarantined):
@@ -33,13 +34,12 @@ class Watch:
             self.suspicions += 1
 
     def deaths(self) -> list[NodeId]:
-        """Everyone who was declared dead, once for each time and witness."""
+        """Return the nodes that were declared dead, once for each declaration by any node."""
         return [node for _, _, node, reason in self.downs if reason is DownReason.DEAD]
 
 
 def until_agreed(mesh: GossipMesh, limit: float, step: float = 0.25) -> float:
-    """Runs until all running nodes see exactly each other. Returns the seconds that took; raises
-    AssertionError after `limit`."""
+    """Run until all views converge, and return the seconds that took. Fail after `limit` seconds."""
     start = mesh.simulation.now
     while not mesh.agreed():
         assert mesh.simulation.now - start < limit, f"no agreement within {limit} s"
@@ -56,7 +56,7 @@ def _warm(seed: int, nodes: int, log: Log | None, check_every: int) -> tuple[Gos
 
 
 def join(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """All start within a second, knowing one address: they find each other."""
+    """All nodes start within a second with one seed address, and find each other."""
     mesh = gossip_mesh(seed, nodes, log=log, check_every=check_every)
     watch = Watch(mesh)
     mesh.start_cold()
@@ -67,7 +67,7 @@ def join(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
 
 
 def late(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """One more node comes to a mesh that has long been running, and is known within 3 s."""
+    """A node joins a converged mesh, and all members know it within 3 s."""
     mesh = gossip_mesh(seed, nodes, log=log, check_every=check_every)
     for index in range(nodes - 1):
         mesh.simulation.boot(index)
@@ -78,7 +78,7 @@ def late(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
 
 
 def crash(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """One node is killed: everyone knows, and nobody else is blamed."""
+    """One node is killed. All nodes detect it, and no other node is declared dead."""
     mesh, watch = _warm(seed, nodes, log, check_every)
     mesh.simulation.kill(nodes - 1)
     seconds = until_agreed(mesh, 20.0 if mesh.one_site else 60.0, 0.05)
@@ -87,7 +87,7 @@ def crash(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
 
 
 def loss(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A quarter of all datagrams is lost, some come twice or late: nobody is declared dead."""
+    """A quarter of all datagrams are lost, and some are duplicated or reordered. No node is declared dead."""
     mesh, watch = _warm(seed, nodes, log, check_every)
     network = mesh.simulation.network
     network.loss, network.duplication, network.reordering = 0.25, 0.05, 0.1
@@ -98,8 +98,10 @@ def loss(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
 
 
 def wan(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Two sites behind busy satellites, 1.2 s there and back and 5 % lost: hardly anybody is blamed for the distance, and
-    a death is known at both."""
+    """Two sites have a satellite link with a round trip of 1.2 s and 5 % loss.
+
+    The latency causes few suspicions, and both sites detect a real death.
+    """
     mesh = gossip_mesh(
         seed, nodes, sites=lambda index: ("oslo", "perth")[index % 2], log=log, check_every=check_every
     )
@@ -118,7 +120,7 @@ def wan(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
 
 
 def partition(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """The mesh is cut in two for a minute: each half carries on alone, and they find each other again."""
+    """The mesh is partitioned for a minute or more. Each half continues alone, and they merge afterwards."""
     mesh, _ = _warm(seed, nodes, log, check_every)
     half = nodes // 2
     mesh.simulation.network.partition([range(half), range(half, nodes)])
@@ -139,7 +141,7 @@ def swizzle(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures
 
 
 def reborn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A node is killed and started anew at once: its old life is over, nobody declares the new one dead."""
+    """A node is killed and restarts at once. Its new boot replaces the old one, and is not declared dead."""
     mesh, watch = _warm(seed, nodes, log, check_every)
     mesh.simulation.kill(1)
     mesh.simulation.run(mesh.simulation.now + 1.0)
@@ -156,7 +158,7 @@ def reborn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
 
 
 def leave(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A node says goodbye: everyone knows within 3 s, nobody suspects it."""
+    """A node leaves gracefully. All nodes know within 3 s, and none declares it dead."""
     mesh, watch = _warm(seed, nodes, log, check_every)
     mesh.simulation.deliver(mesh.hosts[2], Leave())
     mesh.simulation.run(mesh.simulation.now + 3.0)
@@ -168,11 +170,13 @@ def leave(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
 
 
 def pause(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A process is stopped for 2 s, again and again, and its timers come before its mail: it declares
-    nobody dead, and is not declared dead."""
+    """A process is repeatedly paused for 2 s, and handles its timers before its queued messages.
+
+    It declares no node dead, and is not declared dead.
+    """
     mesh, watch = _warm(seed, nodes, log, check_every)
-    for round_ in range(6):
-        start = 10.0 + 10 * round_
+    for number in range(6):
+        start = 10.0 + 10 * number
         mesh.simulation.at(start, lambda: mesh.simulation.pause(0))
         mesh.simulation.at(start + 2.0, lambda: mesh.simulation.resume(0))
     mesh.simulation.run(80.0)
@@ -182,7 +186,7 @@ def pause(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
 
 
 def jump(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A machine sleeps for an hour of its own clock: it blames nobody for it."""
+    """A node's clock jumps by an hour, as after a suspend. No node is declared dead."""
     mesh, watch = _warm(seed, nodes, log, check_every)
     mesh.simulation.jump(0, 3600.0)
     mesh.simulation.deliver(mesh.hosts[0], Woke())
@@ -193,8 +197,10 @@ def jump(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
 
 
 def moving(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Half of all machines get other addresses at one moment, and each notices it within 2 s: nobody is declared dead, and
-    all are known where they are."""
+    """Half of the machines change address at once, and each notices within 2 s.
+
+    No node is declared dead, and all learn the new addresses.
+    """
     mesh, watch = _warm(seed, nodes, log, check_every)
     simulation, rng = mesh.simulation, mesh.simulation.rng("moving")
     for index in range(0, nodes, 2):
@@ -205,7 +211,7 @@ def moving(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
         )
     moved = simulation.now
     while any(
-        machine.view(host.place.node).address != host.place.address  # type: ignore[union-attr]  # nobody is forgotten
+        machine.view(host.place.node).address != host.place.address  # type: ignore[union-attr] # all members are known
         for machine in mesh.running()
         for host in mesh.hosts
     ):
@@ -218,7 +224,7 @@ def moving(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
 
 
 def starved(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """One machine takes 0.15 s for each step, a minute long: it declares nobody dead."""
+    """For a minute, one node needs 0.15 s for each step. No other node is declared dead."""
     mesh, watch = _warm(seed, nodes, log, check_every)
     mesh.simulation.starve(0, 0.15)
     mesh.simulation.run(70.0)
@@ -229,8 +235,10 @@ def starved(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures
 
 
 def grey(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """One node hears nothing for 20 s out of 40: it goes into quarantine within 60 s, no sound node does
-    or is declared dead, and the view of it stays put from then on."""
+    """A grey failure: one node receives nothing for 20 s out of every 40.
+
+    It is quarantined within 60 s, and stops flapping. No healthy node is quarantined or declared dead.
+    """
     mesh, watch = _warm(seed, nodes, log, check_every)
     network, faulty = mesh.simulation.network, mesh.node(0)
     for start in range(10, 170, 40):
@@ -248,8 +256,8 @@ def grey(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     return {"quarantined": quarantined - 10.0}
 
 
-def _churn_acts(mesh: GossipMesh, nodes: int) -> list[Callable[[int], None]]:
-    """The things that may befall node `index`."""
+def _churn_faults(mesh: GossipMesh, nodes: int) -> list[Callable[[int], None]]:
+    """Return the faults that `churn` chooses from. Each takes the index of a node."""
     simulation, rng = mesh.simulation, mesh.simulation.rng("churn starvation")
 
     def kill_or_boot(index: int) -> None:
@@ -263,7 +271,7 @@ def _churn_acts(mesh: GossipMesh, nodes: int) -> list[Callable[[int], None]]:
         simulation.at(simulation.now + 1.5, partial(simulation.resume, index))
 
     def cut_off(index: int) -> None:
-        simulation.network.partition([[index], [each for each in range(nodes) if each != index]])
+        simulation.network.partition([[index], [other for other in range(nodes) if other != index]])
 
     def heal(_index: int) -> None:
         simulation.network.heal()
@@ -280,15 +288,15 @@ def _churn_acts(mesh: GossipMesh, nodes: int) -> list[Callable[[int], None]]:
 
 
 def churn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Everything at once, drawn from the seed: kills, rebirths, pauses, jumps, loss and cuts; a minute
-    and a half later all is well."""
+    """The seed mixes kills, restarts, pauses, clock jumps, loss and partitions. Views converge within 90 s
+    of the end."""
     mesh = gossip_mesh(seed, nodes, seeds=2, log=log, check_every=check_every)
     simulation, rng = mesh.simulation, mesh.simulation.rng("churn")
     mesh.start_cold()
     simulation.network.loss, simulation.network.duplication = 0.05, 0.02
-    acts = _churn_acts(mesh, nodes)
+    faults = _churn_faults(mesh, nodes)
     for _ in range(40):
-        simulation.at(rng.uniform(2, 90), partial(rng.choice(acts), rng.randrange(nodes)))
+        simulation.at(rng.uniform(2, 90), partial(rng.choice(faults), rng.randrange(nodes)))
     simulation.run(92.0)
     simulation.network.heal()
     simulation.network.loss = 0.0
@@ -316,4 +324,4 @@ STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] =
     "grey": (20, grey),
     "churn": (12, churn),
 }
-"""By name: the number of nodes by default, and the story."""
+"""By name: the default number of nodes, and the scenario."""

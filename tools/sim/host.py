@@ -1,4 +1,4 @@
-"""One simulated computer: a machine in its present life, its clock, its pauses and its slowness."""
+"""A simulated computer: its state machine, its clock, and whether it is paused or starved."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from mesh.model.ids import Boot, NodeId
 from mesh.wire.effects import Address, Effect, TimerFired, Token
 
 SOCKET_BUFFER = 512
-"""Datagrams that wait unread for a process that does not run; what comes on top is lost."""
+"""The backlog of a paused or busy process beyond which datagrams are dropped."""
 
 
 class Machine(Protocol):
-    """Anything sans-I/O: a Membership, a Scheduler, a whole NodeCore."""
+    """A sans-I/O state machine, such as `Membership`, `Scheduler` or a whole `NodeCore`."""
 
     def handle(self, event: Any, now: float) -> list[Effect]: ...
 
@@ -28,7 +28,7 @@ class Machine(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """What stays the same over all lives of a node."""
+    """A node's identity and location, which survive its restarts."""
 
     index: int
     public_key: bytes
@@ -43,7 +43,7 @@ _SITES: ContextVar[Callable[[int], str]] = ContextVar("sites", default=lambda _i
 
 @contextmanager
 def spread_over(sites: Callable[[int], str]) -> Iterator[None]:
-    """Places that are made within are at these sites, by number."""
+    """Within this context, `place` uses `sites` to map a node's index to its default site."""
     before = _SITES.set(sites)
     try:
         yield
@@ -52,13 +52,15 @@ def spread_over(sites: Callable[[int], str]) -> Iterator[None]:
 
 
 def dealt_out(sites: int) -> AbstractContextManager[None]:
-    """Places that are made within take turns at so many sites; with one, they are where they would be anyway."""
+    """Within this context, new places are assigned round-robin to `sites` sites. With 1, nothing changes."""
     return spread_over(lambda index: f"site{index % sites}") if sites > 1 else nullcontext()
 
 
 def place(index: int, site: str | None = None) -> Place:
-    """The usual place number `index`, at the site that `spread_over` says where none is given. Its key is made up, but hashes to
-    its NodeId as a real one does."""
+    """Return the standard place for node `index`. Its site defaults to the one from `spread_over`.
+
+    Its key is fake, but hashes to its NodeId as a real key does.
+    """
     if site is None:
         site = _SITES.get()(index)
     key = hashlib.sha256(b"simulated node %d" % index).digest()
@@ -68,7 +70,7 @@ def place(index: int, site: str | None = None) -> Place:
 
 @dataclass(frozen=True, slots=True)
 class Birth:
-    """A machine at the beginning of a life, and the events that it gets first."""
+    """A newly booted state machine, and its first events."""
 
     machine: Machine
     events: tuple[object, ...] = ()
@@ -83,7 +85,8 @@ class Host:
     machine: Machine | None = None
     """None while the process does not run."""
     life: int = 0
-    """Events that were meant for another life are dropped."""
+    """Identifies the process run, and grows with each boot and kill. Events for another run are
+    dropped."""
     offset: float = 0.0
     """The node's monotonic clock minus the simulation's."""
     clock: float = 0.0
@@ -93,17 +96,18 @@ class Host:
     """Seconds that one step takes: 0 for a healthy machine, more for a starved one."""
     busy_until: float = 0.0
     timers: dict[int, tuple[float, Token]] = field(default_factory=dict)
-    """Pending, by their number in the heap: due on the node's own clock."""
+    """The due time on the node's own clock and the token of each pending timer, by its number in the
+    heap."""
     late_timers: deque[TimerFired] = field(default_factory=deque)
     inbox: deque[object] = field(default_factory=deque)
-    """What came while the machine was paused or busy."""
+    """The events that arrived while the machine was paused or busy."""
 
     @property
     def running(self) -> bool:
         return self.machine is not None
 
     def forget(self) -> None:
-        """A life is over: what waited for it is lost."""
+        """End the process run, and drop its timers and queued events."""
         self.machine = None
         self.life += 1
         self.paused = False
@@ -112,8 +116,8 @@ class Host:
         self.inbox.clear()
 
     def next_waiting(self) -> object | None:
-        """What a process that runs again handles next: timers before what lies in its sockets, which is
-        the order that hurts a detector most."""
+        """Pop the next queued event. Timers come before messages, which is the worst order for a failure
+        detector."""
         if self.late_timers:
             return self.late_timers.popleft()
         return self.inbox.popleft() if self.inbox else None

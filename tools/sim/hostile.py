@@ -1,7 +1,8 @@
-"""A hostile member: a whole node like any other, whose owner has it say other things as well.
+"""A hostile member: a complete node that also sends fuzzed messages.
 
-It renders, steals and keeps like the rest, so that it knows what the others will listen to. Beside that it sends altered
-copies of what it hears and says, and messages made up from their types alone. What a member can sign is signed.
+It renders, steals and keeps ledgers like any node, so it learns which values its peers accept. It also
+sends mutated copies of the messages that it sees, and messages generated from their types. It signs
+most of what a member is able to sign.
 """
 
 from __future__ import annotations
@@ -44,28 +45,30 @@ from tools.sim.gossip import SimKeys
 from tools.sim.members import SimMember
 from tools.sim.whole import WholeNode
 
-_SECONDS = 0.01
-"""Between two messages."""
+_INTERVAL_SECONDS = 0.01
+"""The interval between two fuzzed messages."""
 _GOSSIP = frozenset(GOSSIP_MESSAGES.values())
 
 
 @dataclass(frozen=True, slots=True)
 class Mischief:
-    """The event that begins it, and the timer at which the next message is due."""
+    """The event that starts the fuzzing, and the token of the timer for the next message."""
 
 
 @dataclass(slots=True)
 class Reached:
-    """What of a hostile member's words got to where it is acted upon."""
+    """Counts the hostile member's inputs that got far enough to be acted on, as a measure of coverage."""
 
     messages: Counter[str] = field(default_factory=Counter)
-    """By type: over connections, about a job that the receiver knows where it is about one; and in datagrams."""
+    """By type. A message about a job counts only if the receiver knows the job, or if it came in a
+    datagram."""
     registers: Counter[str] = field(default_factory=Counter)
-    """Writes that the others took over."""
+    """The edits that other nodes accepted, by register."""
 
 
 class Witness(WholeNode):
-    """An honest node. Insists that all it says can be sent, and all it writes down be written."""
+    """An honest node. It asserts that its own messages stay within the size limits, and that its records
+    encode."""
 
     def __init__(self, core: NodeCore, disk: Disk, enemy: SimMember, reached: Reached) -> None:
         super().__init__(core, disk)
@@ -81,16 +84,16 @@ class Witness(WholeNode):
             self._reached.messages.update(type(message).__name__ for message in event.messages)
         effects = super().handle(event, now)
         for effect in effects:
-            self._look(effect)
+            self._check_effect(effect)
         return effects
 
-    def _look(self, effect: Effect) -> None:
+    def _check_effect(self, effect: Effect) -> None:
         if isinstance(effect, Send):
-            most = (
+            max_length = (
                 ConnectionKind.BULK if isinstance(effect.message, BlockData) else ConnectionKind.CONTROL
             ).limit - BUNDLE_HEAD
             length = len(encode(effect.message))
-            assert length <= most, f"{type(effect.message).__name__} of {length} bytes"
+            assert length <= max_length, f"{type(effect.message).__name__} of {length} bytes"
         elif isinstance(effect, SendDatagram):
             length = sum(len(encode(message)) for message in effect.messages)
             assert length <= MAX_DATAGRAM - BUNDLE_HEAD, f"a datagram of {length} bytes"
@@ -102,7 +105,7 @@ class Witness(WholeNode):
 
 
 class HostileNode(WholeNode):
-    """Begins when it is told `Mischief`."""
+    """Behaves normally until it receives `Mischief`."""
 
     def __init__(
         self, core: NodeCore, disk: Disk, me: SimMember, victims: list[SimMember], rng: random.Random
@@ -114,7 +117,7 @@ class HostileNode(WholeNode):
         self._forger = Forger(rng)
         self._rights = me.rights
         self._keys = SimKeys(me.public_key)
-        self._heard: deque[Message] = deque(maxlen=200)
+        self._recent: deque[Message] = deque(maxlen=200)
         self._types = cycle(rng.sample(list(MESSAGES.values()), len(MESSAGES)))
         self._registers = cycle(rng.sample(list(EditName), len(EditName)))
         self._valid_registers = cycle(rng.sample(list(EditName), len(EditName)))
@@ -123,29 +126,30 @@ class HostileNode(WholeNode):
         if isinstance(event, Mischief) or (
             isinstance(event, TimerFired) and isinstance(event.token, Mischief)
         ):
-            return [self._say_something(), SetTimer(Mischief(), now + _SECONDS)]
+            return [self._send_fuzzed(), SetTimer(Mischief(), now + _INTERVAL_SECONDS)]
         heard = [event.message] if isinstance(event, MessageReceived) else []
         if isinstance(event, DatagramReceived):
             heard += event.messages
         effects = super().handle(event, now)
         for message in (*heard, *(effect.message for effect in effects if isinstance(effect, Send))):
             self._forger.hear(message)
-            self._heard.append(message)
+            self._recent.append(message)
             if isinstance(message, LedgerDelta):
                 for entry in (entry for run in message.runs for entry in run.entries):
                     self._forger.hear(read(entry))
         return effects
 
-    # --- what it says -------------------------------------------------------------------------------
+    # --- fuzzing ------------------------------------------------------------------------------------
 
-    def _say_something(self) -> Effect:
+    def _send_fuzzed(self) -> Effect:
+        """Return an effect that sends one decodable fuzzed message to a random peer."""
         victim = self._rng.choice(self._victims)
         while True:
             message = self._invent()
             if type(message) in _GOSSIP and self._rng.random() < 0.7:
-                if _travels(message, MAX_DATAGRAM):
+                if _is_decodable(message, MAX_DATAGRAM):
                     return SendDatagram(victim.place.address, (message,))
-            elif _travels(message, ConnectionKind.CONTROL.limit):
+            elif _is_decodable(message, ConnectionKind.CONTROL.limit):
                 return Send(victim.node_id, message)
 
     def _edit_own_job(self) -> JobEdits | None:
@@ -156,34 +160,36 @@ class HostileNode(WholeNode):
         if job is None:
             return None
         edit = Edit(next(self._valid_registers), b"", self._rng.randrange(1, 1000), self._me.node_id)
-        return JobEdits(job, (self._rights.sign_edit(job, self._fitting(edit)),))
+        return JobEdits(job, (self._rights.sign_edit(job, self._made_valid(edit)),))
 
     def _invent(self) -> Message:
+        """Return a valid edit of its own job, a mutated message, or a generated one of the next type."""
         if self._rng.random() < 0.03 and (edits := self._edit_own_job()):
             return edits
-        if self._heard and self._rng.random() < 0.5:
-            message = self._rng.choice(self._heard)
+        if self._recent and self._rng.random() < 0.5:
+            message = self._rng.choice(self._recent)
             for _ in range(self._rng.choice((1, 1, 2, 3))):
                 message = self._forger.alter(message)
         else:
             message = self._forger.make(next(self._types))
         signed: Message = self._sign(message, JobId(bytes(32)))
         if isinstance(signed, JobOffer):
-            self._forger.hear(signed)  # to speak of its own jobs, too
+            self._forger.hear(signed)  # so that later messages refer to its own jobs too
         return signed
 
     def _sign(self, thing: Any, job: JobId) -> Any:
-        """The same with all in it that a member may say as its own, mostly: in its name, and signed."""
+        """Return a copy in which most signable parts, at any depth, carry this node's name and signature."""
         if isinstance(thing, tuple):
             return tuple(self._sign(item, job) for item in thing)
         if not is_dataclass(thing):
             return thing
         job = getattr(thing, "job", None) or job
-        inside = {each.name: self._sign(getattr(thing, each.name), job) for each in fields(thing)}
+        inside = {field.name: self._sign(getattr(thing, field.name), job) for field in fields(thing)}
         thing = replace(thing, **inside)  # type: ignore[type-var]  # not a class
         return self._as_mine(thing, job) if self._rng.random() < 0.8 else thing
 
     def _as_mine(self, thing: Any, job: JobId) -> Any:
+        """Make this node the author of `thing` and sign it, if its type has an author."""
         me = self._me.node_id
         match thing:
             case JobOffer():
@@ -194,7 +200,7 @@ class HostileNode(WholeNode):
             case Edit():
                 if self._rng.random() < 0.7:  # in turn, because overheard edits are of only a few registers
                     thing = replace(thing, name=next(self._registers))
-                return self._rights.sign_edit(job, replace(self._fitting(thing), author=me))
+                return self._rights.sign_edit(job, replace(self._made_valid(thing), author=me))
             case LogRun():
                 return self._log(thing, job)
             case AuditFact():
@@ -211,13 +217,13 @@ class HostileNode(WholeNode):
                     else sign_claim(claim, self._keys)
                 )
             case Accusation():
-                said = accusation_bytes(thing.target, thing.boot, thing.incarnation, handle_of(me))
-                return replace(thing, accuser=handle_of(me), signature=self._keys.sign(said))
+                signed_bytes = accusation_bytes(thing.target, thing.boot, thing.incarnation, handle_of(me))
+                return replace(thing, accuser=handle_of(me), signature=self._keys.sign(signed_bytes))
             case _:
                 return thing
 
     def _log(self, like: LogRun, job: JobId) -> LogRun:
-        """One of another life, with entries altered or made up."""
+        """Return a signed log under a random boot, with mutated or generated entries."""
         entries = [
             self._forger.make(Entry) if self._rng.random() < 0.3 else self._forger.alter(read(entry))
             for entry in like.entries or (b"",)
@@ -227,8 +233,8 @@ class HostileNode(WholeNode):
         head = LogHead(job, run.boot, len(written), last_of(digests_of(run)))
         return replace(run, proof=self._rights.sign_log(head))
 
-    def _fitting(self, edit: Edit) -> Edit:
-        """The same with less in it, until its register can hold that: mostly."""
+    def _made_valid(self, edit: Edit) -> Edit:
+        """Trim an edit until it is valid for its register. After 20 tries it may still be invalid."""
         if edit.name is EditName.RERENDER:
             frames = self._rng.choice(("1", "1-1000000", "2-9x3", *edit.words[:1]))
             edit = replace(edit, subject=rerender_subject(frames), number=0, words=(frames,), nodes=())
@@ -247,10 +253,10 @@ class HostileNode(WholeNode):
         return edit
 
 
-def _travels(message: Message, most: int) -> bool:
-    """Whether others would read it."""
+def _is_decodable(message: Message, max_bytes: int) -> bool:
+    """Return whether the message encodes, and decodes within the size limit."""
     try:
-        decode(encode(message), most - BUNDLE_HEAD)
+        decode(encode(message), max_bytes - BUNDLE_HEAD)
     except (Unencodable, BadMessage):
         return False
     return True

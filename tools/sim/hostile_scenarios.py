@@ -1,4 +1,5 @@
-"""What one member can do to the others by what it says: waste their time for as long as it is there, and no more."""
+"""Scenarios with a hostile member. Its messages may waste the others' time while it is present, but no
+more."""
 
 from __future__ import annotations
 
@@ -26,19 +27,21 @@ from tools.sim.whole_scenarios import LIMIT, start_all
 
 Figures = dict[str, float]
 SECONDS = 10.0
-"""For which it speaks, a hundred times a second."""
+"""How long the hostile node sends fuzzed messages, at a hundred a second."""
 PRIORITY = 7
 TIMES = 3
 
 
 def hostile(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """The last node says whatever it likes to the others while they render a job. When it is gone the job is done, and
-    whoever may steer a job has the last word on it."""
+    """The last node sends fuzzed messages while the others render a job.
+
+    After it is killed, the job finishes, and the admin's edits win on every job.
+    """
     reached = Reached()
     members = [SimMember(index) for index in range(nodes)]
     enemy = members[-1]
 
-    def around(at: Place, core: NodeCore, disk: Disk) -> WholeNode:
+    def wrap_core(at: Place, core: NodeCore, disk: Disk) -> WholeNode:
         if at.index != enemy.index:
             return Witness(core, disk, enemy, reached)
         return HostileNode(core, disk, enemy, members[:-1], random.Random(f"{seed}/mischief"))
@@ -50,7 +53,7 @@ def hostile(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures
         check_every=check_every,
         cast=[member.place for member in members],
         rights=lambda at: members[at.index].rights,
-        node=around,
+        node=wrap_core,
     )
     start_all(mesh, nodes)
     job = _submit(mesh, members[1])
@@ -58,7 +61,7 @@ def hostile(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures
     mesh.simulation.deliver(mesh.hosts[enemy.index], Mischief())
     mesh.simulation.run(mesh.simulation.now + SECONDS)
     mesh.simulation.kill(enemy.index)
-    _have_the_last_word(mesh, job)
+    _override_as_admin(mesh, job)
     mesh.run_until(lambda: bool(mesh.done_on(job)), LIMIT, "the job is not done")
     figures = {f"message {name}": float(count) for name, count in sorted(reached.messages.items())}
     figures |= {f"register {name}": float(count) for name, count in sorted(reached.registers.items())}
@@ -66,16 +69,19 @@ def hostile(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures
 
 
 def forger(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """The last node writes in the names of all others that frames fail and pixels are lost. None of that counts, it alone is
-    named, and the jobs end as if it had said nothing."""
+    """The last node forges entries in the others' names, which state that frames failed and results were
+    lost.
 
-    def around(at: Place, core: NodeCore, disk: Disk) -> WholeNode:
+    None is accepted, only the forger is blamed, and the jobs finish normally.
+    """
+
+    def wrap_core(at: Place, core: NodeCore, disk: Disk) -> WholeNode:
         if at.index != nodes - 1:
             return WholeNode(core, disk)
         others = [host.place.node for host in mesh.hosts if host.place is not at]
         return ForgingNode(core, disk, at.node, others, AllowAll(at.node), random.Random(f"{seed}/forger"))
 
-    mesh = whole(seed, nodes, log=log, check_every=check_every, node=around)
+    mesh = whole(seed, nodes, log=log, check_every=check_every, node=wrap_core)
     named: list[NodeId] = []
 
     def watch(_host: Host, event: object, _now: float) -> None:
@@ -86,10 +92,10 @@ def forger(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     mesh.simulation.on_notify.append(watch)
     start_all(mesh, nodes)
     manifests = [manifest(name, frames=20, buckets=8) for name in ("one", "other")]
-    jobs = [mesh.submit(index, of) for index, of in enumerate(manifests)]
-    for job, of in zip(jobs, manifests, strict=True):
+    jobs = [mesh.submit(index, job_manifest) for index, job_manifest in enumerate(manifests)]
+    for job, job_manifest in zip(jobs, manifests, strict=True):
         mesh.run_until(partial(_done, mesh, job), LIMIT, "a job is not done")
-        mesh.check_results(job, of)
+        mesh.check_results(job, job_manifest)
     mesh.simulation.run(mesh.simulation.now + 5.0)
     assert set(named) <= {mesh.hosts[-1].place.node}, "somebody is blamed for passing on what he heard"
     return {"seconds": mesh.simulation.now, "refused": len(named)}
@@ -100,40 +106,43 @@ def _done(mesh: Whole, job: JobId) -> bool:
 
 
 def _submit(mesh: Whole, by: SimMember) -> JobId:
-    of = manifest(frames=24, buckets=8)
-    job, policy = job_id(of), JobPolicy()
+    job_manifest = manifest(frames=24, buckets=8)
+    job, policy = job_id(job_manifest), JobPolicy()
     host = mesh.hosts[by.index]
-    mesh.world.disk(host).blobs[of.scene_root] = None
+    mesh.world.disk(host).blobs[job_manifest.scene_root] = None
     signature = by.rights.sign_job(job, policy)
-    mesh.simulation.deliver(host, SubmitJob(job, of, by.node_id, signature, policy))
+    mesh.simulation.deliver(host, SubmitJob(job, job_manifest, by.node_id, signature, policy))
     return job
 
 
-def _have_the_last_word(mesh: Whole, job: JobId) -> None:
-    """The mesh's admin, node 0, steers every job there is, and all come to agree with it. What the enemy wrote for a later
-    hour, and only one node had heard, may turn up after the admin's word: then that is said again."""
+def _override_as_admin(mesh: Whole, job: JobId) -> None:
+    """Have the admin, node 0, edit every job, and assert that all nodes converge on those edits.
+
+    A hostile edit with a later timestamp may have reached only one node, and spread after the admin's.
+    The admin then repeats its edits, for at most `TIMES` rounds in all.
+    """
     others = [other for other in mesh.core(0).scheduler.views.jobs() if other != job]
 
     def agreed() -> bool:
         for index in mesh.running():
             views = mesh.core(index).scheduler.views
-            for each in (job, *others):
-                if each != job and each in views.tombstones():
+            for edited in (job, *others):
+                if edited != job and edited in views.tombstones():
                     continue  # the enemy may delete its own jobs
-                view = views.job(each)
-                if view is None or view.priority != PRIORITY or views.cancelled(each) == (each == job):
+                view = views.job(edited)
+                if view is None or view.priority != PRIORITY or views.cancelled(edited) == (edited == job):
                     return False
         return True
 
     for _ in range(TIMES):
-        for each in (job, *others):
-            cancelled = int(each != job)
+        for edited in (job, *others):
+            cancelled = int(edited != job)
             for name, number in (
                 (EditName.PRIORITY, PRIORITY),
                 (EditName.PAUSED, 0),
                 (EditName.CANCELLED, cancelled),
             ):
-                mesh.simulation.deliver(mesh.hosts[0], ActOnJob(each, name, number=number))
+                mesh.simulation.deliver(mesh.hosts[0], ActOnJob(edited, name, number=number))
         mesh.simulation.run(mesh.simulation.now + 15.0)
         if agreed():
             break

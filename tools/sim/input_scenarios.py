@@ -59,13 +59,13 @@ def reader(name: str, source: Manifest, group: int) -> Manifest:
 class Chain:
     """A farm on which node 0 has submitted the three jobs."""
 
-    def __init__(self, made: Farm, source: Manifest) -> None:
-        self.made, self.source = made, source
-        self.pictures = made.world.pictures = TracedPictures()
+    def __init__(self, sim_farm: Farm, source: Manifest) -> None:
+        self.made, self.source = sim_farm, source
+        self.pictures = sim_farm.world.pictures = TracedPictures()
         self.segments = reader("segments", source, _GROUP)
         self.movie = reader("movie", self.segments, len(self.segments.frames))
-        begin(made)
-        self.jobs = [made.submit(0, one) for one in (source, self.segments, self.movie)]
+        begin(sim_farm)
+        self.jobs = [sim_farm.submit(0, link) for link in (source, self.segments, self.movie)]
 
     def run(self, seconds: float) -> None:
         self.made.simulation.run(self.made.simulation.now + seconds)
@@ -84,20 +84,20 @@ class Chain:
         return seconds
 
     def _results(self, node: int, job: JobId) -> list[Digest]:
-        return [one.pixels for one in self.made.scheduler(node).views.results(job, 0, 10**9)[1]]
+        return [result.pixels for result in self.made.scheduler(node).views.results(job, 0, 10**9)[1]]
 
 
 def inputs(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     """Segments are made once, while frames are still rendered. A rerender redoes only the affected ones and the movie, and a
     restart of every node redoes nothing."""
-    made = farm(seed, nodes, log=log, check_every=check_every, bucket_seconds=lambda *_: 0.3)
-    chain = Chain(made, manifest("frames", 5 * nodes + 2, 2, has_last_step=seed % 2 == 0))
+    sim_farm = farm(seed, nodes, log=log, check_every=check_every, bucket_seconds=lambda *_: 0.3)
+    chain = Chain(sim_farm, manifest("frames", 5 * nodes + 2, 2, has_last_step=seed % 2 == 0))
     seconds, pictures = chain.finish(), chain.pictures
     assert sorted(pictures.units("segments")) == list(chain.segments.frames)
     names = [name for name, _ in pictures.made]
     assert "frames" in names[names.index("segments") :], "no segment was made before the last frame"
     before = len(pictures.made)
-    made.simulation.deliver(made.hosts[-1], RerenderFrames(chain.jobs[0], "4-5,17"))
+    sim_farm.simulation.deliver(sim_farm.hosts[-1], RerenderFrames(chain.jobs[0], "4-5,17"))
     chain.run(0.5)
     chain.finish()
     assert sorted(pictures.units("segments", before)) == [1, 2, 5], (
@@ -106,11 +106,11 @@ def inputs(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     assert pictures.units("movie", before) == [1]
     before = len(pictures.made)
     for index in range(nodes):
-        made.kill(index)
-        made.boot(index)
+        sim_farm.kill(index)
+        sim_farm.boot(index)
     chain.finish()
     assert pictures.made[before:] == [], "a restart made units missing again"
-    assert not made.told(AuditDiffers)
+    assert not sim_farm.told(AuditDiffers)
     return {"seconds": seconds}
 
 
@@ -119,7 +119,7 @@ def inputs_killed(seed: int, nodes: int, log: Log | None, check_every: int) -> F
     the submitter, which also assigns the segments."""
     source = manifest("frames", 16 * nodes, 1)
     frames = job_id(source)
-    made = farm(
+    sim_farm = farm(
         seed,
         nodes,
         config=IMPATIENT,
@@ -127,19 +127,19 @@ def inputs_killed(seed: int, nodes: int, log: Log | None, check_every: int) -> F
         check_every=check_every,
         bucket_seconds=lambda _host, job, _frame: 0.1 if job == frames else 2.0,
     )
-    chain, victim = Chain(made, source), 0 if seed % 2 else nodes - 1
+    chain, victim = Chain(sim_farm, source), 0 if seed % 2 else nodes - 1
 
     def started() -> list[tuple[int, int]]:
-        notices = ((host, one) for _, host, one in made.events if isinstance(one, UnitStarted))
-        return [(host, one.unit.frame) for host, one in notices if one.job == chain.jobs[1]]
+        notices = ((host, event) for _, host, event in sim_farm.events if isinstance(event, UnitStarted))
+        return [(host, event.unit.frame) for host, event in notices if event.job == chain.jobs[1]]
 
     while victim not in dict(started()):
-        assert not made.everybody_done(chain.jobs[1]), "the node got no segment"
+        assert not sim_farm.everybody_done(chain.jobs[1]), "the node got no segment"
         chain.run(0.25)
     first = dict(started())[victim]
     while first not in chain.pictures.units("segments"):
         chain.run(0.002)
-    made.kill(victim)
+    sim_farm.kill(victim)
     seconds = chain.finish()
     again = len(started()) - len(chain.segments.frames)
     assert again <= 1, f"one death cost {again} segments"
@@ -149,7 +149,7 @@ def inputs_killed(seed: int, nodes: int, log: Log | None, check_every: int) -> F
 def inputs_false(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     """A node publishes incorrect frames, and is found out only after segments were made of them."""
     encoder, liar = 0, nodes - 1
-    made = farm(
+    sim_farm = farm(
         seed,
         nodes,
         engines=lambda host: (ENGINE,) if host == encoder else (_AUDITED,),
@@ -157,10 +157,10 @@ def inputs_false(seed: int, nodes: int, log: Log | None, check_every: int) -> Fi
         log=log,
         check_every=check_every,
     )
-    made.world.lies = lambda host, _unit: host == liar
-    chain = Chain(made, manifest("frames", 8 * nodes, 1, engine=_AUDITED))
-    while not made.told(NodeConvicted):
-        assert made.simulation.now < LIMIT, "the liar was not caught"
+    sim_farm.world.lies = lambda host, _unit: host == liar
+    chain = Chain(sim_farm, manifest("frames", 8 * nodes, 1, engine=_AUDITED))
+    while not sim_farm.told(NodeConvicted):
+        assert sim_farm.simulation.now < LIMIT, "the liar was not caught"
         chain.run(0.25)
     chain.run(1.0)
     seconds = chain.finish()
@@ -171,20 +171,22 @@ def inputs_few(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
     """A finished job is encoded in one segment for each node. The nodes that get the scene first take no second one."""
     source = manifest("frames", _GROUP * nodes, 1)
     frames = job_id(source)
-    made = farm(
+    sim_farm = farm(
         seed,
         nodes,
         log=log,
         check_every=check_every,
         bucket_seconds=lambda _host, job, _frame: 0.1 if job == frames else 5.0,
     )
-    made.world.pictures = TracedPictures()
-    begin(made)
-    made.run_until_done(made.submit(0, source), LIMIT)
-    made.simulation.run(made.simulation.now + 3.0)
-    segments = made.submit(0, reader("segments", source, _GROUP))
-    seconds = made.run_until_done(segments, LIMIT)
-    hosts = [host for _, host, one in made.events if isinstance(one, UnitStarted) and one.job == segments]
+    sim_farm.world.pictures = TracedPictures()
+    begin(sim_farm)
+    sim_farm.run_until_done(sim_farm.submit(0, source), LIMIT)
+    sim_farm.simulation.run(sim_farm.simulation.now + 3.0)
+    segments = sim_farm.submit(0, reader("segments", source, _GROUP))
+    seconds = sim_farm.run_until_done(segments, LIMIT)
+    hosts = [
+        host for _, host, event in sim_farm.events if isinstance(event, UnitStarted) and event.job == segments
+    ]
     assert sorted(hosts) == list(range(nodes)), f"the segments were made by {hosts}"
     return {"seconds": seconds}
 

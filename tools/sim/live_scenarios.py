@@ -27,9 +27,9 @@ Figures = dict[str, float]
 def _bands(farm: LiveMesh, role: PictureRole) -> list[tuple[int, LiveBand]]:
     """Return the bands that node 0 has received, with the index of their sender."""
     return [
-        (farm.mesh.simulation.host_of(one.sender).place.index, one.message)
-        for one in farm.node(0).received
-        if isinstance(one.message, LiveBand) and one.message.label.role is role
+        (farm.mesh.simulation.host_of(event.sender).place.index, event.message)
+        for event in farm.node(0).received
+        if isinstance(event.message, LiveBand) and event.message.label.role is role
     ]
 
 
@@ -153,7 +153,7 @@ def fair_share(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
     other = LiveViewer(farm, index=1, number=2, policy=JobPolicy(priority=3))
     other.move(1.0)
     farm.run(15.0)
-    machines = [set(one.status.machines) for one in (viewer, other)]
+    machines = [set(client.status.machines) for client in (viewer, other)]
     assert list(map(len, machines)) == [round(nodes / 3), round(nodes / 2)] and not set.intersection(
         *machines
     )
@@ -217,7 +217,7 @@ def hostile(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures
         if step % 10 == 0:
             viewer.move(step)
         farm.run(0.1)
-        heard = [one.message for index in range(nodes) for one in farm.node(index).received[-10:]]
+        heard = [event.message for index in range(nodes) for event in farm.node(index).received[-10:]]
         forger.hear(rng.choice(heard))
         for _ in range(15):
             kind = rng.choice(list(LIVE_MESSAGES.values()))

@@ -143,7 +143,7 @@ class LiveNode(WholeNode):
                 case ev.StopLive(session, attempt):
                     first = self.queues[session][0]
                     self.queues[session] = deque(
-                        one for one in self.queues[session] if one.attempt != attempt
+                        request for request in self.queues[session] if request.attempt != attempt
                     )
                     effects += self._start(session, now) if first.attempt == attempt else []
                 case ev.CloseLiveScene(session):
@@ -166,7 +166,7 @@ class LiveNode(WholeNode):
 
     def _fetched(self, news: BlobReady, now: float) -> list[Effect]:
         effects = []
-        for request in [one for one in self._fetching if one.manifest.scene_root == news.root]:
+        for request in [waiting for waiting in self._fetching if waiting.manifest.scene_root == news.root]:
             self._fetching.remove(request)
             if request.session in self.queues:
                 effects += self._enqueue(request, now)

@@ -1,6 +1,6 @@
-"""The log of a simulation: a line for each step and effect, and a digest of all of them.
+"""A simulation's log: one line for each step and effect, and a digest of all lines.
 
-The digest is always kept when a log is wanted, so that two runs can be compared without keeping lines.
+The digest lets you compare two runs without keeping their lines.
 """
 
 from __future__ import annotations
@@ -13,7 +13,8 @@ _SHOWN = 200
 
 
 def describe(thing: object) -> str:
-    """One line of bounded length that differs where the things differ."""
+    """Return a `repr` of bounded length. A truncated one ends in a checksum, so that differences still
+    show."""
     text = repr(thing)
     return text if len(text) <= _SHOWN else f"{text[:_SHOWN]}... #{zlib.crc32(text.encode()):08x}"
 
@@ -25,8 +26,8 @@ class Log:
         self._hash = hashlib.blake2b(digest_size=16)
         self.lines = 0
 
-    def line(self, time: float, who: str, mark: str, thing: object) -> None:
-        text = f"{time:.6f} {who} {mark} {describe(thing)}"
+    def line(self, time: float, host_name: str, mark: str, thing: object) -> None:
+        text = f"{time:.6f} {host_name} {mark} {describe(thing)}"
         self.lines += 1
         self._hash.update(text.encode() + b"\n")
         if self._write is not None:

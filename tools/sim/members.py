@@ -1,4 +1,5 @@
-"""Members with real keys, made from their numbers: whatever they sign holds, and is the same in every run."""
+"""Members with real keys derived from their indices. Their signatures verify, and are the same in every
+run."""
 
 from __future__ import annotations
 
@@ -37,7 +38,7 @@ def _warrant(public_key: bytes) -> bytes:
 
 @dataclass(frozen=True, slots=True)
 class SimMember:
-    """What `NodeRights` needs of an identity; number 0 is the mesh's admin."""
+    """The part of an identity that `NodeRights` needs. Member 0 is the mesh's admin."""
 
     index: int
 

@@ -1,4 +1,4 @@
-"""Stories of our own mistakes: what any part of a node may do wrong, and what must come of it all the same."""
+"""A scenario that injects internal errors into the state machines, and checks that nodes recover."""
 
 from __future__ import annotations
 
@@ -13,11 +13,12 @@ from tools.sim.whole_scenarios import LIMIT, start_all
 Figures = dict[str, float]
 MACHINES = ("mesh.sched", "mesh.gossip", "mesh.blocks.fetcher", "mesh.blocks.swarm")
 ONE_IN = 2500
-"""Calls of methods, of which a node makes some hundred for each message."""
+"""One in this many method calls raises. A node makes a few hundred calls for each message."""
 
 
 def mistakes(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """While a job renders, any method of any machine raises now and then: no frame is lost, and nothing stays wrong."""
+    """Random methods of the state machines raise while a job renders. No frame is lost, and all nodes
+    recover."""
 
     def survive(error: Exception, _event: object) -> None:
         if not isinstance(error, Planted):
@@ -27,14 +28,14 @@ def mistakes(seed: int, nodes: int, log: Log | None, check_every: int) -> Figure
     saboteur = Saboteur(mesh.simulation.rng("mistakes"), ONE_IN)
     with saboteur.at_work(*MACHINES):
         start_all(mesh, nodes)
-        of = manifest(frames=2 * nodes, buckets=8)
+        job_manifest = manifest(frames=2 * nodes, buckets=8)
         saboteur.armed = True
-        job = mesh.submit(0, of)
+        job = mesh.submit(0, job_manifest)
         mesh.simulation.run(mesh.simulation.now + 4.0)
         saboteur.armed = False
         mesh.run_until(lambda: bool(mesh.done_on(job)), LIMIT, "a frame is lost")
         seconds = mesh.simulation.now
-        mesh.check_results(job, of)
+        mesh.check_results(job, job_manifest)
         mesh.simulation.run(seconds + 40.0)
     for index in mesh.running():
         mesh.core(index).scheduler.check_quiet()

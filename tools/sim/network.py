@@ -1,6 +1,7 @@
-"""The simulated network: what is lost, late, doubled, reordered or cut off between two nodes.
+"""The simulated network, which loses, delays, duplicates and reorders packets, and can be partitioned.
 
-Nodes are numbers here. Loss of a datagram combines the mesh's, the sender's, the receiver's and the link's.
+Nodes are identified by index. A datagram's loss rate combines those of the network, the sender, the
+receiver and the link.
 """
 
 from __future__ import annotations
@@ -12,13 +13,14 @@ from dataclasses import dataclass, field
 
 @dataclass(slots=True)
 class Network:
-    """All probabilities are 0 to 1, all times seconds. Faults may be changed while the simulation runs."""
+    """Probabilities range from 0 to 1, and times are in seconds. A scenario may change any field during a
+    run."""
 
     rng: random.Random
     delay: float = 0.0005
-    """Least one-way delay."""
+    """The minimum one-way delay."""
     jitter: float = 0.0005
-    """Mean of the exponential delay on top."""
+    """The mean of an additional, exponentially distributed delay."""
     loss: float = 0.0
     duplication: float = 0.0
     reordering: float = 0.0
@@ -33,30 +35,30 @@ class Network:
     site_delay: float = 0.0
     """One-way delay added between nodes of different sites."""
     datagrams_between_sites: bool = True
-    """False where there is nothing but TCP from one site to another."""
+    """False if only TCP passes between sites."""
     sites: dict[int, str] = field(default_factory=dict)
     closed: set[int] = field(default_factory=set)
-    """Nodes that nobody of another site can dial."""
+    """The nodes that cannot be dialled from another site."""
     walled_in: set[int] = field(default_factory=set)
-    """Nodes that can dial nobody of another site."""
+    """The nodes that cannot dial another site."""
     doubt: float = 0.0
-    """Share of messages on connections that arrive although their sender is told that they did not: the
-    connection breaks with the news of it."""
+    """The probability that a message arrives although its connection breaks and the sender gets
+    `SendFailed`."""
     bandwidth: float | None = None
     """Bytes per second of one connection; None for no limit."""
     _sides: dict[int, int] = field(default_factory=dict)
     _cut: dict[tuple[int, int], None] = field(default_factory=dict)
 
     def partition(self, groups: Iterable[Iterable[int]]) -> None:
-        """Cuts the groups off from one another; who is in no group stays with the first."""
+        """Cut the groups off from each other. A node that is in no group belongs to the first."""
         self._sides = {node: side for side, group in enumerate(groups) for node in group}
 
     def cut(self, source: int, to: int) -> None:
-        """Nothing passes from `source` to `to` any more; the other way stays open (a one-way partition)."""
+        """Drop everything from `source` to `to`. The opposite direction stays open."""
         self._cut[source, to] = None
 
     def swizzle(self, nodes: Iterable[int]) -> None:
-        """Cuts a random half of all ordered pairs among `nodes`: views that agree with no one's."""
+        """Cut a random half of the one-way links among `nodes`, so that each node has a different view."""
         nodes = list(nodes)
         for a in nodes:
             for b in nodes:
@@ -84,17 +86,17 @@ class Network:
         return kept
 
     def connectable(self, source: int, to: int) -> bool:
-        """Whether a reliable connection works: both ways open, and losing less than TCP can bear."""
+        """Return whether a connection works: both directions are open, with a loss that TCP tolerates."""
         return min(self.survival(source, to), self.survival(to, source)) > 0.4
 
     def dials(self, source: int, to: int) -> bool:
-        """Whether `source` can begin such a connection."""
+        """Return whether `source` can open a connection to `to`."""
         barred = to in self.closed or source in self.walled_in
         return self.connectable(source, to) and not (barred and self.sites[source] != self.sites[to])
 
     def segment(self, source: int, to: int) -> float:
-        """The delay of one segment of a connection, with what its loss costs: a fifth of a second for
-        the first repetition, and twice as long for each after it."""
+        """Return the delay of one TCP segment. The first retransmission adds 0.2 s, and each further one
+        twice the last."""
         delay, repeat = self.latency(source, to), 0.2
         kept = self.survival(source, to)
         while kept < 1.0 and repeat < 10.0 and self.rng.random() >= kept:
@@ -109,7 +111,7 @@ class Network:
         return delay
 
     def deliveries(self, source: int, to: int) -> list[float]:
-        """The delays after which one datagram arrives: none where it is lost, two where it is doubled."""
+        """Return the delay of each copy of a datagram: none if it is lost, and two if it is duplicated."""
         if not self.datagrams_between_sites and self.sites[source] != self.sites[to]:
             return []
         kept = self.survival(source, to)

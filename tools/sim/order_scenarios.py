@@ -135,7 +135,7 @@ class ManagedFarm:
         if isinstance(news, gossip.LeftMesh):
             index = host.place.index
             self.simulation.at(now, partial(self.simulation.kill, index))
-            if [restart for one, restart in self.ended if one == index][-1]:
+            if [restart for ended_index, restart in self.ended if ended_index == index][-1]:
                 self.simulation.at(now + 2.0, partial(self.simulation.boot, index))
 
     def order(self, author: int, kind: OrderKind, target: int, *, now: bool = False) -> None:
@@ -157,12 +157,12 @@ class ManagedFarm:
 
     def submit(self, frames: int) -> Callable[[], None]:
         """Start a job, and return a function that waits for it and checks its frames."""
-        of = manifest(frames=frames, buckets=_BUCKETS)
-        job = self.mesh.submit(0, of)
+        job_manifest = manifest(frames=frames, buckets=_BUCKETS)
+        job = self.mesh.submit(0, job_manifest)
 
         def finish() -> None:
             self.mesh.run_until(lambda: bool(self.mesh.done_on(job)), LIMIT, "a frame is lost")
-            self.mesh.check_results(job, of)
+            self.mesh.check_results(job, job_manifest)
 
         return finish
 

@@ -1,7 +1,8 @@
-"""What simulated engines make: pixels as digests, of which can be told whether an honest engine made them.
+"""The results of simulated engines. Each is a digest, from which the simulator can tell whether it is
+correct.
 
-Those of exact engines are a hash of what was rendered, so that a result can be held against the frame rendered
-alone. So is a finished frame, however many pieces it was made of; where one of them is false or lacking, so is the frame.
+An exact engine's result is a hash of the job and unit, which serves as the oracle. A post-processed
+frame has the same hash however it was split, and is incorrect if a piece is incorrect or missing.
 """
 
 from __future__ import annotations
@@ -18,21 +19,21 @@ from mesh.wire.effects import Compare, Render
 
 class Pictures(Protocol):
     def render(self, effect: Render, unit: Unit, /, *, false: bool) -> Digest:
-        """`unit` is what became of the one asked for."""
+        """Return the result, an incorrect one if `false`. `unit` is the part that was actually rendered."""
 
     def alike(self, compare: Compare, /) -> bool:
-        """What an auditor finds."""
+        """Return whether an audit finds that the two results match."""
 
-    def is_true(self, job: JobId, of: Manifest, unit: Unit, pixels: Digest, /) -> bool:
-        """Whether an honest engine may have made them."""
+    def is_true(self, job: JobId, job_manifest: Manifest, unit: Unit, pixels: Digest, /) -> bool:
+        """Return whether an honest engine could have produced this result."""
 
 
 @dataclass(slots=True)
 class HashedPictures:
-    """Of engines whose pixels are the same to the bit wherever they are made."""
+    """The results of engines that are bit-exact on every machine."""
 
     _pieces: dict[Digest, Unit] = field(default_factory=dict)
-    """Of frames that have a last step: what each true piece shows."""
+    """The unit of each correct piece, for frames with post-processing."""
 
     def render(self, effect: Render, unit: Unit, /, *, false: bool) -> Digest:
         picture = effect.manifest.picture
@@ -52,8 +53,8 @@ class HashedPictures:
         whole_is_true = compare.pixels == _pixels_of(compare.job, compare.unit)
         return whole_is_true and compare.again == _pixels_of(compare.job, compare.piece)
 
-    def is_true(self, job: JobId, of: Manifest, unit: Unit, pixels: Digest, /) -> bool:
-        finished = of.picture.has_last_step and unit.stop == of.picture.positions
+    def is_true(self, job: JobId, job_manifest: Manifest, unit: Unit, pixels: Digest, /) -> bool:
+        finished = job_manifest.picture.has_last_step and unit.stop == job_manifest.picture.positions
         return pixels == _pixels_of(job, Unit(unit.frame, 0, unit.stop) if finished else unit)
 
 
@@ -63,5 +64,5 @@ def _pixels_of(job: JobId, unit: Unit) -> Digest:
 
 
 def is_small(pixels: Digest) -> bool:
-    """Whether they travel with the request to keep them."""
+    """Return whether a result is sent inline with the request to replicate it. About half of them are."""
     return pixels[0] % 2 == 0

@@ -1,8 +1,9 @@
-"""SWIM as it was before Lifeguard, as the control of experiments: what one node confirms, all believe.
+"""SWIM without Lifeguard, as the control in experiments. If one node confirms a death, all nodes accept
+it.
 
-The product has no message that says "dead". Plain SWIM does (Das et al., section 4.2: Confirm), and most
-of its false deaths come of it. The control is a Membership with our additions off, in which an accusation
-by nobody stands for Confirm.
+The product has no message that declares a node dead. Plain SWIM has one (Confirm; Das et al., section
+4.2), which causes most of its false positives. The control is a `Membership` with our additions turned
+off, in which an accusation without an accuser stands for Confirm.
 """
 
 from __future__ import annotations
@@ -38,6 +39,6 @@ class _PlainDetector(Detector):
 
 
 class PlainSwim(Membership):
-    """To be run with `config.PLAIN_SWIM`."""
+    """Plain SWIM membership. Run it with `config.PLAIN_SWIM`."""
 
     _detector_class = _PlainDetector

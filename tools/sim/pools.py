@@ -84,10 +84,12 @@ class PoolFarm:
         pending: list[tuple[type, object]] = [(object, roots)]
         seen: set[int] = set()
         while pending:
-            holder, one = pending.pop()
-            yield holder, one
-            if id(one) not in seen and not isinstance(one, type | ModuleType | FunctionType | Enum | Memory):
-                seen.add(id(one))
-                holder = type(one) if type(one).__module__.startswith("mesh.") else holder
-                targets = [*one, *one.values()] if isinstance(one, dict) else gc.get_referents(one)
+            holder, value = pending.pop()
+            yield holder, value
+            if id(value) not in seen and not isinstance(
+                value, type | ModuleType | FunctionType | Enum | Memory
+            ):
+                seen.add(id(value))
+                holder = type(value) if type(value).__module__.startswith("mesh.") else holder
+                targets = [*value, *value.values()] if isinstance(value, dict) else gc.get_referents(value)
                 pending += [(holder, target) for target in targets]

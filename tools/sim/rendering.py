@@ -1,4 +1,4 @@
-"""A unit in a simulated engine: how far it is, and where it ends."""
+"""The progress of a unit in a simulated engine."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ class Stuck:
 class Rendering:
     effect: Render
     stop: int
-    """Bucket."""
+    """The bucket before which the engine stops."""
     began: float
-    """When it came to be rendered, or will."""
+    """When the unit started, or when it was queued if it has not started yet."""
     done: int = 0
-    """Buckets."""
+    """The number of finished buckets."""
     load_seconds: float = 0.0
 
     @property
     def left(self) -> int:
-        """Buckets until its end, or until it must stop."""
+        """The number of buckets that remain before `stop`."""
         return self.stop - self.effect.unit.start - self.done

@@ -1,7 +1,8 @@
-"""Routers between the sites of whole nodes: nodes tell how they are reached, and connections take the ways that they know of.
+"""Routers between the sites of complete nodes. Nodes advertise how they can be reached, and connections
+use those routes.
 
-Whom a node would dial, and through whom, is decided by the code of real nodes (`mesh/node/network/routing.py`, `mesh/sites/ways.py`).
-What `mesh/net` does with sockets to try those ways is played here.
+The real code chooses the routes and relays (`mesh/node/network/routing.py`, `mesh/sites/ways.py`). This
+module simulates the connection attempts that `mesh/net` makes with sockets.
 """
 
 from __future__ import annotations
@@ -21,10 +22,11 @@ from tools.sim.whole import Whole
 
 
 def put_routers(mesh: Whole, closed: set[int], walled_in: set[int]) -> None:
-    """From now on other sites cannot dial the `closed` nodes, nor can those that are `walled_in` dial other sites."""
+    """Block connections from other sites to the `closed` nodes, and from the `walled_in` nodes to other
+    sites."""
     simulation, network = mesh.simulation, mesh.simulation.network
     network.closed, network.walled_in, network.datagrams_between_sites = closed, walled_in, False
-    simulation.way = lambda source, to: _way(mesh, source, to, MOST_HOPS)
+    simulation.way = lambda source, to: _find_route(mesh, source, to, MOST_HOPS)
 
     def announce(host: Host, news: object, _now: float) -> None:
         me = mesh.core(host.place.index).membership.view(host.place.node)
@@ -40,25 +42,25 @@ def put_routers(mesh: Whole, closed: set[int], walled_in: set[int]) -> None:
     simulation.on_notify += (announce, remember)
 
 
-def _way(mesh: Whole, source: Host, to: Host, hops: int) -> tuple[int, ...] | None:
-    """The relays of the first way that works, `hops` at most; None where none does."""
+def _find_route(mesh: Whole, source: Host, to: Host, hops: int) -> tuple[int, ...] | None:
+    """Return the relays of the first working route with at most `hops` relays, or None if no route works."""
     simulation, core = mesh.simulation, mesh.core(source.place.index)
     routing = Routing(SiteConfig(), core.membership, core.addresses, core.reach, lambda: source.clock)
     directions = routing.to(to.place.node)
     if directions is None or not to.running:
         return None
     calls = source.place.node in mesh.core(to.place.index).reach.via
-    ways, _ = ways_to(to.place.node, source.place.node, directions, hops, has_dialled_us=calls)
-    for way in ways:
-        match way:
-            case Dial() if simulation.dial(source, way.address) is to:
+    routes, _ = ways_to(to.place.node, source.place.node, directions, hops, has_dialled_us=calls)
+    for route in routes:
+        match route:
+            case Dial() if simulation.dial(source, route.address) is to:
                 return ()
             case CallBack() if simulation.dial(to, source.place.address):
                 return ()
             case Through():
-                relay = simulation.host_of(way.relay)
-                there = _way(mesh, source, relay, way.hops)
-                beyond = None if there is None else _way(mesh, relay, to, way.hops)
-                if there is not None and beyond is not None:
-                    return *there, relay.place.index, *beyond
+                relay = simulation.host_of(route.relay)
+                to_relay = _find_route(mesh, source, relay, route.hops)
+                from_relay = None if to_relay is None else _find_route(mesh, relay, to, route.hops)
+                if to_relay is not None and from_relay is not None:
+                    return *to_relay, relay.place.index, *from_relay
     return None

@@ -1,6 +1,6 @@
-"""Mistakes of ours, planted at random: any method of a machine's parts raises now and then, before or after its work.
+"""Injects internal errors: random methods of the state machines raise, either before or after they run.
 
-Shows that a node outlives what nobody foresaw, and goes on with what is true.
+This shows that a node survives unforeseen exceptions, and continues with correct state.
 """
 
 from __future__ import annotations
@@ -15,11 +15,12 @@ from typing import Any
 
 
 class Planted(Exception):
-    """No mistake of anybody's."""
+    """An injected exception, as opposed to a real bug."""
 
 
 class Saboteur:
-    """Raises in one of so many calls that a machine makes while it handles an event, once armed."""
+    """Once armed, it raises in one of `one_in` method calls that a machine makes while it handles an
+    event."""
 
     def __init__(self, rng: random.Random, one_in: int) -> None:
         self._rng = rng
@@ -27,11 +28,11 @@ class Saboteur:
         self._handling = False
         self.armed = False
         self.raised: dict[str, int] = {}
-        """How often, by the name of the method."""
+        """The number of injected exceptions, by method name."""
 
     @contextmanager
     def at_work(self, *packages: str) -> Iterator[None]:
-        """Changes all classes of these packages for the time being."""
+        """Patch the methods of all classes in these packages, for the duration of the context."""
         methods = list(_methods(packages))
         for cls, name, function in methods:
             if name in ("handle", "begin_anew"):
@@ -45,6 +46,9 @@ class Saboteur:
                 setattr(cls, name, function)
 
     def _watched(self, function: Callable[..., Any], *, handling: bool) -> Callable[..., Any]:
+        """Wrap an entry point. Injection is on inside it if `handling`, and off otherwise, as during
+        recovery."""
+
         @functools.wraps(function)
         def entry(*args: Any) -> Any:
             before, self._handling = self._handling, handling
@@ -69,6 +73,7 @@ class Saboteur:
 
 
 def _methods(packages: tuple[str, ...]) -> Iterator[tuple[type, str, Callable[..., Any]]]:
+    """Yield (class, name, function) for all but the special methods in the imported modules of `packages`."""
     for module in list(sys.modules.values()):
         if not module.__name__.startswith(packages):
             continue

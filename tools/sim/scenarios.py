@@ -1,7 +1,7 @@
-"""Named stories that `tools/simulate.py` runs by seed, and their registry.
+"""The registry of the scenarios that `tools/simulate.py` runs by name and seed.
 
-A scenario raises AssertionError where the mesh did not do what it should; what it returns are figures.
-Each package's stories live in a file of their own, and are joined into SCENARIOS here.
+A scenario raises AssertionError if an invariant is violated, and otherwise returns its measurements.
+Each topic has its own module of scenarios, and `SCENARIOS` joins them.
 """
 
 from __future__ import annotations
@@ -34,14 +34,14 @@ from tools.sim.log import Log
 
 Figures = dict[str, float]
 Story = Callable[[int, int, Log | None, int], Figures]
-"""(seed, nodes, log, check every so many steps) -> figures."""
+"""A scenario's function: (seed, nodes, log, steps between invariant checks) -> figures."""
 
 
 @dataclass(frozen=True, slots=True)
 class Scenario:
     name: str
     nodes: int
-    """By default."""
+    """The default number of nodes."""
     story: Story
 
 
@@ -84,7 +84,8 @@ def play(
     check_every: int = 1,
     sites: int = 1,
 ) -> Figures:
-    """Runs one scenario, with its nodes dealt out to so many sites. Whatever it raises carries the command that replays it."""
+    """Run a scenario with its nodes spread over `sites` sites. An exception gets a note with the replay
+    command."""
     scenario = SCENARIOS[name]
     count = scenario.nodes if nodes is None else nodes
     try:

@@ -1,4 +1,4 @@
-"""One table of everybody for thousands of nodes, since one each would not fit into memory."""
+"""One peer table shared by thousands of nodes, because a table for each would not fit into memory."""
 
 from __future__ import annotations
 
@@ -11,30 +11,30 @@ from mesh.sched.state.peers import Peers, node_of
 
 
 class SharedPeers(Peers):
-    """Everybody but the node that looks."""
+    """A view of the shared table that leaves out the node itself."""
 
-    def __init__(self, me: NodeId, everybody: Peers) -> None:
+    def __init__(self, me: NodeId, all_peers: Peers) -> None:
         super().__init__()
         self._me = me
-        self._everybody = everybody
+        self._all_peers = all_peers
 
     def __contains__(self, node: NodeId) -> bool:
-        return node != self._me and node in self._everybody
+        return node != self._me and node in self._all_peers
 
     def __len__(self) -> int:
-        return len(self._everybody) - 1
+        return len(self._all_peers) - 1
 
     def get(self, node: NodeId) -> PeerInfo | None:
-        return None if node == self._me else self._everybody.get(node)
+        return None if node == self._me else self._all_peers.get(node)
 
     def nodes(self) -> list[NodeId]:
-        return [node for node in self._everybody.nodes() if node != self._me]
+        return [node for node in self._all_peers.nodes() if node != self._me]
 
     def row(self, low: bytes, high: bytes) -> list[bytes]:
-        return [key for key in self._everybody.row(low, high) if node_of(key) != self._me]
+        return [key for key in self._all_peers.row(low, high) if node_of(key) != self._me]
 
     def infos(self) -> Iterable[PeerInfo]:
-        return (info for info in self._everybody.infos() if info.node != self._me)
+        return (info for info in self._all_peers.infos() if info.node != self._me)
 
     def sample(self, rng: random.Random, count: int) -> list[NodeId]:
-        return [node for node in self._everybody.sample(rng, count + 1) if node != self._me][:count]
+        return [node for node in self._all_peers.sample(rng, count + 1) if node != self._me][:count]

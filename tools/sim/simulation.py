@@ -1,12 +1,12 @@
-"""Virtual time: a heap of (time, number, ...), hosts with machines, and their effects carried out.
+"""The event loop of virtual time: it delivers events to state machines in order, and performs their effects.
 
     simulation = Simulation(seed, factory, network=..., world=...)
     simulation.add(place(0)); simulation.boot(0)
     simulation.at(20.0, lambda: simulation.kill(0))
     simulation.run(60.0)
 
-Everything random derives from the seed. Where a machine raises or its `check()` fails, the exception
-passes through with a note of the time and the step.
+All randomness derives from the seed. If a machine raises or its `check()` fails, the exception
+propagates with a note of the time, the node and the event.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ DATAGRAM_OVERHEAD = 29 + 3
 
 @dataclass(frozen=True, slots=True)
 class _Arrival:
-    """A message on a connection, about to come out at the other end."""
+    """A message in flight on a connection."""
 
     connection: Connection
     source: int
@@ -58,7 +58,7 @@ class _Timer:
 
 @dataclass(frozen=True, slots=True)
 class _Drain:
-    """A host may have time for what waits."""
+    """A prompt for a host to handle its next queued event, if it is free."""
 
 
 class World(Protocol):
@@ -68,15 +68,15 @@ class World(Protocol):
     """
 
     def perform(self, simulation: Simulation, host: Host, effect: Effect, /) -> None:
-        """Carries out an effect that is no Send, SendDatagram, SetTimer or Notify."""
+        """Perform any effect other than Send, SendDatagram, SetTimer and Notify."""
         ...
 
     def booted(self, simulation: Simulation, host: Host, /) -> None:
-        """A new life of `host` begins; what was on its disk is still there."""
+        """Called when `host` starts a new process run. Its disk keeps its contents."""
         ...
 
     def killed(self, simulation: Simulation, host: Host, /) -> None:
-        """The life of `host` is over: nothing it had begun goes on."""
+        """Called when the process of `host` has ended. Its unfinished work must stop."""
         ...
 
 
@@ -105,8 +105,11 @@ class Simulation:
         log: Log | None = None,
         check_every: int = 1,
     ) -> None:
-        """`size_of` makes traffic be counted, and lets `network.bandwidth` work. `check_every` calls a
-        machine's `check()` after every so many steps; 0 never."""
+        """`size_of` enables traffic counting and `network.bandwidth`.
+
+        After every `check_every` steps, the machine that just ran checks its invariants. 0 turns that
+        off.
+        """
         self.seed = seed
         self.network = network or Network(self.rng("network"))
         self.world: World = world or EmptyWorld()
@@ -114,13 +117,14 @@ class Simulation:
         self.steps = 0
         self.hosts: list[Host] = []
         self.on_notify: list[Callable[[Host, object, float], None]] = []
-        """Called with every Notify: how scenarios measure."""
+        """Called for every Notify. Scenarios observe the nodes through these callbacks."""
         self.on_traffic: list[Callable[[Host, int, float], None]] = []
-        """Called with the bytes of all that a host sends."""
+        """Called with the size of everything that a host sends."""
         self.crossed: Counter[tuple[str, str]] = Counter()
-        """Bytes that went from one site to another, by the names of both."""
+        """The bytes sent between sites, by (source site, target site)."""
         self.way: Callable[[Host, Host], tuple[int, ...] | None] = lambda _source, _to: ()
-        """The relays through which one host would dial another; None where it finds no way (`routers.py`)."""
+        """Returns the relays through which one host would dial another, or None without a route
+        (`routers.py`)."""
         self._factory = factory
         self._size_of = size_of
         self._log = log
@@ -132,16 +136,17 @@ class Simulation:
         self._by_node: dict[NodeId, int] = {}
 
     def rng(self, name: str) -> random.Random:
-        """A random source of its own for each purpose, so that purposes do not disturb one another."""
+        """Return a generator seeded for one purpose, so that its draws do not shift those of other
+        purposes."""
         return random.Random(f"{self.seed}/{name}")
 
     def host_of(self, node: NodeId) -> Host:
         return self.hosts[self._by_node[node]]
 
-    # --- the cast -------------------------------------------------------------------------------------
+    # --- hosts and fault injection --------------------------------------------------------------------
 
     def add(self, place: Place) -> Host:
-        """A computer on which nothing runs yet. Places must come in the order of their indices."""
+        """Add a host without booting it. Places must be added in the order of their indices."""
         assert place.index == len(self.hosts), "places come in order"
         host = Host(place)
         self.hosts.append(host)
@@ -151,7 +156,7 @@ class Simulation:
         return host
 
     def boot(self, index: int) -> None:
-        """Starts the process, under the same NodeId and with a new boot each time."""
+        """Start the host's process, with the same NodeId and a new boot number each time."""
         host = self.hosts[index]
         assert not host.running, "it runs already"
         host.life += 1
@@ -163,7 +168,7 @@ class Simulation:
             self.deliver(host, event)
 
     def kill(self, index: int) -> None:
-        """SIGKILL: no goodbye."""
+        """End the host's process without warning, as SIGKILL does."""
         host = self.hosts[index]
         host.forget()
         self._connections.break_through(index)
@@ -175,19 +180,19 @@ class Simulation:
         self._connections.forget(index)
 
     def dial(self, source: Host, address: Address) -> Host | None:
-        """Who answers a connection to `address`, if anybody does."""
+        """Return the host that accepts a connection from `source` to `address`, or None."""
         index = self._by_address.get(address)
         if index is None or index == source.place.index or not self.hosts[index].running:
             return None
         return self.hosts[index] if self.network.dials(source.place.index, index) else None
 
     def connected_with(self, index: int) -> list[Host]:
-        """Those who notice when this host's process ends: its connections break."""
+        """Return the hosts that would see a connection break if this host's process ended."""
         partners = self._connections.partners(index, self.hosts[index].life)
-        return [self.hosts[each] for each in partners if self.network.connectable(index, each)]
+        return [self.hosts[partner] for partner in partners if self.network.connectable(index, partner)]
 
     def pause(self, index: int) -> None:
-        """SIGSTOP: nothing runs, the clock goes on, datagrams fill the socket."""
+        """Freeze the process, as SIGSTOP does. Its clock keeps running, and its datagrams queue up."""
         self.hosts[index].paused = True
 
     def resume(self, index: int) -> None:
@@ -201,7 +206,8 @@ class Simulation:
         self.hosts[index].step_cost = step_cost
 
     def jump(self, index: int, seconds: float) -> None:
-        """The node's clock leaps forward: a suspended laptop, seen by a clock that counts sleep."""
+        """Advance the node's clock and fire the timers that become due, as after a suspend that the clock
+        counts."""
         host = self.hosts[index]
         host.offset += seconds
         for number, (due, token) in list(host.timers.items()):
@@ -210,7 +216,7 @@ class Simulation:
                 self._push(self.now, host, TimerFired(token))
 
     def move(self, index: int, address: Address) -> None:
-        """The computer is reached there from now on; at its old address nobody is."""
+        """Give the host a new address. Nothing answers at the old one."""
         host = self.hosts[index]
         del self._by_address[host.place.address]
         self._by_address[address] = index
@@ -219,12 +225,12 @@ class Simulation:
     # --- time -----------------------------------------------------------------------------------------
 
     def at(self, time: float, action: Callable[[], object]) -> None:
-        """Does something to the mesh at a time."""
+        """Call `action` at a virtual time."""
         self._number += 1
         heapq.heappush(self._heap, (time, self._number, -1, 0, action))
 
     def deliver(self, host: Host, event: object, delay: float = 0.0) -> None:
-        """Hands `event` to the present life of `host` after `delay`."""
+        """Deliver `event` to the current process run of `host` after `delay`."""
         self._push(self.now + delay, host, event)
 
     def _push(self, time: float, host: Host, event: object) -> int:
@@ -233,32 +239,33 @@ class Simulation:
         return self._number
 
     def run(self, until: float, stop: Callable[[], bool] | None = None) -> None:
-        """Goes on to time `until`, or to the first step after which `stop` says so."""
+        """Advance virtual time to `until`, or to the first step after which `stop` returns True."""
         heap = self._heap
         while heap and heap[0][0] <= until:
-            time, number, index, life, event = heapq.heappop(heap)
+            time, number, index, process_run, event = heapq.heappop(heap)
             self.now = time
             if index < 0:
                 event()  # type: ignore[operator]  # `at` put it there
             else:
                 host = self.hosts[index]
-                if host.life == life or type(event) is _Arrival:
+                if host.life == process_run or type(event) is _Arrival:
                     self._arrive(host, number, event)
             if stop is not None and stop():
                 return
         self.now = until
 
     def _arrive(self, host: Host, number: int, event: object) -> None:
-        """Turns what the heap holds into what the machine sees, now or once it has time."""
+        """Dispatch an entry of the heap. The machine handles its event now, or later if it is paused or
+        busy."""
         if type(event) is _Timer:
             pending = host.timers.pop(number, None)
             if pending is None:
                 return
-            # A timer never fires before its time, not even by what rounding two clocks to each other loses.
+            # A timer must not fire early, even by the rounding error of converting between the two clocks.
             host.clock = max(host.clock, pending[0])
             event = TimerFired(pending[1])
         elif type(event) is _Arrival:
-            self._come_out(event)
+            self._deliver_message(event)
             return
         elif type(event) is _Drain:
             self._drain(host)
@@ -266,17 +273,19 @@ class Simulation:
         if host.machine is None:
             return
         if host.paused or host.busy_until > self.now or host.inbox or host.late_timers:
-            self._wait(host, event)
+            self._enqueue(host, event)
         else:
             self._step(host, event)
 
-    def _wait(self, host: Host, event: object) -> None:
+    def _enqueue(self, host: Host, event: object) -> None:
         if type(event) is TimerFired:
             host.late_timers.append(event)
         elif type(event) is not DatagramReceived or len(host.inbox) < SOCKET_BUFFER:
             host.inbox.append(event)
 
     def _drain(self, host: Host) -> None:
+        """Handle one queued event if the host is free. `_step` schedules the next drain for a starved
+        host."""
         if host.paused or host.machine is None or host.busy_until > self.now:
             return
         event = host.next_waiting()
@@ -286,6 +295,7 @@ class Simulation:
                 self._push(self.now, host, _Drain())
 
     def _step(self, host: Host, event: object) -> None:
+        """Feed one event to the host's machine, check its invariants if due, log, and perform the effects."""
         machine = host.machine
         assert machine is not None
         self.steps += 1
@@ -343,6 +353,8 @@ class Simulation:
                 self._push(self.now + delay, target, received)
 
     def _send(self, host: Host, to_node: NodeId, message: Message) -> None:
+        """Send a message over a connection, in order, or schedule `SendFailed` if the peer cannot be
+        reached."""
         size = 0 if self._size_of is None else self._size_of(message)
         source, to = host.place.index, self._by_node.get(to_node)
         self._count(host, to, size)
@@ -369,7 +381,9 @@ class Simulation:
             connection.usable_from = connection.free_at
         self._push(connection.free_at, target, _Arrival(connection, source, to, message))
 
-    def _come_out(self, arrival: _Arrival) -> None:
+    def _deliver_message(self, arrival: _Arrival) -> None:
+        """Deliver a message that was in flight, unless its connection has broken or either end has died
+        since."""
         source, target, connection = self.hosts[arrival.source], self.hosts[arrival.to], arrival.connection
         alive = (source.life, target.life) == connection.lives
         if not alive or connection.broken or not self.network.connectable(arrival.source, arrival.to):
@@ -382,6 +396,6 @@ class Simulation:
             self.deliver(source, SendFailed(target.place.node, arrival.message), TIMED_OUT)
         event = MessageReceived(source.place.node, arrival.message)
         if target.paused or target.busy_until > self.now or target.inbox or target.late_timers:
-            self._wait(target, event)
+            self._enqueue(target, event)
         else:
             self._step(target, event)

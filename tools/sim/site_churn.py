@@ -1,4 +1,4 @@
-"""Elections while relays of all levels die and come back faster than anybody can follow."""
+"""Relay elections while relays of all levels die and restart faster than the news can spread."""
 
 from __future__ import annotations
 
@@ -17,15 +17,17 @@ _CALM = 20.0
 
 
 def _agrees(mesh: GossipMesh, group: str) -> bool:
-    """Whether all who run in a group name the same active relays for it, and those run."""
-    there = [host.place for host in mesh.hosts if host.running and is_in(group, host.place.site)]
-    named = {frozenset(mesh.machine(one.index).relays(group).active) for one in there}
-    return len(named) == 1 and named.pop() <= {one.node for one in there}
+    """Return whether all running nodes of a group name the same active relays, and those are running."""
+    places = [host.place for host in mesh.hosts if host.running and is_in(group, host.place.site)]
+    named = {frozenset(mesh.machine(place.index).relays(group).active) for place in places}
+    return len(named) == 1 and named.pop() <= {place.node for place in places}
 
 
 def churn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Storms of six blows, about a second apart: each kills a relay of some level, or starts a dead one again. Soon after the
-    last one every group agrees on who speaks for it, and goes on agreeing."""
+    """Bursts of six faults, about a second apart, each kill a relay of some level or restart a dead one.
+
+    Soon after each burst, every group agrees on its relays, and keeps agreeing.
+    """
     mesh = gossip_mesh(
         seed,
         nodes,
@@ -42,12 +44,12 @@ def churn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     dead: list[int] = []
     took = [0.0] * 3
     for storm in range(len(took)):
-        for _blow in range(6):
+        for _fault in range(6):
             simulation.run(simulation.now + rng.uniform(0.0, 2.0))
             if len(dead) >= rng.randint(1, 3):
                 simulation.boot(dead.pop(rng.randrange(len(dead))))
                 continue
-            # Who holds more offices is hit more often.
+            # A node that is a relay at more levels is killed more often.
             running = [host.place.index for host in mesh.hosts if host.running]
             dead.append(rng.choice([index for index in running for _ in mesh.machine(index).offices()]))
             simulation.kill(dead[-1])
@@ -65,4 +67,4 @@ def churn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
 STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] = {
     "elections-in-churn": (20, churn)
 }
-"""By name: the number of nodes by default, and the story."""
+"""By name: the default number of nodes, and the scenario."""

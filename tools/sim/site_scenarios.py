@@ -1,4 +1,4 @@
-"""Stories of several sites: who speaks for them, what their links carry, and what becomes of a site that is cut off."""
+"""Scenarios with several sites: relay elections, the traffic between sites, and sites that are cut off."""
 
 from __future__ import annotations
 
@@ -38,12 +38,13 @@ def site_of(index: int) -> str:
 
 
 def spread(sites: int) -> Callable[[int], str]:
-    """Nodes dealt out to the first so many sites."""
+    """Return a function that assigns nodes round-robin to the first `sites` sites."""
     return lambda index: SITES[index % sites]
 
 
 def fitness_of(index: int, *, in_office: bool = False) -> int:
-    """Every third node can be dialled from outside; each has been up for longer than the one before."""
+    """Return a node's fitness as a relay. Every third node can be dialled from outside, and uptime grows
+    with the index."""
     return fitness(
         RelayDuty.AUTO,
         is_open=index % 3 == 0,
@@ -56,10 +57,10 @@ def fitness_of(index: int, *, in_office: bool = False) -> int:
 
 
 def keep_presence(mesh: GossipMesh, *, busy: bool = False) -> None:
-    """Has every node say each second how well it would do as a relay, and `busy` ones also that they render something else."""
+    """Make every node advertise its relay fitness each second. With `busy`, its load and tags change too."""
     simulation, rng = mesh.simulation, mesh.simulation.rng("presence")
 
-    def say() -> None:
+    def advertise() -> None:
         for index, host in enumerate(mesh.hosts):
             if host.running and not host.paused:
                 fit = fitness_of(index, in_office=bool(mesh.machine(index).offices()))
@@ -68,14 +69,17 @@ def keep_presence(mesh: GossipMesh, *, busy: bool = False) -> None:
                     tags = tuple(rng.randbytes(16).hex() for _ in range(8))  # as large as claims get
                     meta = replace(meta, load=rng.randrange(256), tags=tags)
                 simulation.deliver(host, UpdateMeta(meta))
-        simulation.at(simulation.now + 1.0, say)
+        simulation.at(simulation.now + 1.0, advertise)
 
-    simulation.at(simulation.now, say)
+    simulation.at(simulation.now, advertise)
 
 
 def links(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Ten sites, three levels deep, and every node has something new to tell each second: no link carries more than 5 KB/s, there
-    and back, and nobody is blamed for what waits."""
+    """Every node of ten sites, three levels deep, changes its metadata each second.
+
+    No link carries more than 5 KB/s in both directions together, and the delayed updates get no node
+    declared dead.
+    """
     mesh = gossip_mesh(
         seed, nodes, sites=site_of, log=log, check_every=check_every, count_traffic=True, fitness=fitness_of
     )
@@ -98,7 +102,7 @@ def links(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
 
 
 def _settled(mesh: GossipMesh, site: str) -> bool:
-    """Whether all who run at a site name the same relays for it, and all of those run."""
+    """Return whether all running nodes of a site name the same relays, and all of those are running."""
     there = [host for host in mesh.hosts if host.place.site == site and host.running]
     named = {mesh.machine(host.place.index).relays(site_group(site)) for host in there}
     running = {host.place.node for host in there}
@@ -106,8 +110,8 @@ def _settled(mesh: GossipMesh, site: str) -> bool:
 
 
 def elections(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Relays are killed and started again: 5 s after each blow their site agrees on who speaks for it, and the one that did not
-    die still does."""
+    """Relays are killed and restarted. Their site agrees on new ones within 5 s, and the surviving relay
+    keeps its role."""
     mesh = gossip_mesh(seed, nodes, sites=spread(3), log=log, check_every=check_every, fitness=fitness_of)
     simulation, rng = mesh.simulation, mesh.simulation.rng("elections")
     mesh.start_warm()
@@ -119,12 +123,12 @@ def elections(seed: int, nodes: int, log: Log | None, check_every: int) -> Figur
         witness = next(host for host in mesh.hosts if host.place.site == site and host.running)
         before = mesh.machine(witness.place.index).relays(site_group(site))
         victim = simulation.host_of(rng.choice(before.active))
-        blow = simulation.now
+        killed_at = simulation.now
         simulation.kill(victim.place.index)
         while not _settled(mesh, site):
             simulation.run(simulation.now + 0.1)
-            assert simulation.now < blow + 30.0, f"{site} does not settle on its relays"
-        took.append(simulation.now - blow)
+            assert simulation.now < killed_at + 30.0, f"{site} does not settle on its relays"
+        took.append(simulation.now - killed_at)
         witness = next(host for host in mesh.hosts if host.place.site == site and host.running)
         after = mesh.machine(witness.place.index).relays(site_group(site))
         stayed = set(before.active) - {victim.place.node}
@@ -139,14 +143,14 @@ def elections(seed: int, nodes: int, log: Log | None, check_every: int) -> Figur
     return {"settled": worst, "usually": sorted(took)[len(took) // 2]}
 
 
-class _Outlook:
-    """Which sites were lost and found, in whose eyes."""
+class _LostSites:
+    """Tracks which sites each node currently considers unreachable."""
 
     def __init__(self, mesh: GossipMesh) -> None:
         self.lost: set[tuple[int, str]] = set()
-        mesh.simulation.on_notify.append(self._told)
+        mesh.simulation.on_notify.append(self._on_notify)
 
-    def _told(self, host: Host, event: object, _now: float) -> None:
+    def _on_notify(self, host: Host, event: object, _now: float) -> None:
         if isinstance(event, SiteLost):
             self.lost.add((host.place.index, event.site))
         elif isinstance(event, SiteBack):
@@ -161,30 +165,30 @@ def _cut_off(
     *,
     seconds: float,
     config: GossipConfig | None = None,
-) -> tuple[GossipMesh, Watch, _Outlook]:
-    """The second of three sites has been cut off for so long. A node of it has died meanwhile."""
+) -> tuple[GossipMesh, Watch, _LostSites]:
+    """Cut off the second of three sites for `seconds`, and kill one of its nodes during that time."""
     mesh = gossip_mesh(
         seed, nodes, config, sites=spread(3), log=log, check_every=check_every, fitness=fitness_of
     )
-    watch, prober = Watch(mesh), _Outlook(mesh)
+    watch, lost_sites = Watch(mesh), _LostSites(mesh)
     mesh.start_warm()
     mesh.simulation.run(10.0)
     inside = range(1, nodes, 3)
-    mesh.simulation.network.partition([[each for each in range(nodes) if each not in inside], inside])
+    mesh.simulation.network.partition([[other for other in range(nodes) if other not in inside], inside])
     mesh.simulation.run(35.0)
     cut, others = SITES[1], {SITES[0], SITES[2]}
     expected = {(index, site) for index in range(nodes) for site in (others if index in inside else {cut})}
-    assert prober.lost == expected, "not everybody knows what is out of reach"
+    assert lost_sites.lost == expected, "not everybody knows what is out of reach"
     mesh.simulation.kill(inside[-1])
     mesh.simulation.run(10.0 + seconds)
-    return mesh, watch, prober
+    return mesh, watch, lost_sites
 
 
-def _returns(mesh: GossipMesh, watch: Watch, prober: _Outlook) -> Figures:
-    """The link works again: all find each other, and nobody was ever taken for dead but the one who was."""
+def _heal_and_check(mesh: GossipMesh, watch: Watch, lost_sites: _LostSites) -> Figures:
+    """Heal the network. Assert that views converge, and that only the killed node was ever declared dead."""
     mesh.simulation.network.heal()
     healed = mesh.simulation.now
-    while any(mesh.hosts[index].running for index, _ in prober.lost) or not mesh.agreed():
+    while any(mesh.hosts[index].running for index, _ in lost_sites.lost) or not mesh.agreed():
         assert mesh.simulation.now < healed + 90.0, "they do not find each other again"
         mesh.simulation.run(mesh.simulation.now + 0.25)
     crashed = {host.place.node for host in mesh.hosts if not host.running}
@@ -195,16 +199,17 @@ def _returns(mesh: GossipMesh, watch: Watch, prober: _Outlook) -> Figures:
 
 def cut_for_a_minute(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     """A site is cut off for a minute."""
-    return _returns(*_cut_off(seed, nodes, log, check_every, seconds=60.0))
+    return _heal_and_check(*_cut_off(seed, nodes, log, check_every, seconds=60.0))
 
 
 def cut_for_an_hour(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A site is cut off for more than an hour. It has forgotten its dead node by then, which all others take for alive."""
-    return _returns(*_cut_off(seed, nodes, log, check_every, seconds=3900.0))
+    """A site is cut off for over an hour. By then it has forgotten its dead node, which the others
+    consider alive."""
+    return _heal_and_check(*_cut_off(seed, nodes, log, check_every, seconds=3900.0))
 
 
 def cut_for_good(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A site never comes back: after very long it is forgotten, by all and once."""
+    """A site never returns. After a long timeout, every node forgets its members exactly once."""
     config = GossipConfig(reap_site=300.0)
     mesh, watch, _ = _cut_off(seed, nodes, log, check_every, seconds=250.0, config=config)
     assert all(machine.live >= nodes - 1 for machine in mesh.running()), "forgotten too early"
@@ -224,7 +229,8 @@ def cut_for_good(seed: int, nodes: int, log: Log | None, check_every: int) -> Fi
 
 
 def home_alone(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A laptop at home is a site of its own. It crashes: it is out of reach, and forgotten as the dead are."""
+    """A laptop that is the only node of its site crashes. It counts as unreachable, and is forgotten like
+    a dead node."""
     config = GossipConfig(reap_dead=120.0)
     last = nodes - 1
     mesh = gossip_mesh(
@@ -235,12 +241,12 @@ def home_alone(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
         log=log,
         check_every=check_every,
     )
-    watch, prober = Watch(mesh), _Outlook(mesh)
+    watch, lost_sites = Watch(mesh), _LostSites(mesh)
     mesh.start_warm()
     mesh.simulation.run(10.0)
     mesh.simulation.kill(last)
     mesh.simulation.run(40.0)
-    assert prober.lost == {(index, "behind-192.0.2.7") for index in range(last)}
+    assert lost_sites.lost == {(index, "behind-192.0.2.7") for index in range(last)}
     assert not watch.downs, "nobody knows that it is dead"
     mesh.simulation.run(400.0)
     assert all(machine.live == last for machine in mesh.running()), "it is remembered for ever"
@@ -249,10 +255,11 @@ def home_alone(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
 
 
 def wardens_off(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Every node is a site, and both hubs that the last one talks to are switched off: it turns to the others."""
+    """Every node is its own site, and both hubs of the last one are switched off. It switches to other
+    hubs."""
     sites = tuple(f"home{index:04}" for index in range(nodes))
     mesh = gossip_mesh(seed, nodes, sites=sites.__getitem__, log=log, check_every=check_every)
-    prober = _Outlook(mesh)
+    lost_sites = _LostSites(mesh)
     mesh.start_warm()
     mesh.simulation.run(10.0)
     off = Siblings(sites).wardens(sites[-1])
@@ -260,20 +267,21 @@ def wardens_off(seed: int, nodes: int, log: Log | None, check_every: int) -> Fig
         mesh.simulation.kill(sites.index(site))
     mesh.simulation.run(70.0)
     expected = {(index, site) for index in range(nodes) if sites[index] not in off for site in off}
-    assert prober.lost == expected, "others are out of reach than those that are off"
+    assert lost_sites.lost == expected, "others are out of reach than those that are off"
     for site in off:
         mesh.simulation.boot(sites.index(site))
     mesh.simulation.run(160.0)
-    assert not prober.lost, "they do not find each other again"
+    assert not lost_sites.lost, "they do not find each other again"
     return {}
 
 
 def relieved_while_cut(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A site is cut off, and a relay of the other one dies: nobody takes the lost site to be back."""
+    """A site is cut off, and a relay of the other site dies. The change of relay must not make the lost
+    site seem back."""
     mesh = gossip_mesh(
         seed, nodes, sites=lambda index: "office" if index else "home", log=log, check_every=check_every
     )
-    simulation, prober = mesh.simulation, _Outlook(mesh)
+    simulation, lost_sites = mesh.simulation, _LostSites(mesh)
     mesh.start_warm()
     simulation.run(10.0)
     simulation.network.partition([[0], range(1, nodes)])
@@ -281,7 +289,7 @@ def relieved_while_cut(seed: int, nodes: int, log: Log | None, check_every: int)
     simulation.kill(simulation.host_of(mesh.machine(1).relays("office").active[0]).place.index)
     while simulation.now < 70.0:
         simulation.run(simulation.now + 0.1)
-        assert len(prober.lost) == nodes, "a site is back that nobody has heard of"
+        assert len(lost_sites.lost) == nodes, "a site is back that nobody has heard of"
     return {}
 
 
@@ -311,4 +319,5 @@ STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] =
         if name != "wan"
     },
 }
-"""By name: the number of nodes by default, and the story. All of one site's stories are played in three as well."""
+"""By name: the default number of nodes, and the scenario. The single-site scenarios also run across
+three sites."""

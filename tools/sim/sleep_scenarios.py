@@ -1,4 +1,4 @@
-"""Stories of machines that sleep while others work, and of clocks that leap."""
+"""Scenarios with machines that sleep during a job, and with clocks that jump."""
 
 from __future__ import annotations
 
@@ -11,58 +11,64 @@ from tools.sim.log import Log
 
 Figures = dict[str, float]
 KNOWN_DEAD = 4.0
-"""Seconds after which the others take a sleeping node for dead."""
+"""Seconds after which the other nodes declare a sleeping node dead."""
 
 
 def lid(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Laptops are closed for a second or for minutes, the submitter's among them, some on a
-    clock that counts the sleep and some on one that does not: nothing is lost, and no unit counts as failed
-    because its node slept."""
-    made = farm(seed, nodes, log=log, check_every=check_every)
-    rng = made.simulation.rng("story")
-    made.start_all()
-    made.simulation.run(1.0)
-    of = manifest(frames=12 * nodes, buckets=16)
-    job = made.submit(0, of)
+    """Random nodes, which may include the submitter, sleep for a second or for minutes.
+
+    Some of their clocks count the sleep, and some do not. Nothing is lost, and no unit fails because of
+    it.
+    """
+    sim_farm = farm(seed, nodes, log=log, check_every=check_every)
+    rng = sim_farm.simulation.rng("story")
+    sim_farm.start_all()
+    sim_farm.simulation.run(1.0)
+    job_manifest = manifest(frames=12 * nodes, buckets=16)
+    job = sim_farm.submit(0, job_manifest)
     for index in rng.sample(range(nodes), nodes // 2):
         seconds = rng.choice((rng.uniform(0.5, 3.0), rng.uniform(6.0, 60.0), 120.0))
-        _close(made, index, at=rng.uniform(2.0, 8.0), seconds=seconds, counted=rng.random() < 0.5)
-    made.run_until_done(job, LIMIT)
-    made.simulation.run(max(made.simulation.now, 140.0))
-    made.heal()
-    settle(made, job)
-    made.check_results(job, of)
-    assert not made.told(UnitFailed), "sleep was taken for a failure"
-    for host in made.hosts:
-        made.scheduler(host.place.index).check_quiet()
-    return {"redone": made.world.rendered / (192 * nodes) - 1}
+        _suspend(sim_farm, index, at=rng.uniform(2.0, 8.0), seconds=seconds, counted=rng.random() < 0.5)
+    sim_farm.run_until_done(job, LIMIT)
+    sim_farm.simulation.run(max(sim_farm.simulation.now, 140.0))
+    sim_farm.heal()
+    settle(sim_farm, job)
+    sim_farm.check_results(job, job_manifest)
+    assert not sim_farm.told(UnitFailed), "sleep was taken for a failure"
+    for host in sim_farm.hosts:
+        sim_farm.scheduler(host.place.index).check_quiet()
+    return {"redone": sim_farm.world.rendered / (192 * nodes) - 1}
 
 
 def leaping_clocks(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Steady clocks leap by hours while units are being rendered, as where they count a sleep that nobody else
-    noticed: no unit counts as failed, and the job ends as if nothing had been."""
-    made = farm(seed, nodes, log=log, check_every=check_every)
-    rng = made.simulation.rng("story")
-    made.start_all()
-    made.simulation.run(1.0)
-    of = manifest(frames=8 * nodes, buckets=16)
-    job = made.submit(0, of)
+    """Monotonic clocks jump by up to a day during rendering, as if they counted a sleep that no peer
+    noticed.
+
+    No unit fails, and the job finishes normally.
+    """
+    sim_farm = farm(seed, nodes, log=log, check_every=check_every)
+    rng = sim_farm.simulation.rng("story")
+    sim_farm.start_all()
+    sim_farm.simulation.run(1.0)
+    job_manifest = manifest(frames=8 * nodes, buckets=16)
+    job = sim_farm.submit(0, job_manifest)
     for index in rng.sample(range(nodes), nodes // 2):
         leap = rng.choice((20.0, 3600.0, 86_400.0))
-        made.simulation.at(
+        sim_farm.simulation.at(
             rng.uniform(2.0, 6.0),
-            lambda index=index, leap=leap: made.simulation.jump(index, leap),  # type: ignore[misc]
+            lambda index=index, leap=leap: sim_farm.simulation.jump(index, leap),  # type: ignore[misc]
         )
-    seconds = made.run_until_done(job, LIMIT)
-    made.simulation.run(made.simulation.now + 5.0)
-    settle(made, job)
-    made.check_results(job, of)
-    assert not made.told(UnitFailed), "a leap was taken for a failure"
-    return {"seconds": seconds, "redone": made.world.rendered / (128 * nodes) - 1}
+    seconds = sim_farm.run_until_done(job, LIMIT)
+    sim_farm.simulation.run(sim_farm.simulation.now + 5.0)
+    settle(sim_farm, job)
+    sim_farm.check_results(job, job_manifest)
+    assert not sim_farm.told(UnitFailed), "a leap was taken for a failure"
+    return {"seconds": seconds, "redone": sim_farm.world.rendered / (128 * nodes) - 1}
 
 
-def _close(made: Farm, index: int, at: float, seconds: float, counted: bool) -> None:
-    simulation = made.simulation
+def _suspend(sim_farm: Farm, index: int, at: float, seconds: float, counted: bool) -> None:
+    """Suspend a node at time `at` for `seconds`. `counted` is whether its clock includes the sleep."""
+    simulation = sim_farm.simulation
 
     def shut() -> None:
         simulation.pause(index)
@@ -71,18 +77,18 @@ def _close(made: Farm, index: int, at: float, seconds: float, counted: bool) -> 
         simulation.at(at + seconds, open_again)
 
     def believe_dead() -> None:
-        for other in made.hosts:
+        for other in sim_farm.hosts:
             if other.place.index != index and other.running:
-                made._seen.pop((other.place.index, index), None)
-                simulation.deliver(other, PeerDown(made.node(index)))
+                sim_farm._seen.pop((other.place.index, index), None)
+                simulation.deliver(other, PeerDown(sim_farm.node(index)))
 
     def open_again() -> None:
         if not counted:
-            made.hosts[index].offset -= seconds
+            sim_farm.hosts[index].offset -= seconds
         simulation.resume(index)
         if not counted:
-            simulation.deliver(made.hosts[index], Woke(seconds))
-        made.heal()
+            simulation.deliver(sim_farm.hosts[index], Woke(seconds))
+        sim_farm.heal()
 
     simulation.at(at, shut)
 
@@ -91,4 +97,4 @@ STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] =
     "farm-lid": (6, lid),
     "farm-leaping-clocks": (6, leaping_clocks),
 }
-"""By name: the number of nodes by default, and the story."""
+"""By name: the default number of nodes, and the scenario."""

@@ -43,10 +43,12 @@ class Submitter:
     written: dict[int, list[JobResult]] = field(default_factory=dict)
 
     def turn(self) -> None:
-        made, host = self.made, self.made.hosts[0]
-        if not host.running or made.scheduler(0).views.manifest(self.job) is None:
+        """Write the next few finished frames, confirm their results to the scheduler, and report the
+        delivery's state."""
+        sim_farm, host = self.made, self.made.hosts[0]
+        if not host.running or sim_farm.scheduler(0).views.manifest(self.job) is None:
             return
-        views, disk = made.scheduler(0).views, made.world.disk(host)
+        views, disk = sim_farm.scheduler(0).views, sim_farm.world.disk(host)
         due = [frame for frame in views.ended_frames(self.job)[0] if frame not in self.written]
         before = len(self.written)
         for frame in due:
@@ -54,29 +56,29 @@ class Submitter:
                 self.written[frame] = results
                 disk.files |= dict.fromkeys(result.pixels for result in results if self.of.picture.files)
         unconfirmed = views.unconfirmed(self.job, 0)[1]
-        fresh = (one for frame in unconfirmed for one in self.written.get(frame, ()))
-        roots = tuple(one.pixels for one in fresh if disk.serves(one.pixels))
-        made.simulation.deliver(host, ResultsDelivered(self.job, roots, set(self.written)))
+        fresh = (result for frame in unconfirmed for result in self.written.get(frame, ()))
+        roots = tuple(result.pixels for result in fresh if disk.serves(result.pixels))
+        sim_farm.simulation.deliver(host, ResultsDelivered(self.job, roots, set(self.written)))
         if len(self.written) > before or (views.edits(self.job) and not self._is_reported()):
             state = (
                 DeliveryState.DELIVERED if len(self.written) == len(self.of.frames) else DeliveryState.PENDING
             )
             words = delivery_words(state, self.written)
-            made.simulation.deliver(
+            sim_farm.simulation.deliver(
                 host, ActOnJob(self.job, EditName.DELIVERED, number=len(self.written), words=words)
             )
 
     def read(self, frame: int) -> list[JobResult]:
         """Return a frame's results if they are here, and else fetch one of them."""
-        made, host = self.made, self.made.hosts[0]
-        views = made.scheduler(0).views
+        sim_farm, host = self.made, self.made.hosts[0]
+        views = sim_farm.scheduler(0).views
         results = views.final_results(self.job, frame)[-1:]
         for result in results:
-            if result.pixels not in made.world.disk(host).blobs:
+            if result.pixels not in sim_farm.world.disk(host).blobs:
                 if views.lacking(self.job, result.pixels):
-                    made.simulation.deliver(host, WantFrames(self.job, frame))
+                    sim_farm.simulation.deliver(host, WantFrames(self.job, frame))
                 holders = tuple(node for node in result.holders if node != host.place.node)
-                made.world.perform(made.simulation, host, Fetch(result.pixels, holders))
+                sim_farm.world.perform(sim_farm.simulation, host, Fetch(result.pixels, holders))
                 return []
         return results
 
@@ -86,10 +88,12 @@ class Submitter:
 
 
 def small(seed: int, nodes: int, log: Log | None, check_every: int) -> dict[str, float]:
+    """Run the job with drawn sizes and restarts. Assert that no frame is lost, and that delivered ones are
+    unpinned."""
     rng = random.Random(f"{seed}/small-disks")
     renders, buckets, has_files = rng.random() < 0.5, rng.choice((1, 1, 4)), rng.random() < 0.8
     seconds = rng.choice((0.2, 1.0, 3.0)) / buckets
-    made = farm(
+    sim_farm = farm(
         seed,
         nodes,
         config=SchedConfig(audit_share=0.0, keepers=rng.choice((2, 6))),
@@ -98,89 +102,92 @@ def small(seed: int, nodes: int, log: Log | None, check_every: int) -> dict[str,
         log=log,
         check_every=check_every,
     )
-    of = manifest(frames=8 * nodes, buckets=buckets, has_last_step=buckets > 1)
-    of = replace(of, picture=replace(of.picture, files=("*.exr",) * has_files))
-    world, disks = made.world, [made.world.disk(host) for host in made.hosts]
+    job_manifest = manifest(frames=8 * nodes, buckets=buckets, has_last_step=buckets > 1)
+    job_manifest = replace(job_manifest, picture=replace(job_manifest.picture, files=("*.exr",) * has_files))
+    world, disks = sim_farm.world, [sim_farm.world.disk(host) for host in sim_farm.hosts]
     for disk in disks:
         disk.capacity = _SCENE + rng.randrange(6, 12) * FRAME
-    world.steps, world.sizes[of.scene_root] = 0, _SCENE
-    disks[0].store(of.scene_root, _SCENE)
-    begin(made)
+    world.steps, world.sizes[job_manifest.scene_root] = 0, _SCENE
+    disks[0].store(job_manifest.scene_root, _SCENE)
+    begin(sim_farm)
     if has_files and buckets == 1 and seed % 3 == 0:
-        of = _behind_bake(made, of)
-    job = made.submit(0, of)
+        job_manifest = _behind_bake(sim_farm, job_manifest)
+    job = sim_farm.submit(0, job_manifest)
     world.result_bytes = lambda owner, unit: (
         FRAME * (buckets if unit.stop > buckets else unit.size) // buckets if owner == job else 0
     )
-    submitter = Submitter(made, job, of, rng.choice((1, 4)))
+    submitter = Submitter(sim_farm, job, job_manifest, rng.choice((1, 4)))
     jobs = [job]
     if has_files and rng.random() < 0.4:
-        inputs = Inputs(job, of.frames, of.picture, group=2)
-        jobs.append(made.submit(0, replace(manifest("movie", len(inputs.units), 1), inputs=inputs)))
-    calm_at = _plan_trouble(made, rng)
+        inputs = Inputs(job, job_manifest.frames, job_manifest.picture, group=2)
+        jobs.append(sim_farm.submit(0, replace(manifest("movie", len(inputs.units), 1), inputs=inputs)))
+    calm_at = _plan_trouble(sim_farm, rng)
 
     published: dict[Digest, int] = {}
-    while not (len(submitter.written) == len(of.frames) and all(_is_done(made, one) for one in jobs)):
-        assert made.simulation.now < _LIMIT, (
-            f"{len(submitter.written)} frames are delivered; {made.explain(jobs[-1])}"
+    while not (
+        len(submitter.written) == len(job_manifest.frames)
+        and all(_is_done(sim_farm, submitted) for submitted in jobs)
+    ):
+        assert sim_farm.simulation.now < _LIMIT, (
+            f"{len(submitter.written)} frames are delivered; {sim_farm.explain(jobs[-1])}"
         )
-        _turn(made, submitter)
-        _check_nothing_is_lost(made, submitter, published)
-    seconds = made.simulation.now
-    ledger = made.scheduler(0).views.frame_ledger(job)
+        _turn(sim_farm, submitter)
+        _check_nothing_is_lost(sim_farm, submitter, published)
+    seconds = sim_farm.simulation.now
+    ledger = sim_farm.scheduler(0).views.frame_ledger(job)
     assert ledger is not None
     missed = {frame for root, frame in published.items() if root in ledger.facts.holders.ever_lost}
     # The submitter keeps the last copy of a result that its files do not hold, while it has room.
     surplus = disks[not has_files :]
     while pinned := [root for disk in surplus for root in published if disk.pins.get(root)]:
         patience = 2 * FETCH_SECONDS + 30 if all(published[root] in missed for root in pinned) else 30
-        assert made.simulation.now < max(seconds, calm_at) + patience, (
+        assert sim_farm.simulation.now < max(seconds, calm_at) + patience, (
             f"{len(pinned)} delivered frames are still pinned"
         )
-        _turn(made, submitter)
+        _turn(sim_farm, submitter)
     return {"seconds": seconds, "overflows": sum(disk.overflows for disk in disks)}
 
 
-def _behind_bake(made: Farm, shot: Manifest) -> Manifest:
+def _behind_bake(sim_farm: Farm, shot: Manifest) -> Manifest:
     bake = replace(shot, name="bake", traits=Traits(in_order=True, chained=True))
-    made.world.lineage = lambda _host, unit: bytes(2 * STATE_BYTES * unit.manifest.traits.chained)
-    inputs = Inputs(made.submit(0, bake), bake.frames, bake.picture, window=1, dedicated=True)
+    sim_farm.world.lineage = lambda _host, unit: bytes(2 * STATE_BYTES * unit.manifest.traits.chained)
+    inputs = Inputs(sim_farm.submit(0, bake), bake.frames, bake.picture, window=1, dedicated=True)
     return replace(shot, inputs=inputs)
 
 
-def _plan_trouble(made: Farm, rng: random.Random) -> float:
+def _plan_trouble(sim_farm: Farm, rng: random.Random) -> float:
     """Nodes restart, and the submitter may stay off for long enough that the farm fills up. Returns when that is over."""
     at = 2.0
     for _ in range(rng.randrange(4)):
-        index = rng.choice((0, rng.randrange(len(made.hosts))))
+        index = rng.choice((0, rng.randrange(len(sim_farm.hosts))))
         at += rng.uniform(1.0, 15.0)
-        made.simulation.at(at, lambda index=index: made.kill(index))  # type: ignore[misc]
+        sim_farm.simulation.at(at, lambda index=index: sim_farm.kill(index))  # type: ignore[misc]
         at += rng.choice((2.0, 10.0, 40.0))
-        made.simulation.at(at, lambda index=index: made.boot(index))  # type: ignore[misc]
+        sim_farm.simulation.at(at, lambda index=index: sim_farm.boot(index))  # type: ignore[misc]
     return at
 
 
-def _turn(made: Farm, submitter: Submitter) -> None:
-    for host in made.hosts:
+def _turn(sim_farm: Farm, submitter: Submitter) -> None:
+    for host in sim_farm.hosts:
         if host.running:
-            made.simulation.deliver(host, DiskRoom(made.world.disk(host).room))
+            sim_farm.simulation.deliver(host, DiskRoom(sim_farm.world.disk(host).room))
     submitter.turn()
-    made.simulation.run(made.simulation.now + _TURN_SECONDS)
+    sim_farm.simulation.run(sim_farm.simulation.now + _TURN_SECONDS)
 
 
-def _is_done(made: Farm, job: JobId) -> bool:
-    view = made.scheduler(0).views.job(job) if made.hosts[0].running else None
+def _is_done(sim_farm: Farm, job: JobId) -> bool:
+    view = sim_farm.scheduler(0).views.job(job) if sim_farm.hosts[0].running else None
     return view is not None and view.state is JobState.DONE
 
 
-def _check_nothing_is_lost(made: Farm, submitter: Submitter, published: dict[Digest, int]) -> None:
+def _check_nothing_is_lost(sim_farm: Farm, submitter: Submitter, published: dict[Digest, int]) -> None:
     """Every frame that any ledger has had is delivered, or pinned on some disk."""
-    for host in made.hosts:
-        views = made.scheduler(host.place.index).views if host.running else None
+    for host in sim_farm.hosts:
+        views = sim_farm.scheduler(host.place.index).views if host.running else None
         for result in views.results(submitter.job, 0)[1] if views else ():
             if result.unit.stop == submitter.of.picture.positions:
                 published[result.pixels] = result.unit.frame
-    disks = made.world.disks.values()
+    disks = sim_farm.world.disks.values()
     for root, frame in published.items():
         is_kept = any(root in disk.blobs and disk.pins.get(root) for disk in disks)
         assert is_kept or frame in submitter.written, f"frame {frame} was neither delivered nor kept"

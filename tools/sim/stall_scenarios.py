@@ -87,73 +87,75 @@ def long_frame(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
     kind, has_timeout = list(Kind)[seed % len(Kind)], rng.random() < 0.3
     nodes = rng.randint(1, nodes)
     config = replace(_CONFIG, keepers=rng.choice((1, 2, 6)))
-    made = farm(
+    sim_farm = farm(
         seed, nodes, config=config, log=log, check_every=check_every, bucket_seconds=lambda *_: _FRAME_SECONDS
     )
     frames = rng.choice((1, 1, nodes, 4 * nodes))
     is_unlimited = has_timeout or kind is Kind.PASSES
     seconds = rng.uniform(1.1, 1.5) * COMPUTING if is_unlimited else rng.uniform(0.7, 0.9) * COMPUTING
-    story = LongFrame(made, kind, rng.choice((1, frames)), seconds)
-    made.world.stuck = story.stuck
-    made.start_all()
-    made.simulation.run(1.0)
-    of = manifest(frames=frames, buckets=1)
-    story.job = made.submit(0, of, JobPolicy(controls=JobControls(frame_timeout=3600 * has_timeout)))
+    long_job = LongFrame(sim_farm, kind, rng.choice((1, frames)), seconds)
+    sim_farm.world.stuck = long_job.stuck
+    sim_farm.start_all()
+    sim_farm.simulation.run(1.0)
+    job_manifest = manifest(frames=frames, buckets=1)
+    long_job.job = sim_farm.submit(
+        0, job_manifest, JobPolicy(controls=JobControls(frame_timeout=3600 * has_timeout))
+    )
 
     if kind in (Kind.QUIET, Kind.LOOPS):
-        _check_while_it_computes(story, frames, has_timeout=has_timeout)
+        _check_while_it_computes(long_job, frames, has_timeout=has_timeout)
     is_endless = kind is Kind.LOOPS or (kind is Kind.LOOPS_ONCE and nodes == 1)
     if is_endless:
-        _check_the_end(story, has_timeout=has_timeout)
-        return {"tries": len(story.tries)}
-    made.run_until_done(story.job, LIMIT)
-    took = made.simulation.now - story.tries[0][0]
-    made.check_results(story.job, of)
+        _check_the_end(long_job, has_timeout=has_timeout)
+        return {"tries": len(long_job.tries)}
+    sim_farm.run_until_done(long_job.job, LIMIT)
+    took = sim_farm.simulation.now - long_job.tries[0][0]
+    sim_farm.check_results(long_job.job, job_manifest)
     if kind is Kind.ASLEEP:
-        assert all(abs(age - ASLEEP) < 2 for age in story.failures()), story.failures()
+        assert all(abs(age - ASLEEP) < 2 for age in long_job.failures()), long_job.failures()
     else:
-        assert not story.failures(), "a healthy frame was ended"
+        assert not long_job.failures(), "a healthy frame was ended"
     if kind in (Kind.ASLEEP, Kind.LOOPS_ONCE):
         assert took < ASLEEP + _SLACK, f"the job waited {took:.0f} s for a stuck renderer"
-    settle(made, story.job)
-    assert not story.is_reported(), "a finished frame is still reported as stalled"
-    return {"tries": len(story.tries), "seconds": took}
+    settle(sim_farm, long_job.job)
+    assert not long_job.is_reported(), "a finished frame is still reported as stalled"
+    return {"tries": len(long_job.tries), "seconds": took}
 
 
 def failing_helper(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     """The first helper of a long frame fails, or all do, as if only the first node had enough memory for it."""
     rng = random.Random(f"{seed}/failing helper")
     config = replace(_CONFIG, keepers=rng.choice((1, 2, 6)), attempts=rng.choice((1, 3)))
-    made = farm(
+    sim_farm = farm(
         seed, nodes, config=config, log=log, check_every=check_every, bucket_seconds=lambda *_: _FRAME_SECONDS
     )
-    story = LongFrame(made, Kind.QUIET, 1, 0.8 * COMPUTING)
+    long_job = LongFrame(sim_farm, Kind.QUIET, 1, 0.8 * COMPUTING)
     do_all_fail, doubt = rng.random() < 0.6, rng.choice((0.0, 0.05))
     helpers: list[int] = []
 
     def fails(host: int, unit: Unit) -> str | None:
-        if unit.frame != 1 or not story.tries or host == story.tries[0][1]:
+        if unit.frame != 1 or not long_job.tries or host == long_job.tries[0][1]:
             return None
         helpers.append(host)
         return "the renderer was killed" if do_all_fail or len(helpers) == 1 else None
 
-    made.world.stuck, made.world.fails = story.stuck, fails
-    made.start_all()
-    made.simulation.run(1.0)
+    sim_farm.world.stuck, sim_farm.world.fails = long_job.stuck, fails
+    sim_farm.start_all()
+    sim_farm.simulation.run(1.0)
     # Other frames give the job a pace, so the long one gets a helper before it is overdue.
-    of = manifest(frames=(1, 4, 12)[seed % 3], buckets=1)
-    story.job = made.submit(0, of)
-    story.run_until(0.5)
-    made.simulation.network.doubt = doubt
-    made.run_until_done(story.job, LIMIT)
-    assert not story.failures(), "a second try used up an attempt of a healthy frame"
-    made.check_results(story.job, of)
+    job_manifest = manifest(frames=(1, 4, 12)[seed % 3], buckets=1)
+    long_job.job = sim_farm.submit(0, job_manifest)
+    long_job.run_until(0.5)
+    sim_farm.simulation.network.doubt = doubt
+    sim_farm.run_until_done(long_job.job, LIMIT)
+    assert not long_job.failures(), "a second try used up an attempt of a healthy frame"
+    sim_farm.check_results(long_job.job, job_manifest)
     fewest = min(3 if do_all_fail else 2, nodes - 1)
     if doubt:  # the report of a failure may be lost with its connection
         fewest = 1
     # A helper of another helper, or one that gives way to a stale claim, can be asked again.
     assert fewest <= len(helpers) <= 2 * nodes, f"hosts {helpers} tried the frame too"
-    settle(made, story.job)
+    settle(sim_farm, long_job.job)
     return {"helpers": len(helpers)}
 
 
@@ -161,7 +163,7 @@ def slow_with_failing_helpers(seed: int, nodes: int, log: Log | None, check_ever
     """One machine is very slow, and the first one or two nodes that repeat its frame fail."""
     rng = random.Random(f"{seed}/slow with failing helpers")
     slow, slow_seconds, failures = 1, 300.0, rng.randint(1, 2)
-    made = farm(
+    sim_farm = farm(
         seed,
         nodes,
         config=SchedConfig(keepers=rng.choice((1, 2, 6))),
@@ -178,48 +180,53 @@ def slow_with_failing_helpers(seed: int, nodes: int, log: Log | None, check_ever
         helpers.append(host)
         return "the renderer was killed" if len(helpers) <= failures else None
 
-    made.world.fails = fails
-    made.start_all()
-    made.simulation.run(1.0)
-    of = manifest(frames=6 * nodes, buckets=1)
-    job = made.submit(0, of)
-    made.run_until_done(job, LIMIT)
-    took = made.simulation.now
+    sim_farm.world.fails = fails
+    sim_farm.start_all()
+    sim_farm.simulation.run(1.0)
+    job_manifest = manifest(frames=6 * nodes, buckets=1)
+    job = sim_farm.submit(0, job_manifest)
+    sim_farm.run_until_done(job, LIMIT)
+    took = sim_farm.simulation.now
     assert len(helpers) > failures, "no healthy helper was asked"
     assert took < _SLACK, f"the job took {took:.0f} s beside idle nodes"
-    made.check_results(job, of)
-    settle(made, job)
+    sim_farm.check_results(job, job_manifest)
+    settle(sim_farm, job)
     return {"tries": len(helpers), "seconds": took}
 
 
-def _check_while_it_computes(story: LongFrame, frames: int, *, has_timeout: bool) -> None:
-    made, nodes = story.made, len(story.made.hosts)
-    story.run_until(NOTICE - 2)
-    assert not story.is_reported(), "the frame was reported too early"
-    story.run_until(NOTICE + _SLACK)
-    assert story.is_reported() != has_timeout, "only a job without a frame timeout is reported"
-    assert len(made.world.rendering) == min(2, nodes), f"hosts {made.world.rendering} render the late frame"
-    view = made.scheduler(0).views.job(story.job)
+def _check_while_it_computes(long_job: LongFrame, frames: int, *, has_timeout: bool) -> None:
+    """Assert that the long frame is reported on time, gets one second try, and blocks no other work."""
+    sim_farm, nodes = long_job.made, len(long_job.made.hosts)
+    long_job.run_until(NOTICE - 2)
+    assert not long_job.is_reported(), "the frame was reported too early"
+    long_job.run_until(NOTICE + _SLACK)
+    assert long_job.is_reported() != has_timeout, "only a job without a frame timeout is reported"
+    assert len(sim_farm.world.rendering) == min(2, nodes), (
+        f"hosts {sim_farm.world.rendering} render the late frame"
+    )
+    view = sim_farm.scheduler(0).views.job(long_job.job)
     assert view is not None
     assert nodes == 1 or view.frames_done == frames - 1, "other frames wait behind the late one"
     if nodes > 1:
         # The first try keeps its node. All others must work for the new job, including the helper.
-        other = made.submit(0, manifest("other", frames=4 * (nodes - 1), buckets=1, submitted_ms=2))
-        began = made.simulation.now
-        made.run_until_done(other, began + LIMIT)
-        took = made.simulation.now - began
+        other = sim_farm.submit(0, manifest("other", frames=4 * (nodes - 1), buckets=1, submitted_ms=2))
+        began = sim_farm.simulation.now
+        sim_farm.run_until_done(other, began + LIMIT)
+        took = sim_farm.simulation.now - began
         assert took < 4 * _FRAME_SECONDS + 3, f"another job took {took:.1f} s"
 
 
-def _check_the_end(story: LongFrame, *, has_timeout: bool) -> None:
-    story.run_until(COMPUTING - 2)
-    assert not story.failures(), "a renderer that computes was ended early"
-    if story.kind is Kind.LOOPS:
-        assert len(story.made.world.rendering) == min(2, len(story.made.hosts)), (
+def _check_the_end(long_job: LongFrame, *, has_timeout: bool) -> None:
+    """Assert that an endless frame fails at the computing limit and no earlier, unless the job has a frame
+    timeout."""
+    long_job.run_until(COMPUTING - 2)
+    assert not long_job.failures(), "a renderer that computes was ended early"
+    if long_job.kind is Kind.LOOPS:
+        assert len(long_job.made.world.rendering) == min(2, len(long_job.made.hosts)), (
             "the second try was not repeated"
         )
-    story.run_until(COMPUTING + 2)
-    assert bool(story.failures()) != has_timeout, "only the frame timeout ends a job's frame if it has one"
+    long_job.run_until(COMPUTING + 2)
+    assert bool(long_job.failures()) != has_timeout, "only the frame timeout ends a job's frame if it has one"
 
 
 STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] = {
@@ -227,4 +234,4 @@ STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] =
     "farm-failing-helper": (6, failing_helper),
     "farm-slow-failing-helpers": (6, slow_with_failing_helpers),
 }
-"""By name: the maximum number of nodes by default, and the story."""
+"""By name: the default maximum number of nodes, and the scenario."""

@@ -1,4 +1,4 @@
-"""Stories of people who steer a job while the network is bad."""
+"""Job control scenarios: cancelling a job on a lossy network, and excluding nodes from it."""
 
 from __future__ import annotations
 
@@ -15,48 +15,50 @@ FREE_SECONDS = 1.0
 
 
 def cancelled_in_rain(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A job is cancelled from some node while up to a fifth of all packets are lost: all nodes are free of it
-    within a second, and stay so."""
-    made = farm(seed, nodes, log=log, check_every=check_every)
-    rng = made.simulation.rng("story")
-    made.simulation.network.loss = rng.uniform(0.0, 0.2)
-    made.start_all()
-    made.simulation.run(1.0)
-    of = manifest(frames=400 * nodes, buckets=16)
-    job = made.submit(0, of)
-    made.simulation.run(6.0)
-    assert len(made.world.rendering) >= 0.9 * nodes, "not everybody was at work"
-    at = made.simulation.now
-    made.simulation.deliver(made.hosts[rng.randrange(nodes)], ActOnJob(job, EditName.CANCELLED, number=1))
-    while made.world.rendering:
-        busy = len(made.world.rendering)
-        assert made.simulation.now - at <= FREE_SECONDS, f"{busy} of {nodes} nodes go on rendering"
-        made.simulation.run(made.simulation.now + 0.02)
-    seconds = made.simulation.now - at
-    before = made.world.rendered
-    made.simulation.run(made.simulation.now + 10.0)
-    assert made.world.rendered == before, "somebody began again"
+    """A random node cancels the job under up to 20 % packet loss. All nodes stop within a second, and none
+    resumes."""
+    sim_farm = farm(seed, nodes, log=log, check_every=check_every)
+    rng = sim_farm.simulation.rng("story")
+    sim_farm.simulation.network.loss = rng.uniform(0.0, 0.2)
+    sim_farm.start_all()
+    sim_farm.simulation.run(1.0)
+    job_manifest = manifest(frames=400 * nodes, buckets=16)
+    job = sim_farm.submit(0, job_manifest)
+    sim_farm.simulation.run(6.0)
+    assert len(sim_farm.world.rendering) >= 0.9 * nodes, "not everybody was at work"
+    at = sim_farm.simulation.now
+    sim_farm.simulation.deliver(
+        sim_farm.hosts[rng.randrange(nodes)], ActOnJob(job, EditName.CANCELLED, number=1)
+    )
+    while sim_farm.world.rendering:
+        busy = len(sim_farm.world.rendering)
+        assert sim_farm.simulation.now - at <= FREE_SECONDS, f"{busy} of {nodes} nodes go on rendering"
+        sim_farm.simulation.run(sim_farm.simulation.now + 0.02)
+    seconds = sim_farm.simulation.now - at
+    before = sim_farm.world.rendered
+    sim_farm.simulation.run(sim_farm.simulation.now + 10.0)
+    assert sim_farm.world.rendered == before, "somebody began again"
     return {"free": seconds}
 
 
 def turned_away(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Nodes are excluded from a job one after another, whatever they have of it, until one is left: it does all the
-    rest, however little each of the others still had."""
+    """All nodes but one are excluded from a job in turn, however little of its work they hold. The last
+    one finishes it."""
     rng = random.Random(f"{seed}/short")
     seconds = rng.choice((0.001, 0.004, 0.05))
-    made = farm(seed, nodes, bucket_seconds=lambda *_: seconds, log=log, check_every=check_every)
-    made.start_all()
-    made.simulation.run(1.0)
-    of = manifest(frames=rng.randint(1, 12) * nodes, buckets=rng.choice((1, 2, 8)))
-    job = made.submit(rng.randrange(nodes), of)
-    made.simulation.run(made.simulation.now + rng.uniform(0.0, 0.2))
+    sim_farm = farm(seed, nodes, bucket_seconds=lambda *_: seconds, log=log, check_every=check_every)
+    sim_farm.start_all()
+    sim_farm.simulation.run(1.0)
+    job_manifest = manifest(frames=rng.randint(1, 12) * nodes, buckets=rng.choice((1, 2, 8)))
+    job = sim_farm.submit(rng.randrange(nodes), job_manifest)
+    sim_farm.simulation.run(sim_farm.simulation.now + rng.uniform(0.0, 0.2))
     last, *others = rng.sample(range(nodes), nodes)
     for host in others:
-        away = ActOnJob(job, EditName.EXCLUDED, made.node(host), Participation.EXCLUDED.value)
-        made.simulation.deliver(made.hosts[rng.randrange(nodes)], away)
-        made.simulation.run(made.simulation.now + rng.choice((0.0, 0.02)))
-    needed = made.run_until_done(job, LIMIT)
-    made.check_results(job, of)
+        away = ActOnJob(job, EditName.EXCLUDED, sim_farm.node(host), Participation.EXCLUDED.value)
+        sim_farm.simulation.deliver(sim_farm.hosts[rng.randrange(nodes)], away)
+        sim_farm.simulation.run(sim_farm.simulation.now + rng.choice((0.0, 0.02)))
+    needed = sim_farm.run_until_done(job, LIMIT)
+    sim_farm.check_results(job, job_manifest)
     return {"seconds": needed, "alone": last}
 
 
@@ -64,4 +66,4 @@ STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] =
     "farm-cancelled-in-rain": (12, cancelled_in_rain),
     "farm-turned-away": (5, turned_away),
 }
-"""By name: the number of nodes by default, and the story."""
+"""By name: the default number of nodes, and the scenario."""

@@ -30,7 +30,7 @@ class SimulatedSums:
         return _digest("damaged", samples) if false else self._store(samples)
 
     def merge(self, effect: MergeSums, disk: dict[Digest, None]) -> SumsMerged | MergeFailed:
-        inputs = [one.pixels for one in effect.inputs]
+        inputs = [part.pixels for part in effect.inputs]
         if _first_absent(inputs, disk):
             return MergeFailed(effect.job, effect.attempt)
         if damaged := _first_absent(inputs, self.samples):
@@ -41,7 +41,7 @@ class SimulatedSums:
         return SumsMerged(effect.job, effect.attempt, pixels, SUM_BYTES, noise_after(len(samples)))
 
     def _add(self, inputs: Iterable[Digest]) -> tuple[int, ...]:
-        samples = sorted(sample for one in inputs for sample in self.samples[one])
+        samples = sorted(sample for pixels in inputs for sample in self.samples[pixels])
         assert len(samples) == len(set(samples)), "a sample counts twice"
         return tuple(samples)
 
@@ -56,7 +56,7 @@ def noise_after(samples: int) -> float:
 
 
 def _first_absent(digests: Iterable[Digest], present: Container[Digest]) -> Digest | None:
-    return next((one for one in digests if one not in present), None)
+    return next((digest for digest in digests if digest not in present), None)
 
 
 def _digest(kind: str, samples: tuple[int, ...]) -> Digest:

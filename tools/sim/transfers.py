@@ -1,4 +1,4 @@
-"""Blobs that take long to reach a simulated node: they come bit by bit, with the forecasts that a fetcher would make."""
+"""Slow transfers of blobs to simulated nodes, with the progress forecasts that a real fetcher would send."""
 
 from __future__ import annotations
 
@@ -14,22 +14,24 @@ from tools.sim.simulation import Simulation
 
 @dataclass(slots=True)
 class Transfers:
-    """All by (host, blob)."""
+    """Tracks slow transfers. All tables are keyed by (host index, blob)."""
 
     slow: dict[tuple[int, Digest], float] = field(default_factory=dict)
-    """Seconds that it takes; any other blob takes none."""
+    """The seconds that each slow transfer takes. Any other blob arrives at once."""
     spent: dict[tuple[int, Digest], float] = field(default_factory=dict)
-    """Seconds of these that are done: what has come stays."""
+    """The seconds already transferred. An interrupted transfer resumes from there."""
     _running: dict[tuple[int, Digest], object] = field(default_factory=dict)
 
     def begin(self, simulation: Simulation, host: Host, root: Digest, arrive: Callable[[], None]) -> None:
-        key, life = (host.place.index, root), host.life
+        """Start or resume a transfer. Call `arrive` at its end, unless it is dropped or the host dies
+        first."""
+        key, process_run = (host.place.index, root), host.life
         if key not in self.slow:
             arrive()
             return
 
         def step() -> None:
-            if self._running.get(key) is not step or host.life != life or not host.running:
+            if self._running.get(key) is not step or host.life != process_run or not host.running:
                 return
             self.spent[key] = self.spent.get(key, 0.0) + SECONDS
             left = self.slow[key] - self.spent[key]

@@ -46,7 +46,7 @@ class Uplinks:
     departures: list[tuple[str, Digest]] = field(default_factory=list)
     """Every transfer that has started between two sites, with the site that it left."""
     _flows: dict[tuple[int, int, Digest], _Flow] = field(default_factory=dict)
-    """By the receiver, its life, and the blob."""
+    """By the receiver's index, its process run, and the blob."""
 
     def send(
         self,
@@ -77,6 +77,7 @@ class Uplinks:
         return self.lines.get(host.place.site, _FAST)
 
     def _tick(self, simulation: Simulation) -> None:
+        """Advance each transfer by its share of the slower line, and send forecasts or complete it."""
         leaving = Counter(flow.sender.place.site for flow in self._flows.values())
         entering = Counter(flow.receiver.place.site for flow in self._flows.values())
         for key, flow in list(self._flows.items()):

@@ -1,7 +1,7 @@
-"""Whole simulated nodes: NodeCore, exactly as the real node runs it, on simulated disks and engines.
+"""Complete simulated nodes: the real node's `NodeCore` on simulated disks and engines.
 
-Nobody plays gossip here: nodes find each other, notice deaths, steal, fetch blocks and copy results by
-their own protocols, over a network that loses, cuts and kills.
+There is no membership oracle here. Nodes discover each other, detect failures, steal work, fetch blocks
+and replicate results with their own protocols, under injected faults.
 """
 
 from __future__ import annotations
@@ -51,7 +51,8 @@ DIAL_SECONDS = 0.1
 
 @dataclass
 class WholeWorld(FarmWorld):
-    """A farm's world whose blobs travel block by block: each blob here is one block, unless it has a recipe."""
+    """A `FarmWorld` whose blobs are transferred block by block. A blob is one block unless it has a
+    recipe."""
 
     recipes: dict[Digest, tuple[Part, ...]] = field(default_factory=dict)
 
@@ -77,13 +78,16 @@ class WholeWorld(FarmWorld):
                     disk.blobs[part.digest] = None
                 simulation.deliver(host, answer, DISK_SECONDS)
             case sites.AskToDial(node):
-                simulation.deliver(host, _sight(simulation, host, simulation.host_of(node)), DIAL_SECONDS)
+                simulation.deliver(
+                    host, _check_reachability(simulation, host, simulation.host_of(node)), DIAL_SECONDS
+                )
             case _:
                 super().perform(simulation, host, effect)
 
 
-def _sight(simulation: Simulation, host: Host, witness: Host) -> sites.Seen | sites.Unseen:
-    """What `witness` says of `host`. Nothing translates addresses here: who is seen at all is seen as what he is."""
+def _check_reachability(simulation: Simulation, host: Host, witness: Host) -> sites.Seen | sites.Unseen:
+    """Return the result of a reachability check of `host` by `witness`. No address translation is
+    simulated."""
     node, mine = witness.place.node, host.place.address
     dialled = mine if simulation.dial(witness, mine) else sites.NOWHERE
     if simulation.dial(host, witness.place.address):
@@ -94,12 +98,12 @@ def _sight(simulation: Simulation, host: Host, witness: Host) -> sites.Seen | si
 
 
 FIRST_KEY = MeshKeyNews(1, bytes(32), bytes(64))
-"""Simulated datagrams are not sealed; keys travel all the same."""
+"""Simulated datagrams are not encrypted, but nodes still exchange keys."""
 
 
 @dataclass(slots=True)
 class WholeNode:
-    """NodeCore, and what the real node does beside it: answer other nodes' requests for blocks."""
+    """Wraps a `NodeCore`, and serves peers' block requests as the real node does outside its core."""
 
     core: NodeCore
     disk: Disk
@@ -122,7 +126,7 @@ class WholeNode:
         return effects
 
     def _find(self, digests: tuple[Digest, ...]) -> tuple[list[Message], tuple[Digest, ...]]:
-        """The blocks that are here, and the names of the others."""
+        """Return the requested blocks that are on disk, and the digests of the missing ones."""
         here = [BlockData(digest, BlockForm.PLAIN, b"") for digest in digests if digest in self.disk.blobs]
         return list(here), tuple(digest for digest in digests if digest not in self.disk.blobs)
 
@@ -135,7 +139,7 @@ class Whole:
     simulation: Simulation
     world: WholeWorld
     downs: list[tuple[float, int, object]]
-    """Every MemberDown: (when, who noticed, the notice)."""
+    """Every MemberDown, as (time, observer's index, event)."""
     memory: Memory
 
     @property
@@ -150,15 +154,15 @@ class Whole:
     def running(self) -> list[int]:
         return [host.place.index for host in self.hosts if host.running]
 
-    def submit(self, index: int, of: Manifest) -> JobId:
+    def submit(self, index: int, job_manifest: Manifest) -> JobId:
         host = self.hosts[index]
-        self.world.disk(host).blobs[of.scene_root] = None
-        job = job_id(of)
-        self.simulation.deliver(host, sched.SubmitJob(job, of, host.place.node, b""))
+        self.world.disk(host).blobs[job_manifest.scene_root] = None
+        job = job_id(job_manifest)
+        self.simulation.deliver(host, sched.SubmitJob(job, job_manifest, host.place.node, b""))
         return job
 
     def done_on(self, job: JobId) -> list[int]:
-        """Running nodes that follow the ledger and see nothing missing."""
+        """Return the running nodes that have the whole ledger and see every bucket as done."""
         found = []
         for index in self.running():
             view = self.core(index).scheduler.views.job(job)
@@ -167,18 +171,19 @@ class Whole:
         return found
 
     def run_until(self, condition: Callable[[], bool], limit: float, what: str) -> None:
-        """Raises AssertionError where `condition` does not come to hold within `limit` seconds."""
+        """Run until `condition` holds. After `limit` seconds, fail with the message `what`."""
         deadline = self.simulation.now + limit
         while not condition():
             assert self.simulation.now < deadline, f"{what}, at {self.simulation.now:.0f} s"
             self.simulation.run(self.simulation.now + 0.5)
 
-    def check_results(self, job: JobId, of: Manifest) -> None:
-        """DONE implies retrievable, and what was accepted is what one node alone would have rendered."""
+    def check_results(self, job: JobId, job_manifest: Manifest) -> None:
+        """Assert the invariant of a finished job: its results are correct, and all are on their holders'
+        disks."""
         disks = {host.place.node: self.world.disk(host) for host in self.hosts}
         for index in self.done_on(job):
             _, results = self.core(index).scheduler.views.results(job, 0, 10**9)
-            check_pixels(self.hosts[index].place.name, job, of, results, disks, self.world)
+            check_pixels(self.hosts[index].place.name, job, job_manifest, results, disks, self.world)
 
 
 def whole(
@@ -200,8 +205,11 @@ def whole(
     simulation_class: type[Simulation] = Simulation,
     introduce: Callable[[Place], tuple[object, ...]] | None = None,
 ) -> Whole:
-    """`nodes` whole nodes, or those of `cast`, that know the first three addresses and nothing else; nothing runs yet.
-    `node` may put something else around a core, and `introduce` may return the events that start a node's networking."""
+    """Create `nodes` complete nodes, or those of `cast`, without booting them. They know only the first
+    three addresses.
+
+    `node` wraps each core, and `introduce` can replace the events that start a node's networking.
+    """
     memory = Memory()
     world = WholeWorld(random.Random(f"{seed}/world"), lambda _host, _job, _frame: bucket_seconds)
     places = cast or [place(index) for index in range(nodes)]
@@ -256,14 +264,14 @@ def whole(
         return Birth(node(at, core, world.disk(host)), events)
 
     simulation = simulation_class(seed, birth, world=world, size_of=size_of, log=log, check_every=check_every)
-    for each in places:
-        simulation.add(each)
-    made = Whole(simulation, world, [], memory)
+    for host_place in places:
+        simulation.add(host_place)
+    mesh = Whole(simulation, world, [], memory)
 
     def watch(host: Host, event: object, now: float) -> None:
         if isinstance(event, gossip.MemberDown):
-            made.downs.append((now, host.place.index, event))
+            mesh.downs.append((now, host.place.index, event))
 
     simulation.on_notify.append(watch)
     answer_greetings(simulation)
-    return made
+    return mesh

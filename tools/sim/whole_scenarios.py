@@ -1,4 +1,4 @@
-"""Stories of whole nodes: gossip, scheduling and blocks together, as the real node runs them."""
+"""Scenarios with complete nodes, which run gossip, scheduling and block transfer together."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ LIMIT = 600.0
 
 
 def start_all(mesh: Whole, count: int) -> None:
-    """The first `count` nodes boot within a second; afterwards all know all."""
+    """Boot the first `count` nodes within a second, and run until they all know each other."""
     rng = mesh.simulation.rng("start")
     for index in range(count):
         mesh.simulation.at(rng.uniform(0, 1), partial(mesh.simulation.boot, index))
@@ -28,26 +28,27 @@ def start_all(mesh: Whole, count: int) -> None:
 
 
 def calm(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Nodes find each other and render a job; nothing goes wrong."""
+    """Nodes find each other and render a job, without faults."""
     mesh = whole(seed, nodes, log=log, check_every=check_every)
     start_all(mesh, nodes)
-    of = manifest(frames=2 * nodes, buckets=8)
+    job_manifest = manifest(frames=2 * nodes, buckets=8)
     began = mesh.simulation.now
-    job = mesh.submit(0, of)
+    job = mesh.submit(0, job_manifest)
     mesh.run_until(lambda: bool(mesh.done_on(job)), LIMIT, "the job is not done")
-    mesh.check_results(job, of)
+    mesh.check_results(job, job_manifest)
     assert not mesh.downs, "somebody was declared dead"
     return {"seconds": mesh.simulation.now - began}
 
 
 def chaos(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Kills, rebirths and partitions while a job renders, the submitter not spared: no frame is lost."""
+    """Nodes, including the submitter, are killed, restarted and partitioned during a job. No frame is
+    lost."""
     mesh = whole(seed, nodes, bucket_seconds=0.5, log=log, check_every=check_every)
     mesh.simulation.network.loss = 0.02
     start_all(mesh, nodes)
     rng = mesh.simulation.rng("story")
-    of = manifest(frames=6 * nodes, buckets=8)
-    job = mesh.submit(0, of)
+    job_manifest = manifest(frames=6 * nodes, buckets=8)
+    job = mesh.submit(0, job_manifest)
     began = mesh.simulation.now
     mesh.simulation.run(began + 1.5)  # the job is durable on two more nodes, at least
     dead: list[int] = []
@@ -63,13 +64,13 @@ def chaos(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
             mesh.simulation.at(mesh.simulation.now + rng.uniform(2, 15), mesh.simulation.network.heal)
         else:
             running = mesh.running()
-            most = max(0, len(running) - 2)
-            for index in rng.sample(running, min(most, 2 if fault == "kill two" else 1)):
+            max_kills = max(0, len(running) - 2)
+            for index in rng.sample(running, min(max_kills, 2 if fault == "kill two" else 1)):
                 mesh.simulation.kill(index)
                 dead.append(index)
     assert not mesh.done_on(job), "the job was done before the last fault: make it longer"
     mesh.simulation.network.heal()
-    # Two deaths at once may take both copies of a result with them: it is on those disks, and comes back.
+    # Two deaths may take both replicas of a result. Restarting those nodes brings them back.
     for index in dead:
         mesh.simulation.boot(index)
     mesh.run_until(lambda: bool(mesh.done_on(job)), LIMIT, "a frame is lost")
@@ -79,7 +80,7 @@ def chaos(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
         180.0,
         "the nodes do not find each other again",
     )
-    mesh.check_results(job, of)
+    mesh.check_results(job, job_manifest)
     total = 48 * nodes
     return {"seconds": seconds, "redone": mesh.world.rendered / total - 1.0}
 
@@ -106,10 +107,10 @@ def newcomer(seed: int, nodes: int, log: Log | None, check_every: int) -> Figure
 
 
 def quarantine(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A node that hears nothing every other while gets no new work, finishes what it has, and is given work
-    again once it was calm."""
+    """A node that intermittently receives nothing is quarantined. It gets no new work until it is
+    released."""
     mesh = whole(seed, nodes, bucket_seconds=0.5, log=log, check_every=check_every)
-    simulation, ill = mesh.simulation, nodes - 1
+    simulation, faulty = mesh.simulation, nodes - 1
     start_all(mesh, nodes)
     began: list[tuple[float, int, JobId]] = []
 
@@ -117,34 +118,34 @@ def quarantine(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
         began.append((simulation.now, host, job))
         return 0.5
 
-    def views_of_it() -> list[bool]:
-        node = mesh.hosts[ill].place.node
-        views = [mesh.core(index).membership.view(node) for index in mesh.running() if index != ill]
+    def seen_as_quarantined() -> list[bool]:
+        node = mesh.hosts[faulty].place.node
+        views = [mesh.core(index).membership.view(node) for index in mesh.running() if index != faulty]
         return [view is not None and view.quarantined for view in views]
 
-    def renders_of_it(job: JobId) -> int:
-        return sum(host == ill and which == job for _, host, which in began)
+    def renders_by_faulty(job: JobId) -> int:
+        return sum(host == faulty and which == job for _, host, which in began)
 
     mesh.world.bucket_seconds = half_a_second
     for start in (0, 40):
         at = simulation.now + start
-        simulation.at(at, lambda: simulation.network.ingress_loss.update({ill: 1.0}))
+        simulation.at(at, lambda: simulation.network.ingress_loss.update({faulty: 1.0}))
         simulation.at(at + 20.0, simulation.network.ingress_loss.clear)
-    mesh.run_until(lambda: all(views_of_it()), 80.0, "it does not come into quarantine")
+    mesh.run_until(lambda: all(seen_as_quarantined()), 80.0, "it does not come into quarantine")
     simulation.network.ingress_loss.clear()
-    # While it takes other sites for out of reach it goes on by itself, as anybody would.
-    members = mesh.core(ill).membership.members
+    # While it considers other sites unreachable it works on its own, as any node would. Wait that out.
+    members = mesh.core(faulty).membership.members
     mesh.run_until(
-        lambda: not any(one.out_of_reach for one in members()), 20.0, "it does not find the others"
+        lambda: not any(member.out_of_reach for member in members()), 20.0, "it does not find the others"
     )
     during = manifest(frames=2 * nodes, buckets=8)
     first = mesh.submit(0, during)
     mesh.run_until(lambda: bool(mesh.done_on(first)), LIMIT, "the job is not done")
-    assert renders_of_it(first) == 0, "it was given work in quarantine"
-    mesh.run_until(lambda: not any(views_of_it()), 120.0, "it is never released")
+    assert renders_by_faulty(first) == 0, "it was given work in quarantine"
+    mesh.run_until(lambda: not any(seen_as_quarantined()), 120.0, "it is never released")
     second = mesh.submit(0, manifest(frames=3 * nodes, buckets=8))
     mesh.run_until(lambda: bool(mesh.done_on(second)), LIMIT, "the job is not done")
-    assert renders_of_it(second) > 0, "it was given no work after its release"
+    assert renders_by_faulty(second) > 0, "it was given no work after its release"
     return {"released": simulation.now}
 
 

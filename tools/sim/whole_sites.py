@@ -1,5 +1,5 @@
-"""Stories of whole nodes at three sites while a job renders: a site is cut off, the submitter dies while the scene travels, or a
-relay between routers does."""
+"""Scenarios with complete nodes at three sites. A site is cut off, the submitter dies during the scene's
+transfer, or a relay between routers dies."""
 
 from __future__ import annotations
 
@@ -34,22 +34,24 @@ def _sites_at_work(mesh: Whole, since: float) -> set[str]:
 
 
 def submitter_dies(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """The submitter is switched off once the job is called safe, while most of the scene has not left its site: the other
-    sites get the rest from its neighbours, and render."""
+    """The submitter dies once the job is durable, before the whole scene has left its site.
+
+    The other sites fetch the rest from its neighbours, and render.
+    """
     mesh = _three_sites(seed, nodes, log, check_every, 12.0)
-    simulation, of = mesh.simulation, manifest(frames=4 * nodes, buckets=1)
+    simulation, job_manifest = mesh.simulation, manifest(frames=4 * nodes, buckets=1)
     blocks = [Digest(hashlib.sha256(b"block %d" % number).digest()) for number in range(200)]
-    mesh.world.recipes[of.scene_root] = tuple(Part(block, 0, 1 << 16) for block in blocks)
+    mesh.world.recipes[job_manifest.scene_root] = tuple(Part(block, 0, 1 << 16) for block in blocks)
     mesh.world.disk(mesh.hosts[0]).blobs.update(dict.fromkeys(blocks))
     far = [mesh.world.disk(host) for host in mesh.hosts if host.place.site != SITES[0]]
-    told: set[type] = set()
-    simulation.on_notify.append(lambda _host, event, _now: told.add(type(event)))
+    notified: set[type] = set()
+    simulation.on_notify.append(lambda _host, event, _now: notified.add(type(event)))
 
     def crossed() -> float:
         return sum(any(block in disk.blobs for disk in far) for block in blocks) / len(blocks)
 
-    job, began = mesh.submit(0, of), simulation.now
-    while JobDurable not in told or not crossed():
+    job, began = mesh.submit(0, job_manifest), simulation.now
+    while JobDurable not in notified or not crossed():
         assert simulation.now < began + 30.0, "the scene does not travel"
         simulation.run(simulation.now + 0.01)
     share = crossed()
@@ -62,7 +64,7 @@ def submitter_dies(seed: int, nodes: int, log: Log | None, check_every: int) -> 
     )
     stalled = simulation.now - began
     mesh.run_until(lambda: bool(mesh.done_on(job)), LIMIT, "the job is not done")
-    mesh.check_results(job, of)
+    mesh.check_results(job, job_manifest)
     assert _sites_at_work(mesh, began) == set(SITES), "a site has not rendered"
     return {"crossed": share, "scene": stalled}
 
@@ -70,11 +72,14 @@ def submitter_dies(seed: int, nodes: int, log: Log | None, check_every: int) -> 
 def cut_off(
     seed: int, nodes: int, log: Log | None, check_every: int, *, seconds: float, returns: bool = True
 ) -> Figures:
-    """A site is cut off for so long, in a job that takes half as long again: all go on, nobody is taken for dead, and the job
-    ends with or without that site."""
+    """A site is cut off for `seconds`, during a job that takes 1.5 times as long.
+
+    All sites keep working, and no node is declared dead. The job finishes whether or not the site
+    returns.
+    """
     mesh = _three_sites(seed, nodes, log, check_every, seconds / 20)
-    simulation, of = mesh.simulation, manifest(frames=15 * nodes, buckets=2)
-    job = mesh.submit(0, of)
+    simulation, job_manifest = mesh.simulation, manifest(frames=15 * nodes, buckets=2)
+    job = mesh.submit(0, job_manifest)
     mesh.run_until(lambda: _sites_at_work(mesh, 0.0) == set(SITES), 30.0, "a site does not render")
     inside = range(1, nodes, 3)
     simulation.network.partition([[], inside])
@@ -84,14 +89,17 @@ def cut_off(
     if returns:
         simulation.network.heal()
     mesh.run_until(lambda: 0 in mesh.done_on(job), 3 * seconds, "the job is not done")
-    mesh.check_results(job, of)
+    mesh.check_results(job, job_manifest)
     assert not mesh.downs, "who was out of reach was taken for dead"
     return {"redone": mesh.world.rendered / (30 * nodes) - 1}
 
 
 def behind_routers(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Only Paris can be dialled, and of Berlin only one node gets out. All render a job from Rome, which nobody can dial either, and
-    go on when the relay dies through which Rome reaches Berlin."""
+    """Only Paris can be dialled, and only one node in Berlin can dial out. All nodes render a job from
+    Rome.
+
+    They continue when the relay between Rome and Berlin dies.
+    """
     cast = [place(index, SITES[index % 3]) for index in range(nodes)]
     mesh = whole(seed, nodes, bucket_seconds=4.0, log=log, check_every=check_every, cast=cast)
     simulation, paris = mesh.simulation, range(0, nodes, 3)
@@ -104,14 +112,14 @@ def behind_routers(seed: int, nodes: int, log: Log | None, check_every: int) -> 
     def at_work(since: float) -> set[int]:
         return {index for at, index, _ in mesh.world.started if at >= since}
 
-    of = manifest(frames=20 * nodes, buckets=1)
-    job = mesh.submit(2, of)
+    job_manifest = manifest(frames=20 * nodes, buckets=1)
+    job = mesh.submit(2, job_manifest)
     mesh.run_until(lambda: len(at_work(0.0)) == nodes, 30.0, "a node does not render")
     relay = next(index for index in simulation.way(rome, far_end) or () if index in paris)
     simulation.kill(relay)
     killed = simulation.now
     mesh.run_until(lambda: 2 in mesh.done_on(job), LIMIT, "the job is not done")
-    mesh.check_results(job, of)
+    mesh.check_results(job, job_manifest)
     assert at_work(killed + 30.0) == set(mesh.running()), "a node has stopped"
     dead = {news.node for _, _, news in mesh.downs if isinstance(news, MemberDown)}
     assert dead == {cast[relay].node}, "the dead are not those who died"
@@ -125,4 +133,4 @@ STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] =
     "mesh-cut-for-an-hour": (6, partial(cut_off, seconds=3900.0)),
     "mesh-cut-for-good": (6, partial(cut_off, seconds=60.0, returns=False)),
 }
-"""By name: the number of nodes by default, and the story."""
+"""By name: the default number of nodes, and the scenario."""
