@@ -67,7 +67,7 @@ logger = logging.getLogger(__name__)
 
 
 def found_mesh(folder: Path, mesh_name: str, node_name: str) -> Identity:
-    """Makes a new mesh with this machine as its first node and issuer, in place of any that it was in."""
+    """Create a mesh with this machine as its first node and issuer, replacing any previous identity."""
     node_key = own_key(folder)
     root_key = Ed25519PrivateKey.generate()
     now = utc_now()
@@ -91,8 +91,8 @@ def complete_join(
     roster: bytes,
     pool_key: Ed25519PrivateKey | None = None,
 ) -> Identity:
-    """Makes what a mesh answered this machine's identity, in place of any that it had. `key` is this machine's, or the
-    one that takes its place."""
+    """Store the identity that a mesh has issued, replacing any previous one. `key` becomes this machine's
+    key."""
     if certificates.raw_public(key.public_key()) != certificates.raw_public(own_key(folder).public_key()):
         if folder.exists():
             remove_folder(folder)
@@ -104,7 +104,7 @@ def complete_join(
 
 
 def own_key(folder: Path) -> Ed25519PrivateKey:
-    """This machine's key, in whatever mesh it is; made when it is first asked for. Raises KeyBroken."""
+    """Return this machine's key, which it keeps across meshes, creating it on first use. Raises KeyBroken."""
     path = key_file(folder)
     if not path.exists():
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -186,8 +186,12 @@ def _load_node(folder: Path) -> tuple[Ed25519PrivateKey, x509.Certificate, x509.
 def _make_node_again(
     folder: Path, root: x509.Certificate, own_issuer: x509.Certificate | None, now: datetime
 ) -> tuple[Ed25519PrivateKey, x509.Certificate, x509.Certificate] | None:
-    """The same for an admin's node, and its issuing certificate; with another key, and so as another node, only where its
-    own is damaged, which takes the root key. None where this machine cannot."""
+    """Recreate an admin's key, certificate and issuer certificate as needed, or return None if that is
+    impossible.
+
+    A damaged key is replaced, which makes this a new node. That needs the root key, as does a missing
+    issuer certificate.
+    """
     try:
         node_key = _load_own_key(folder)
     except KeyBroken:
@@ -210,7 +214,7 @@ def _make_node_again(
 
 
 def _load_own_issuer(folder: Path) -> x509.Certificate | None:
-    """What makes this node an admin's. Where it is damaged the node gets it again from the roster."""
+    """Return an admin's issuer certificate, or None. The node gets a damaged one again from the roster."""
     if not (folder / ISSUER_FILE).exists():
         return None
     try:
@@ -221,7 +225,8 @@ def _load_own_issuer(folder: Path) -> x509.Certificate | None:
 
 
 def _held_by_itself(identity: Identity, now: datetime) -> Identity:
-    """With a new certificate, where this node signs certificates and its own does not hold at `now`."""
+    """Renew this node's certificate if it is not valid at `now` and the node has a valid issuer
+    certificate."""
     issuer = identity.issuer if identity.is_pool_worker else identity.own_issuer
     if issuer is None or certificates.holds_at(identity.certificate, now):
         return identity
@@ -259,8 +264,8 @@ def _load_own_key(folder: Path) -> Ed25519PrivateKey:
 
 
 def damage(identity: Identity) -> str:
-    """What is wrong with the private keys on the disk of a node that runs, and will not start again, or make an admin, without
-    them; else empty."""
+    """Describe any damage to a running node's key files, or return an empty string. It needs them to
+    restart or to add an admin."""
     folder = identity.folder
     try:
         if certificates.raw_public(_load_own_key(folder).public_key()) != identity.public_key:

@@ -1,6 +1,6 @@
-"""Private keys in files, and the way of the root key into a safe and back.
+"""Private key files, and the export and import of the root key.
 
-The root key makes admins and nothing else, so it is needed rarely, and whoever has it owns the mesh.
+The root key is needed only to add admins, which is rare, and it gives full control of the mesh.
 """
 
 from __future__ import annotations
@@ -70,7 +70,7 @@ def load_root_key(folder: Path) -> Ed25519PrivateKey:
 
 
 def locked(key: Ed25519PrivateKey, passphrase: str) -> bytes:
-    """The key as PKCS#8 in PEM, encrypted: for a safe."""
+    """Return the key as encrypted PKCS#8 in PEM, for offline storage."""
     return key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(passphrase.encode()))
 
 

@@ -25,7 +25,8 @@ from mesh.model.ids import NodeId
 WARN_BEFORE = timedelta(days=14)
 FIRST_PAUSE = 1.0
 LONGEST_PAUSE = 3600.0
-"""Seconds between two tries: short at first, for a node that has just started knows nobody yet."""
+"""The maximum back-off in seconds. It starts short, because a node that has just started knows no
+peers yet."""
 
 
 # --- when, and whom to ask --------------------------------------------------------------------------
@@ -55,7 +56,7 @@ class NobodyToAsk:
 
 @dataclass(frozen=True, slots=True)
 class Over:
-    """It has expired, so that nobody lets this node in, let alone renews it."""
+    """The certificate has expired, so no peer accepts a connection to renew it."""
 
 
 Step = Wait | SignOwn | Ask | NobodyToAsk | Over
@@ -76,8 +77,11 @@ def next_step(
     turn: int,
     void: bool = False,
 ) -> Step:
-    """What to do at `now` about a certificate that holds from `begins` to `ends`. `signs`: this node signs its own;
-    `issuers` are the others in reach, each of which has its turn; `void`: whoever signed the certificate may not any more."""
+    """Decide what to do about a certificate that is valid from `begins` to `ends`.
+
+    `signs` means that this node can sign its own. `issuers` are the other reachable issuers, which are
+    asked in turn. `void` means that the certificate's issuer was revoked.
+    """
     if now < due(begins, ends) and not void:
         return Wait(due(begins, ends))
     if signs:
@@ -88,12 +92,13 @@ def next_step(
 
 
 def pause(failures: int, rng: random.Random) -> float:
-    """Seconds until the next try after so many in vain."""
+    """Return the seconds until the next attempt, with exponential back-off and jitter."""
     return min(LONGEST_PAUSE, FIRST_PAUSE * 2.0 ** min(failures, 12)) * rng.uniform(0.5, 1.0)
 
 
 def warning(name: str, ends: datetime, now: datetime) -> str:
-    """What people should know of the certificate of the node `name`; nothing while it has more than two weeks."""
+    """Return a warning if the certificate expires within two weeks or has expired, or else an empty
+    string."""
     if now > ends:
         return (
             f"the certificate of {name} expired on {ends:%Y-%m-%d}: other nodes no longer accept it; "

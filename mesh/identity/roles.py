@@ -40,12 +40,12 @@ FORMAT1_MEMBER = b"m"
 
 
 def certified(role: Role) -> Role:
-    """What stands in the certificate of a node with this role."""
+    """Return the role that a node certificate states. An admin's says artist."""
     return Role.ARTIST if role is Role.ADMIN else role
 
 
 def to_byte(role: Role) -> bytes:
-    """As warrants name it."""
+    """Encode a role for a warrant."""
     return _BYTES[certified(role)]
 
 

@@ -34,7 +34,7 @@ _REMEMBERED = 32_768
 
 
 def make_warrant(issuer_key: Ed25519PrivateKey, public_key: bytes, role: Role, expires: int) -> bytes:
-    """For the 32 bytes of `public_key`, until `expires`, in seconds since 1970."""
+    """Sign a warrant for the 32-byte `public_key`. `expires` is a Unix time."""
     return _signed_warrant(issuer_key, public_key, to_byte(role), expires)
 
 
@@ -81,7 +81,7 @@ def is_format1(certificate: x509.Certificate) -> bool:
 
 
 def expiry_of(warrant: bytes) -> datetime:
-    """Until when it counts."""
+    """Return when the warrant expires."""
     return datetime.fromtimestamp(_expiry(warrant), UTC)
 
 
@@ -90,7 +90,8 @@ def _expiry(warrant: bytes) -> int:
 
 
 class Warrants:
-    """Checks warrants against the issuers' public keys, and remembers which held: each is seen often."""
+    """Verifies warrants against the issuers' public keys. Valid ones are cached, because each is seen
+    often."""
 
     def __init__(
         self, issuers: Iterable[bytes], *, max_life: float = math.inf, remembered: int = _REMEMBERED
@@ -101,8 +102,8 @@ class Warrants:
         self._held: OrderedDict[tuple[bytes, bytes], None] = OrderedDict()
 
     def role(self, public_key: bytes, warrant: bytes, now: float) -> Role | None:
-        """In which role an issuer vouches for `public_key` by `warrant`; None where none does, and where `now`, in
-        seconds since 1970, is past its end."""
+        """Return the role that a warrant gives `public_key`, or None if it is not valid at the Unix time
+        `now`."""
         if len(warrant) != SIZE or not now <= _expiry(warrant) <= now + self._max_life:
             return None
         role = from_byte(warrant[:1])
