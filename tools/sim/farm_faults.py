@@ -59,8 +59,9 @@ def blackout(seed: int, nodes: int, log: Log | None, check_every: int) -> Figure
     rng.shuffle(order)
     for index in order:
         sim_farm.simulation.at(
-            sim_farm.simulation.now + rng.uniform(0, 5), lambda index=index: sim_farm.boot(index)
-        )  # type: ignore[misc]
+            sim_farm.simulation.now + rng.uniform(0, 5),
+            lambda index=index: sim_farm.boot(index),  # type: ignore[misc]
+        )
     return see_through(sim_farm, job, job_manifest)
 
 
