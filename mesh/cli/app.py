@@ -86,6 +86,7 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
     "submit": ("mesh.cli.rendering.submit", "submit", "Render a scene on the mesh and save the frames here."),
     "live": ("mesh.cli.rendering.live", "live", "Orbit a scene in your browser while the farm renders it."),
     "jobs": ("mesh.cli.jobs.listing", "jobs", "List jobs, optionally filtered."),
+    "shots": ("mesh.cli.jobs.shots", "shots", "Show whether each shot is up to date."),
     "show": ("mesh.cli.jobs.actions", "show", "Show a job's progress, nodes and failures."),
     "collect": ("mesh.cli.jobs.collect", "collect", "Download a job's frames to this machine."),
     "bake": ("mesh.cli.rendering.bake", "bake", "Bake the simulations of a .blend file on the farm."),
@@ -170,6 +171,7 @@ _SECTIONS = {
     "Membership": ("invite", "invites", "pools", "remove", "grant", "revoke", "log", "root", "rotate-key"),
     "Rendering": (
         "submit",
+        "shots",
         "live",
         "bake",
         "collect",

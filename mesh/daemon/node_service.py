@@ -84,6 +84,7 @@ from mesh.services.requests import views as request_views
 from mesh.services.requests.errors import NotBegun, NothingToFollow
 from mesh.services.requests.request import Request
 from mesh.services.requests.service import RequestService
+from mesh.services.shots.service import ShotService
 from mesh.services.stills.service import NodeStills
 from mesh.services.uploads import Uploads
 from mesh.services.web.host import WebHost
@@ -129,6 +130,7 @@ class NodeService:
             node, self._understood, partial(actions.check_right, node), self.previews.images
         )
         self.monitoring.journal.read_thumbnail = self.previews.thumbnail
+        self.shots = ShotService(node.paths, self.status)
         self.extensions = ExtensionBuilds(builds_folder(node.paths.home))
         self.live = NodeLive(node, self._opening, self.previews.decoder)
         self.problems: ProblemCollector = ProblemCollector(

@@ -3,6 +3,7 @@
 **Folders.** Each may import only from the lines below it (`tests/test_layers.py` checks this):
 
     planning                          the planner, which turns a spec into a graph of jobs and submits it
+    shots                             the history of a shot: its versions, and which of them holds each frame
     inputs                            job files, archives and checkouts
     spec                              `JobSpec`, the description of a request
     kinds                             bakes, movies and packages

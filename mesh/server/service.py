@@ -55,6 +55,7 @@ if TYPE_CHECKING:
     from mesh.services.pools import Pools
     from mesh.services.problems.collector import ProblemCollector
     from mesh.services.projects.service import ProjectUploads
+    from mesh.services.shots.service import ShotService
     from mesh.services.web.service import WebService
 
 
@@ -148,6 +149,9 @@ class MeshService(Farm, Protocol):
 
     @property
     def movies(self) -> Movies: ...
+
+    @property
+    def shots(self) -> ShotService: ...
 
     def sites(self) -> SitesStatus: ...
 

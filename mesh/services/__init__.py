@@ -5,6 +5,7 @@
     exports                           archives, packages and baked scenes for download
     cloud | live | projects | previews   cloud machines | live views | uploaded projects | thumbnails and downloads
     machines | movies | web           orders to machines | finished movies | login links and sessions
+    shots                             lists this machine's shots, and compares them with their files
     administration                    invites, removals and admin rights
     internet                          invites with public addresses, and the port on the router
     pools                             creates, lists and revokes worker pools

@@ -57,6 +57,7 @@ from mesh.api.client.movies import MovieClient
 from mesh.api.client.pools import PoolClient
 from mesh.api.client.previews import PreviewClient
 from mesh.api.client.projects import ProjectClient
+from mesh.api.client.shots import ShotClient
 from mesh.api.client.stills import StillsClient
 from mesh.api.client.uploads import UploadClient
 from mesh.api.client.web import WebClient
@@ -87,6 +88,7 @@ class ApiClient(
     LiveClient,
     MovieClient,
     DeliveryClient,
+    ShotClient,
     MachineClient,
     JobsClient,
     UploadClient,

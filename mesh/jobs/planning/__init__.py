@@ -16,6 +16,7 @@ packages       the DCP or IMF package that the spec asks for
 clashes        jobs that write the same files, or read what another is about to write
 kept_frames    stale files that a job leaves in place
 shot_recipes   today's recipes of a shot, its movies and its package
+shot_requests  the request and the version that a recipe records
 file_states    compares the files in a destination with those
 recognising    gives receipts to files whose content proves their origin
 updating       `--update`: decides what one shot needs
@@ -31,4 +32,7 @@ submitting     uploads and submits a plan, whole or not at all
 stored_guards, press_guards   what a request that has waited, or a press of the add-on, may not replace
 whole          `plan_and_submit`, the one sequence of those steps, and what a `SubmitRoute` may add to it
 spec_route     the route of Python, uploads and stored requests
+checking       `mesh shots`: plans an update that changes nothing, and reports each shot
+probing        finds the drives that hang, for such a check
+recorded_scenes   checks a shot whose request cannot be repeated
 """

@@ -74,6 +74,8 @@ class Caller:
     """May install the renderer that a scene needs."""
     upload_name: str = ""
     """The name of the uploaded file or zip."""
+    is_check: bool = False
+    """Whether a dry run only compares the shots. It then changes no record and no folder, and asks for no machines."""
 
     @property
     def is_foreign(self) -> bool:

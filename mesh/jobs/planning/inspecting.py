@@ -21,7 +21,7 @@ from mesh.jobs.planning.expecting import announce
 from mesh.jobs.planning.needed_drives import NeededDrives
 from mesh.jobs.planning.plan import InspectedScene
 from mesh.jobs.planning.resources import PlanResources
-from mesh.jobs.planning.shot_recipes import unchanged_scan
+from mesh.jobs.planning.shot_recipes import scan_key, unchanged_scan
 from mesh.jobs.planning.targets import PLACEHOLDER, SceneTarget, scene_targets
 from mesh.jobs.planning.wishes import check_snapshot, job_wish, renderer_of
 from mesh.jobs.results.recipes import JobRecipe
@@ -107,7 +107,8 @@ class SceneInspector:
         spec, file = scene.spec, scene.target.file
         stored = self._caller.stored
         is_named = bool(spec.name) and not (stored and stored.body.name_from_file)
-        scene = replace(scene, is_named=is_named, stands_for=_stands_for(file, checkout, self._caller))
+        stands_for = _stands_for(file, checkout, self._caller)
+        scene = replace(scene, is_named=is_named, stands_for=stands_for, stored=stored)
         plans: list[Plan[Any]] = []
         with mistakes, self._drives.reading_scenes(spec, [file]):
             if is_container(file, ARCHIVE, spec.engine):
@@ -141,8 +142,12 @@ class SceneInspector:
     def _unchanged(self, scene: InspectedScene) -> JobRecipe | None:
         """Return the recipe that takes the place of a scan, if there is one."""
         # A scene that is opened in a sandbox is checked there too.
-        if not scene.spec.update or self._caller.is_foreign:
+        if not scene.spec.update or (self._caller.is_foreign and not self._caller.is_check):
             return None
+        if self._caller.is_check:  # a library may be on another drive than the scene
+            records = self._resources.records
+            if last := records.recipe(records.latest(scan_key(scene))):
+                self._drives.wait_for({os.path.dirname(file.path) for file in last.inputs})
         known = unchanged_scan(scene, self._resources.records, self._resources.resaves(scene.spec))
         if known and known.earlier_faults is None and isinstance(scene.engine, HasEarlierFaults):
             # If that scan fails, its error alone would not explain why an unchanged shot needs one.

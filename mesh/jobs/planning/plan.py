@@ -18,8 +18,10 @@ from mesh.engines.movie_options import ENGINE as MOVIE_ENGINE
 from mesh.engines.protocol import Existing
 from mesh.jobs.controls import Controls, controls_in_words
 from mesh.jobs.kinds.movie.wish import MovieWish
+from mesh.jobs.planning.caller import StoredRequest
 from mesh.jobs.planning.targets import SceneTarget
 from mesh.jobs.results.outputs import OutputPattern
+from mesh.jobs.results.receipts import look_key
 from mesh.jobs.results.recipes import JobRecipe
 from mesh.jobs.results.shots import paths_of_file
 from mesh.jobs.spec.job_spec import JobSpec
@@ -67,6 +69,19 @@ class InspectedScene:
     """The `scene_paths` of an upload or a checkout."""
     has_other_systems: bool = False
     """Whether the farm has a machine without Linux. It is only set if one of the scene's earlier faults depends on that."""
+    stored: StoredRequest | None = None
+    """As in `Caller`."""
+    unversioned: JobSpec | None = None
+    """What `spec` was before `--new-version` gave it a folder."""
+    recorded_look: str | None = None
+    """It stands in for the key of `look` if only the receipts know that."""
+
+    @property
+    def look_key(self) -> str:
+        """As in `FileReceipt`."""
+        if self.recorded_look is not None:
+            return self.recorded_look
+        return "" if self.files else look_key(self.look)
 
     @property
     def scene_paths(self) -> tuple[str, ...]:
@@ -195,6 +210,8 @@ class ShotUpdate:
     """The mount point of a drive that a deferred shot waits for."""
     resaved: tuple[str, ...] = ()
     """The scene files that have been saved again since the current frames were rendered."""
+    alike: tuple[str, ...] = ()
+    """The jobs at its destination that are of today's version."""
 
     @property
     def replaces_others(self) -> bool:

@@ -80,14 +80,17 @@ class Planner:
     The methods add every error to `mistakes`, and their results are valid only if there are none.
     """
 
-    def __init__(self, caller: Caller) -> None:
-        self.caller = caller
-        self._resources = PlanResources(caller)
+    def __init__(
+        self, caller: Caller, drives: NeededDrives | None = None, sibling: Planner | None = None
+    ) -> None:
+        """A `sibling` plans other shots of the same check. The two share what they know about the records and the farm."""
+        self.caller, self._sibling = caller, sibling
+        self._resources = PlanResources(caller, sibling._resources if sibling else None)
         self._locks = ExitStack()
         self._versions: dict[str, str] = {}
         """The version that this request has in each output folder."""
         self._unused_folders: list[str] = []
-        self.drives = NeededDrives(caller)
+        self.drives = drives or NeededDrives(caller)
         self._updater: Updater | None = None
 
     def __enter__(self) -> Self:
@@ -188,6 +191,8 @@ class Planner:
         with mistakes, _proposing_update():
             if scene.is_valid or not scene.spec.scene_output:
                 planned = self._update(scene) if scene.spec.update and scene.is_valid else self._place(scene)
+        if self.caller.is_check:
+            return planned
         with mistakes, _proposing_update():
             scene = planned.scene if planned and planned.update else scene
             if (notes := FarmChecks(self._resources).check(scene, planned)) and planned:
@@ -236,18 +241,24 @@ class Planner:
         renders = (job for job in jobs if job.job in stored.created and job.kind is not Kind.BAKE)
         return next((job.job for job in renders if job.name == scene.name), "")
 
-    def _update(self, scene: InspectedScene) -> PlannedJob | None:
-        """A scene that is known from an earlier job is scanned only if something has to be submitted."""
+    def updater(self, spec: JobSpec) -> Updater:
         from mesh.jobs.planning.updating import Updater
 
+        if self._sibling is not None:
+            return self._sibling.updater(spec)
+        if self._updater is None:
+            client = self._resources.connect_for_update(spec)
+            self._updater = Updater(
+                self.records, self._resources.resaves(spec), self._resources.owners, client, self.caller
+            )
+        return self._updater
+
+    def _update(self, scene: InspectedScene) -> PlannedJob | None:
+        """A scene that is known from an earlier job is scanned only if something has to be submitted."""
         missing = self.drives.missing(scene.spec, self._output(scene))
         if missing and (self.caller.stored or self.caller.is_foreign or not scene.can_wait):
             raise missing
-        if self._updater is None:
-            client = self._resources.connect_for_update(scene.spec)
-            self._updater = Updater(
-                self.records, self._resources.resaves(scene.spec), self._resources.owners, client, self.caller
-            )
+        self._updater = self.updater(scene.spec)
         stored = self.caller.stored
         if not (stored and stored.kind is RequestKind.UPDATE):  # that one has its name already
             scene = with_earlier_name(scene, partial(self._has_shot, self._updater, scene.name))
@@ -336,7 +347,7 @@ class Planner:
         if spec.new_version:
             chosen = version or self._version(scene, output)
             output, spec = in_version(output, chosen), spec_in_version(spec, chosen)
-            scene = replace(scene, spec=spec)
+            scene = replace(scene, spec=spec, unversioned=scene.spec)
             text = f"this version's folder is {os.path.dirname(output)}"
             for part, path in (("movie", spec.movie), ("package", spec.dcp or spec.imf)):
                 text += f", and its {part} is {path}" if path else ""
@@ -346,7 +357,7 @@ class Planner:
         if self.caller.waiting_job:
             return self._keep_place(scene, pattern) if scene.is_valid else None
         frames = scene.frames
-        if is_written and scene.known is None:
+        if is_written and scene.known is None and not self.caller.is_check:
             frames = frames_to_write(pattern, frames, scene.existing)
             self._check_folder(scene, pattern)
         if not scene.is_valid:

@@ -55,7 +55,8 @@ def recognise_copies(
             copy = copies[receipt.job] = hashlib.sha256(os.fsencode(receipt.job + folder)).hexdigest()
             if records.recipe(copy) is None:
                 origin = recipe.copied_from or recipe.folder
-                records.save(copy, replace(recipe, folder=folder, scan={}, copied_from=origin))
+                # Its request names the original's files. The update records its own.
+                records.save(copy, replace(recipe, folder=folder, scan={}, copied_from=origin, request=None))
                 if stored := records.summaries.stored_scene(receipt.job):
                     records.summaries.record_stored(copy, stored)
             found.append((path, receipt._replace(job=copy)))

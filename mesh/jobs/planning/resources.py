@@ -26,8 +26,9 @@ if TYPE_CHECKING:  # most requests check nothing out
 
 
 class PlanResources:
-    def __init__(self, caller: Caller) -> None:
-        self.caller = caller
+    def __init__(self, caller: Caller, shared: PlanResources | None = None) -> None:
+        """It uses the records of `shared`."""
+        self.caller, self._shared = caller, shared
         self.update_client: ApiClient | None = None
         """The connection that `connect_for_update` has opened."""
         self._stack = ExitStack()
@@ -40,7 +41,9 @@ class PlanResources:
 
     @cached_property
     def records(self) -> Records:
-        return Records(self.caller.paths, self.config.paths)
+        if self._shared is not None:
+            return self._shared.records
+        return Records(self.caller.paths, self.config.paths, in_memory=self.caller.is_check)
 
     def connect_for_update(self, spec: JobSpec) -> ApiClient | None:
         if self.update_client is None and (client := self._stack.enter_context(self.caller.connect(spec))):
@@ -57,7 +60,8 @@ class PlanResources:
 
     @cached_property
     def owners(self) -> Owners:
-        return Owners(self.caller.paths.owners, self.config.paths)
+        receipts = self.records.receipts if self.caller.is_check else None
+        return Owners(self.caller.paths.owners, self.config.paths, receipts)
 
     @cached_property
     def config(self) -> NodeConfig:

@@ -21,6 +21,7 @@ from mesh.jobs.kinds.movie.submitting import submit_movie
 from mesh.jobs.planning.caller import StoredRequest
 from mesh.jobs.planning.plan import PlannedJob, ShotUpdate, shot_plan
 from mesh.jobs.planning.shot_recipes import part_recipe, shot_recipe
+from mesh.jobs.planning.shot_requests import record_request, shot_request, version_tag
 from mesh.jobs.results.outputs import DEFAULT_FOLDER
 from mesh.jobs.results.recipes import Records
 from mesh.jobs.spec.options import with_absolute_paths
@@ -30,7 +31,7 @@ from mesh.model.frames import format_frames
 from mesh.model.ids import JobId
 from mesh.model.kinds import Kind
 from mesh.model.requests import RequestKind
-from mesh.model.status import JobState
+from mesh.model.status import JobState, JobStatus
 from mesh.system.real_paths import real_path
 
 
@@ -71,6 +72,7 @@ class PlanSubmission:
     stored: StoredRequest | None = None
     """The waiting request that this submission is an attempt of."""
     _queue: str = field(default="", init=False)
+    _farm_jobs: Sequence[JobStatus] | None = field(default=None, init=False)
 
     @property
     def shown(self) -> list[JobId]:
@@ -228,7 +230,11 @@ class PlanSubmission:
             self._note_sending()
             self.jobs.append(SubmittedJob(job, self._submit_pending(request)))
             return self.jobs[-1].receipt.job
-        terms = replace(terms, recipe=draft_recipe(job, Records.of(self.client.paths)), attempt=self._attempt)
+        terms = replace(
+            terms,
+            recipe=draft_recipe(job, Records.of(self.client.paths), self._known_jobs()),
+            attempt=self._attempt,
+        )
         prepared = replace(scene.prepared, terms=terms, plan=replace(scene.prepared.plan, frames=job.frames))
         with self.storing() as progress:
             receipt = submit(
@@ -243,6 +249,12 @@ class PlanSubmission:
         self.jobs.append(SubmittedJob(job, receipt, notes=notes))
         self._attach_parts()
         return receipt.job
+
+    def _known_jobs(self) -> Sequence[JobStatus]:
+        """One list serves the whole request, which may have a thousand jobs."""
+        if self._farm_jobs is None:
+            self._farm_jobs = self.client.jobs()
+        return self._farm_jobs
 
     def _attach_parts(self) -> None:
         """Submit the package and the movies of the last of `jobs`."""
@@ -303,11 +315,12 @@ def _job_id(text: str) -> JobId:
     return JobId(bytes.fromhex(text))
 
 
-def draft_recipe(job: PlannedJob, records: Records) -> str:
+def draft_recipe(job: PlannedJob, records: Records, farm_jobs: Sequence[JobStatus] = ()) -> str:
     """Return `JobTerms.recipe`. A single frame of the add-on belongs to no film."""
     if job.spec.unlisted:
         return ""
     recipe = job.update.recipe if job.update else shot_recipe(job, records)
+    recipe = replace(recipe, request=shot_request(job), version=version_tag(job, recipe, records, farm_jobs))
     files = job.scene.prepared.files if job.scene.prepared else ()
     stored = ((file.tree_path, file.local) for file in files)
     return records.draft(replace(recipe, controls=controls_of(job.scene.terms)), stored)
@@ -371,7 +384,8 @@ def with_late_parts(client: ApiClient, job: SubmittedJob) -> SubmittedJob:
 
 
 def record_scenes(jobs: Sequence[PlannedJob], records: Records) -> None:
-    """Give each updated shot the paths of today's scene. Call it only when the whole request has been accepted."""
+    """Give each updated shot the paths of today's scene, and today's request. Call it only when the whole request has been accepted."""
     for job in jobs:
         if job.update:
             records.set_scene(job.update.adopted, job.update.recipe.scene_paths)
+            record_request(job, job.update, records)

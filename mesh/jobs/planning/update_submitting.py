@@ -22,10 +22,9 @@ from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.jobs.kinds.movie.wish import MovieWish
 from mesh.jobs.planning.movies import planned_source
 from mesh.jobs.planning.plan import PlannedJob, ShotUpdate
+from mesh.jobs.planning.shot_requests import own_spec
 from mesh.jobs.results.freshness import late_inputs
-from mesh.jobs.results.outputs import DEFAULT_FOLDER
 from mesh.jobs.results.recipes import Records
-from mesh.jobs.spec.options import with_absolute_paths
 from mesh.jobs.submission import pending_request
 from mesh.media.settings import ViewTransform
 from mesh.model.delivery import Destination
@@ -127,30 +126,21 @@ def deferred_request(
     job: PlannedJob, after: Sequence[str], waits_for: Sequence[str], queue: str
 ) -> PendingRequest:
     """The request with which the node updates one shot later. `after` are the jobs of the same request that the user has named."""
-    scene, spec, target = job.scene, job.spec, job.scene.target
+    scene, spec = job.scene, own_spec(job)
     assert scene.wish is not None
-    chosen = {scene.engine.scene_option: target.scene} if target.scene else {}
     spec = replace(
         spec,
-        files=(os.path.abspath(target.file),),
-        name=target.name,
-        options=spec.options | chosen,
-        deliver=scene.wish.wish.name_after_scene,
         after=(*spec.after, *after),
         start_at=scene.terms.start_at,
         queued_with=spec.queued_with or queue,
     )
-    if not spec.new_version:  # it keeps the version folder that it has been given
-        spec = replace(spec, output=job.output or DEFAULT_FOLDER, scene_output=False)
-    elif not spec.scene_output:
-        spec = replace(spec, output=spec.output or DEFAULT_FOLDER)
     shown = job.destination and replace(job.destination, output=os.path.abspath(str(job.pattern)))
     terms = replace(scene.terms, after=tuple(dict.fromkeys(waits_for)), destination=shown)
     request = pending_request(replace(scene.wish, name=job.name, terms=terms))
     return replace(
         request,
         frames=scene.frames,
-        spec=to_json(with_absolute_paths(spec)),
+        spec=to_json(spec),
         name_from_file=not scene.is_named,
     )
 

@@ -39,7 +39,7 @@ from mesh.jobs.results.freshness import frame_files
 from mesh.jobs.results.job_index import JobIndex
 from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.ownership import Owners
-from mesh.jobs.results.receipts import look_key, real_file
+from mesh.jobs.results.receipts import real_file
 from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.results.remounts import at_other_mounts
 from mesh.jobs.results.resaves import Resaves
@@ -191,6 +191,9 @@ class Updater:
             replaces_part=work.replaces_part,
             is_waiting=self.is_waiting(job),
             adopted=tuple(work.own),
+            alike=tuple(
+                dict.fromkeys((*work.holders, *(entry.job.job for entry in work.continued if entry.frames)))
+            ),
             resaved=tuple(
                 dict.fromkeys(name for job in work.holders for name in work.shot.resaved_files(job))
             ),
@@ -249,14 +252,13 @@ class Updater:
 
     def _compare_frames(self, job: PlannedJob, here: Sequence[JobStatus]) -> ShotWork:
         """Find out which files are current, missing, stale or protected. Raises AnotherShot."""
-        look = "" if job.scene.files else look_key(job.scene.look)
         compare = (
             None
             if job.spec.compare_bytes
             else partial(self._resaves.compare, snapshot=job.spec.snapshot or "")
         )
         today = shot_recipe(job, self.records)
-        shot = Comparison(self.records, self.jobs, today, look, compare_scene=compare)
+        shot = Comparison(self.records, self.jobs, today, job.scene.look_key, compare_scene=compare)
         states, leftovers = self._frame_states(job, shot, here)
         own = self._namesakes.check_frames(job, shot.today, (*states, *leftovers))
         states = self._namesakes.without_neighbours(job, shot.today, own, states)

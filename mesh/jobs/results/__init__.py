@@ -7,6 +7,7 @@ ownership        which job owns an output file, and who may take it over
 claims           the numbered record of claims on the names in one folder
 receipts         which result each written file holds
 recipes          the files and options that each job was made from
+shot_facts       what a recipe records about its request and its version
 stored_on_node   reads a job's stored files until its recipe has their digests
 freshness        derives from those two whether files are current
 resaves          whether a scene with other bytes still gives the same frames

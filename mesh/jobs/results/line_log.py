@@ -55,6 +55,15 @@ class LineLog:
                 self._rewrite(data, sync=sync)
             open_like(self.path.parent, self.path)
 
+    def extended(self, records: Iterable[tuple[str, Sequence[object]]]) -> LineLog:
+        """A copy in memory that also has these records."""
+        copy = LineLog(self.path)
+        with self._lock:
+            copy._lines = {key: list(lines) for key, lines in self._lines.items()}
+            copy._spellings = {key: set(keys) for key, keys in self._spellings.items()}
+        copy._take_in(b"".join(_line(key, record) for key, record in records))
+        return copy
+
     def _rewrite(self, added: bytes, *, sync: bool) -> None:
         """Mounts of cloud storage can only write whole files. Raises OSError."""
         draft = self.path.with_name(f"new-{secrets.token_hex(8)}")
@@ -110,14 +119,17 @@ class LineLog:
             start = file.seek(max(self._offset, size - _MAX_BYTES))
             data = file.read(size - start)
         whole = data[: data.rfind(b"\n") + 1]
-        for line in filter(None, whole.split(b"\n")):
+        self._take_in(whole)
+        self._head, self._offset = head, start + len(whole)
+
+    def _take_in(self, lines: bytes) -> None:
+        for line in filter(None, lines.split(b"\n")):
             key, _, rest = line.partition(b"\t")
             if key not in self._lines:
                 with suppress(ValueError, RecursionError, AttributeError):
                     text = _decode(key)
                     self._spellings.setdefault(text.lower(), set()).add(text)
             self._lines.setdefault(key, []).append(rest)
-        self._head, self._offset = head, start + len(whole)
 
 
 @lru_cache(maxsize=64)

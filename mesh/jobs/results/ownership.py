@@ -100,13 +100,19 @@ class Ownership:
 
 
 class Owners:
-    def __init__(self, local: Path | None, volumes: Sequence[Volume] = ()) -> None:
-        """`local` holds this machine's records. A node that only writes other machines' jobs needs none."""
+    def __init__(
+        self, local: Path | None, volumes: Sequence[Volume] = (), receipts: Receipts | None = None
+    ) -> None:
+        """`local` holds this machine's records. A node that only writes other machines' jobs needs none.
+
+        If `receipts` are given, they get the new receipts, in place of those in `local`.
+        """
+        self._receipts = receipts
         self._local = local
         self._volumes = volumes
 
     def receipts(self) -> Receipts:
-        return Receipts(self._local, self._volumes)
+        return self._receipts or Receipts(self._local, self._volumes)
 
     def of(
         self, job: str, pattern: OutputPattern, frames: Iterable[int], *, strict: bool = True

@@ -73,9 +73,13 @@ def real_file(file: str | Path) -> str:
 class Receipts:
     """It reads each log when it first needs it, so `refresh` it to see later writes. Every method blocks."""
 
-    def __init__(self, local: Path | None, volumes: Sequence[Volume] = ()) -> None:
-        """The arguments are as for `Owners`."""
-        self._local, self._volumes = local, volumes
+    def __init__(
+        self, local: Path | None, volumes: Sequence[Volume] = (), *, in_memory: bool = False
+    ) -> None:
+        """The first two arguments are as for `Owners`. With `in_memory`, only this object sees the receipts that it adds."""
+        self._local, self._volumes, self._in_memory = local, volumes, in_memory
+        self._copies: dict[str, LineLog] = {}
+        """By folder, the local logs that have such receipts."""
         self._ignores_case = cache(ignores_case)
         self._logs: dict[str, list[tuple[str, LineLog | None, LineLog | None]]] = {}
 
@@ -101,6 +105,9 @@ class Receipts:
                 lines.append((real, name, receipt._replace(digest="", mark="")))
         for record in {record for record, _, _ in lines}:
             own = [line[1:] for line in lines if line[0] == record]
+            if self._in_memory:
+                self._copies[record] = (self._local_log(record) or LineLog(Path())).extended(own)
+                continue
             with suppress(OSError):
                 if self._local is not None:
                     log_at(local_record(self._local, record) / RECEIPTS).append(own, sync=True)
@@ -108,6 +115,11 @@ class Receipts:
                 if os.path.isdir(shared := Path(record, SHARED_RECORD)) or self._is_shared(record):
                     log_at(shared / RECEIPTS).append(own)
         self.refresh()
+
+    def without_volumes(self) -> Receipts:
+        local = Receipts(self._local, in_memory=self._in_memory)
+        local._copies = self._copies
+        return local
 
     def refresh(self) -> None:
         self._logs = {}
@@ -140,6 +152,14 @@ class Receipts:
         """The receipts of one of `names`, newest first."""
         histories = (list(_receipts(log, name, with_kept=with_kept)) for log in self._logs_of(folder))
         return next(filter(None, histories), [])
+
+    def last_writers(self, folder: str, name: str) -> tuple[FileReceipt, str] | None:
+        """The newest receipt of one of `names`, and the last other job that has written that file, if any."""
+        for log in self._logs_of(folder):
+            receipts = _receipts(log, name)
+            if newest := next(receipts, None):
+                return newest, next((older.job for older in receipts if older.job != newest.job), "")
+        return None
 
     def histories(self, folder: str) -> Iterator[list[FileReceipt]]:
         """Yield the receipts of each file that was written for an output folder."""
@@ -190,10 +210,15 @@ class Receipts:
             parent, name = os.path.split(folder)
             above = self._logs_above(parent) if name else []
             logs = [(f"{prefix}{name}/", local, shared) for prefix, local, shared in above]
-            local = _read(local_record(self._local, folder)) if self._local else None
+            local = self._local_log(folder)
             shared = _read(Path(folder, SHARED_RECORD)) if self._is_shared(folder) else None
             self._logs[folder] = [("", local, shared), *logs] if local or shared else logs
         return self._logs[folder]
+
+    def _local_log(self, folder: str) -> LineLog | None:
+        if folder in self._copies:
+            return self._copies[folder]
+        return _read(local_record(self._local, folder)) if self._local else None
 
     def _is_shared(self, folder: str) -> bool:
         return bool(self._volumes) and is_shared(folder, folder, self._volumes)

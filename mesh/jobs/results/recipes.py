@@ -17,12 +17,13 @@ import zlib
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from copy import copy
 from dataclasses import field, fields, replace
 from itertools import accumulate
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
-from mesh.api.convert import Json
+from mesh.api.convert import BadValue, Json, from_json, to_json
 from mesh.blocks.record_file import RecordFile
 from mesh.config.load import load_config
 from mesh.config.node_files import node_file_test
@@ -31,9 +32,11 @@ from mesh.config.volumes import Volume
 from mesh.engines.support.folders import walk_files
 from mesh.jobs.results.digests import Digests, mark_at, stamp_at
 from mesh.jobs.results.receipts import FileReceipt, Receipts, real_file
+from mesh.jobs.results.shot_facts import ShotRequest, VersionTag
 from mesh.jobs.results.shots import ShotIdentity, is_same_shot, recorded_paths
 from mesh.jobs.results.summaries import Summaries
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.frames import format_frames, parse_frames
 from mesh.model.litter import has_litter
 from mesh.system import files
 from mesh.system import paths as system_paths
@@ -119,6 +122,16 @@ class JobRecipe:
     """The names of the inputs that no longer describe the rendered bytes, but a later save that gives the same frames."""
     earlier_faults: dict[str, str] | None = None
     """As in `Plan`. It is None if a release up to 0.5.0 has made the recipe, until a scan finds that its results are sound."""
+    request: ShotRequest | None = None
+    version: VersionTag | None = None
+    """Movies and packages have neither. A release up to 0.5.0 ignores both, and drops them if it changes the recipe."""
+
+    def with_more_frames(self, frames: Collection[int]) -> JobRecipe:
+        """For a resubmission that adds these frames to the shot."""
+        if self.request is None or not frames:
+            return self
+        asked = format_frames({*parse_frames(self.request.frames), *frames})
+        return replace(self, request=replace(self.request, frames=asked, is_whole=False))
 
     @property
     def identity(self) -> ShotIdentity:
@@ -141,6 +154,18 @@ def are_of_same_shot(new: JobRecipe, old: JobRecipe) -> bool:
     """
     requested = replace(new.identity, is_named=not (new.scene_paths and old.scene_paths))
     return is_same_shot(requested, replace(old.identity, destination=requested.destination))
+
+
+def _serving(recipe: JobRecipe, request: ShotRequest, version: VersionTag | None) -> JobRecipe:
+    """A request for some frames does not replace one for more, whose movie and job file it may lack."""
+    before = recipe.request.frames if recipe.request else recipe.scan.get("frames", "")
+    is_covered = before in ("", request.frames) or set(parse_frames(before)) <= set(
+        parse_frames(request.frames)
+    )
+    was_whole = recipe.request is not None and recipe.request.is_whole
+    if request.is_whole or (is_covered and not was_whole):
+        recipe = replace(recipe, request=request)
+    return replace(recipe, version=version or recipe.version)
 
 
 def _has_its_mark(file: Input) -> bool:
@@ -170,9 +195,8 @@ def _size(path: str) -> int:
 
 
 def _encode(recipe: JobRecipe) -> bytes:
-    return zlib.compress(
-        json.dumps({key.name: getattr(recipe, key.name) for key in fields(recipe)}).encode(), 1
-    )
+    values = {key.name: getattr(recipe, key.name) for key in fields(recipe)}
+    return zlib.compress(json.dumps(values, default=to_json).encode(), 1)
 
 
 def _decode(data: bytes) -> JobRecipe:
@@ -187,6 +211,10 @@ def _decode(data: bytes) -> JobRecipe:
     given.setdefault("is_comparable", False)
     given.setdefault("earlier_faults", None)
     given["resaved"] = tuple(given.get("resaved", ()))
+    for name, kind in (("request", ShotRequest), ("version", VersionTag)):
+        value, given[name] = given.get(name), None
+        with suppress(BadValue):  # the recipe still says what its files were made from
+            given[name] = value and from_json(kind, value)
     return JobRecipe(**{key.name: given[key.name] for key in fields(JobRecipe)})
 
 
@@ -217,9 +245,10 @@ def _former_paths(given: Mapping[str, Json]) -> tuple[str, ...]:
 class Records:
     """This machine's recipes, with its receipts and digests. It reads each once, so use a new one to see later changes."""
 
-    def __init__(self, paths: Paths, volumes: Sequence[Volume] = ()) -> None:
-        self.paths, self._folder = paths, paths.recipes
-        self.receipts = Receipts(paths.owners, volumes)
+    def __init__(self, paths: Paths, volumes: Sequence[Volume] = (), *, in_memory: bool = False) -> None:
+        """With `in_memory`, only this object sees the recipes that it saves and the receipts that it adds."""
+        self.paths, self._folder, self._in_memory = paths, paths.recipes, in_memory
+        self.receipts = Receipts(paths.owners, volumes, in_memory=in_memory)
         self.digests = Digests(paths.recipes / "digests")
         self.summaries = Summaries(paths.recipes / "summaries")
         self.stored_by: Callable[[str], StoredBytes] | None = None
@@ -232,6 +261,12 @@ class Records:
     def of(cls, paths: Paths) -> Records:
         return cls(paths, load_config(paths.config_file).paths)
 
+    def without_volumes(self) -> Records:
+        """The same records, but only this machine's receipts. Reading them touches no shared volume, which may hang."""
+        local = copy(self)
+        local.receipts, local._written = self.receipts.without_volumes(), {}
+        return local
+
     # --- recipes --------------------------------------------------------------------------------------
 
     def recipe(self, job: str, *, reread: bool = False) -> JobRecipe | None:
@@ -242,6 +277,9 @@ class Records:
 
     def save(self, job: str, recipe: JobRecipe) -> None:
         """Raises OSError."""
+        if self._in_memory:
+            self._read[job] = recipe
+            return
         self._file(job).write(recipe)
         self._read[job] = recipe
         if key := recipe.scan.get("key"):
@@ -292,6 +330,17 @@ class Records:
                     self._read[job] = moved = replace(recipe, scene_paths=paths, copied_from="")
                     self._file(job).write(moved)
 
+    def set_request(self, jobs: Iterable[str], request: ShotRequest, version: VersionTag | None) -> None:
+        """Record that these jobs, which are all of one `version`, serve a later request. If that fails, the next update repeats it."""
+        for job in jobs:
+            known = self.recipe(job)
+            if known is None or _serving(known, request, version) == known:
+                continue
+            with _CHANGING, suppress(OSError):
+                if recipe := self.recipe(job, reread=True):
+                    self._read[job] = changed = _serving(recipe, request, version)
+                    self._file(job).write(changed)
+
     def set_controls(self, job: str, controls: dict[str, Json]) -> None:
         """If this fails, the next update applies the same values again."""
         with _CHANGING, suppress(OSError):
@@ -305,6 +354,9 @@ class Records:
             if recipe := self.recipe(job, reread=True):
                 kept = {key: value for key, value in recipe.options.items() if key not in old}
                 changed = replace(recipe, options={**kept, **new}, scan=recipe.scan | {"key": ""})
+                if changed.options != recipe.options:  # it is another version, and its spec gives the old one
+                    request = recipe.request and replace(recipe.request, spec=None)
+                    changed = replace(changed, request=request, version=None)
                 self._file(job).write(changed)
                 self._read[job] = changed
 

@@ -27,6 +27,7 @@ from mesh.model.look import Depth, Metering, OcioView, View
 from mesh.model.policy import FrameOrder
 from mesh.model.progressive import DEFAULT_SAMPLES, MAX_SYNC_INTERVAL, MAX_TIME_LIMIT, Progressive
 from mesh.model.provenance import SourceRevision
+from mesh.model.shots import FilmPlace
 from mesh.model.start_time import absolute_start
 
 NONE, READ, WRITE, OUTSIDE = Permission.NONE, Permission.READ, Permission.WRITE, Permission.OUTSIDE
@@ -542,8 +543,10 @@ class JobSpec:
         NONE,
         before="skip_existing",
     )
+    film: FilmPlace | None = key(None, permission=NONE)
+    """The entry of a job file that it was read from. It places the shot in its film, also after the request has waited."""
 
-    OMITTED_IF_EMPTY = ("libraries", "compare_bytes")
+    OMITTED_IF_EMPTY = ("libraries", "compare_bytes", "film")
 
     @property
     def is_batch(self) -> bool:

@@ -74,11 +74,13 @@ class VerdictTracker:
     async def inherit(self, job: JobId, source: JobId) -> None:
         """A resubmitted job has the same inputs. A movie may show a newer job."""
         records, shot, manifest = self._records(), self._views.graph.shown(job), self._views.manifest(job)
+        before = self._views.manifest(source)
+        added = set(manifest.frames).difference(before.frames) if manifest and before else set()
 
         def copy() -> None:
             if (recipe := records.recipe(source.hex())) and manifest:
                 same = replace(recipe, shot=shot.hex() if shot else recipe.shot, build=manifest.build)
-                records.save(job.hex(), same)
+                records.save(job.hex(), same.with_more_frames(added))
 
         with suppress(OSError):
             await in_own_thread(copy)

@@ -30,7 +30,7 @@ from mesh.services.requests.request import Request
 _FROM_SPEC = (
     *("view", "exposure", "denoise", "ocio", "display", "exr_bits", "percent"),
     *("movie", "preset", "burn_in", "keep_movie", "dcp", "imf", "package", *SHARED),
-    *("overwrite", "skip_existing", "detach", "deliver"),
+    *("overwrite", "skip_existing", "detach", "deliver", "film"),
 )
 """What a waiting job takes from its spec. The scene and its permissions come from the body, which the web server has checked."""
 

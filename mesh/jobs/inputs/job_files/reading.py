@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import hashlib
+import os
 import re
 from collections.abc import Callable, Mapping
 from pathlib import Path
@@ -10,6 +12,7 @@ from typing import Any
 from mesh.config.toml_file import BadToml, parse_toml
 from mesh.errors import ExitCode, MeshError
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.shots import FilmPlace
 from mesh.model.words import harmless
 
 MAX_BYTES = 256_000
@@ -44,6 +47,7 @@ class JobEntry:
     place: str
     keys: Mapping[str, JobKey]
     """The names are spelled like options, without the leading dashes."""
+    film: FilmPlace | None = None
 
     def texts(self, name: str) -> list[str]:
         """Return a key's value, or the items of its list, as text."""
@@ -95,11 +99,13 @@ def parse_job_file(file: Path, data: bytes, warn: Callable[[str], None]) -> list
     if len(tables) > MAX_JOBS:
         raise BadJobFile(file, f"A job file can have at most {MAX_JOBS} jobs. Split it.")
     defaults = keys(0, top)
+    path, digest = os.path.abspath(file), hashlib.sha256(data).hexdigest()
     return [
         JobEntry(
             file.parent,
             place(job, "") if table or len(tables) > 1 else str(file),
             defaults | keys(job, table),
+            FilmPlace(path, digest, job - 1),
         )
         for job, table in enumerate(tables, 1)
     ]

@@ -73,6 +73,7 @@ def entry_spec(
     if not files:
         return None
     spec = with_values(JobSpec(files, str(entry.folder.absolute())), (*given, *overrides))
+    spec = replace(spec, film=entry.film and replace(entry.film, has_own_frames="frames" not in replaced))
     if spec.output is None and not spec.scene_output and entry.folder != Path():
         spec = replace(spec, output=os.path.join(entry.folder, DEFAULT_FOLDER))
     if (

@@ -1,0 +1,237 @@
+"""Compares shots with their files. It plans an update that changes nothing, so it agrees with `--update --dry-run`."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import time
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import ExitStack, suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Self
+
+from mesh.errors import MeshError, Mistakes, NotMounted, StorageFailed, storage_error
+from mesh.jobs.inputs.job_files.reading import BadJobFile, JobEntry, parse_job_file, read_job_file
+from mesh.jobs.planning.caller import Caller
+from mesh.jobs.planning.job_files import plan_entries
+from mesh.jobs.planning.needed_drives import SceneNotMounted
+from mesh.jobs.planning.plan import PlannedJob, shot_plan
+from mesh.jobs.planning.planner import Planner
+from mesh.jobs.planning.probing import DriveHangs, ProbedDrives
+from mesh.jobs.planning.recorded_scenes import NotComparable, plan_recorded
+from mesh.jobs.planning.shot_requests import history_of_planned
+from mesh.jobs.shots.facts import ShotAddress, ShotRecords, frames_in
+from mesh.jobs.shots.history import ShotHistory, history_of
+from mesh.jobs.shots.loading import ShotLoader
+from mesh.jobs.shots.status import Finding, film_order, status_of
+from mesh.jobs.spec.job_spec import JobSpec
+from mesh.jobs.spec.options import FIELDS
+from mesh.jobs.submission import wanted
+from mesh.model.shots import ShotStatus
+from mesh.model.status import JobStatus
+
+_Row = tuple[ShotHistory, Finding]
+_ABSENT = "a drive that it needs is not mounted"
+_HANGS = "a drive that it needs does not answer"
+
+
+class ShotCheck:
+    """Serves one question. It changes no recipe, claim, receipt or job, and writes nothing to an output folder."""
+
+    def __init__(self, caller: Caller, jobs: Sequence[JobStatus], *, is_owner: bool) -> None:
+        """`jobs` are as for `ShotLoader`.
+
+        Unless the machine's user has asked (`is_owner`), scenes are scanned in the sandbox, and a changed job file is not
+        followed. Somebody else may have edited either since the submission.
+        """
+        self._caller, self._is_owner = replace(caller, is_dry_run=True, is_check=True), is_owner
+        self._stack = ExitStack()
+        self._drives = ProbedDrives(self._caller)
+        self._planners: dict[tuple[str, str, str], Planner] = {}
+        self._planner = self._stack.enter_context(Planner(self._caller, self._drives))
+        self._jobs = jobs
+        self.mistakes = Mistakes()
+        """The errors in job files that belong to no single shot."""
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_error: object) -> None:
+        self._stack.close()
+
+    def film(self, file: Path) -> list[ShotStatus]:
+        """The shots that a job file has now, in its order. Raises BadJobFile if it cannot be read."""
+        return _statuses(self._film_rows(file, self.mistakes))
+
+    def kept(self, name: str = "") -> list[ShotStatus]:
+        """All shots of this machine, or those of one name, each compared with its recorded options."""
+        histories = ShotLoader(self._planner.records, self._jobs).all()
+        if name:  # it may read the files of its film's other shots
+            films = {film_order(history)[0] for history in histories if history.name == name}
+            histories = [history for history in histories if film_order(history)[0] in films]
+        rows: dict[ShotAddress, _Row] = {}
+        for file, shots in self._with_changed_film(histories).items():
+            rows |= {row[0].address: row for row in self._rows_of_changed_film(file, shots)}
+        others = [history for history in histories if history.address not in rows]
+        found = (*rows.values(), *self._recorded_rows(others))
+        return _statuses(row for row in found if name in ("", row[0].name))
+
+    # --- job files ------------------------------------------------------------------------------------
+
+    def _film_rows(self, file: Path, of_no_shot: Mistakes) -> list[_Row]:
+        planner, refused = self._planner, list[tuple[JobEntry, JobSpec, MeshError]]()
+        self._drives.wait_for([file])
+        if missing := self._drives.missing_input(file):
+            raise BadJobFile(file, str(missing))
+
+        def plan(entry: JobEntry, spec: JobSpec, *_rest: object) -> list[PlannedJob]:
+            own = Mistakes()
+            try:
+                jobs = planner.plan(spec, own)
+                own.tell()
+            except (MeshError, OSError) as error:
+                refused.append((entry, spec, _as_mesh_error(error, file)))
+                return []
+            return jobs
+
+        entries, mistakes = parse_job_file(file, read_job_file(file), self._caller.say), Mistakes()
+        jobs = plan_entries(planner, entries, plan, mistakes, lambda _renderer: [(FIELDS["update"], True)])
+        try:
+            mistakes.tell()
+        except MeshError as errors:
+            for error in errors.each:
+                cause = getattr(error, "cause", None) or error
+                if not (wanted(cause) or isinstance(cause, NotMounted | DriveHangs)):  # those have their rows
+                    of_no_shot.add(error)
+        loader = ShotLoader(planner.records, self._jobs)
+        rows = [(history_of_planned(job, loader), self._finding(job)) for job in jobs]
+        known = loader.all() if refused else []
+        return rows + [row for entry in refused for row in _rows_of_refused(*entry, known)]
+
+    def _with_changed_film(self, histories: Iterable[ShotHistory]) -> dict[str, list[ShotHistory]]:
+        """A job file that is gone states nothing new, so its shots keep their recorded options."""
+        digests: dict[str, str] = {}
+        changed: dict[str, list[ShotHistory]] = {}
+        for history in histories:
+            if (film := history.film) is None:
+                continue
+            if film.file not in digests:
+                digests[film.file] = self._digest_of_film(film.file)
+            if digests[film.file] not in ("", film.digest):
+                changed.setdefault(film.file, []).append(history)
+        return changed
+
+    def _digest_of_film(self, file: str) -> str:
+        """Empty if it is gone."""
+        try:
+            self._drives.wait_for([file])
+            if not (os.path.lexists(file) or self._drives.missing_input(Path(file))):
+                return ""
+            return hashlib.sha256(read_job_file(Path(file))).hexdigest() if os.path.isfile(file) else "unread"
+        except MeshError:
+            return "unread"
+
+    def _rows_of_changed_film(self, file: str, shots: Sequence[ShotHistory]) -> list[_Row]:
+        """A watched file is somebody else's, so only its watcher may follow it."""
+        is_watched = any(take.request and take.request.origin for shot in shots for take in shot.standing)
+        finding = Finding(obstacle=f"{os.path.basename(file)} has changed since the last update")
+        try:
+            self._drives.wait_for([file])
+            if missing := self._drives.missing_input(Path(file)):
+                raise missing
+            if self._is_owner and not is_watched:
+                rows = self._film_rows(Path(file), mistakes := Mistakes())
+                mistakes.tell()
+                return rows
+        except MeshError as error:
+            refusal = _refusal(error)
+            finding = refusal if refusal.is_unreachable else replace(finding, details=refusal.details)
+        return [(shot, finding) for shot in shots]
+
+    # --- recorded options -----------------------------------------------------------------------------
+
+    def _recorded_rows(self, histories: Sequence[ShotHistory]) -> Iterator[_Row]:
+        planned: dict[int, ShotHistory] = {}
+        jobs: list[PlannedJob] = []
+        for history in histories:
+            try:
+                jobs.append(plan_recorded(self._planner_for(history), history))
+                planned[id(jobs[-1].scene)] = history
+            except (MeshError, OSError) as error:
+                yield history, _refusal(_as_mesh_error(error, history.address.place))
+        if jobs:
+            # Their clashes would only matter if they were submitted together.
+            with suppress(MeshError, OSError):
+                jobs = self._planner.together(jobs, Mistakes())
+        yield from ((planned[id(job.scene)], self._finding(job)) for job in jobs)
+
+    def _planner_for(self, history: ShotHistory) -> Planner:
+        """One with the variables and the restrictions that the shot was submitted with."""
+        take = history.newest_job
+        if take is None or take.request is None or take.request.spec is None:
+            return self._planner
+        request, origin = take.request, take.request.origin
+        if not (origin or self._is_owner):
+            origin = history.film.file if history.film else request.spec["files"][0]
+            origin = os.path.dirname(origin)
+        key = (origin, request.readable, json.dumps(request.environment, sort_keys=True))
+        if key not in self._planners:
+            caller = replace(
+                self._caller,
+                origin=Path(origin) if origin else None,
+                readable=Path(request.readable) if request.readable else None,
+                environment=request.environment,
+                may_guess=not origin,
+            )
+            self._planners[key] = self._stack.enter_context(Planner(caller, self._drives, self._planner))
+        return self._planners[key]
+
+    def _finding(self, job: PlannedJob) -> Finding:
+        update, prepared = job.update, job.scene.prepared
+        assert update is not None, "a check plans only updates"
+        destination = os.path.abspath(job.pattern.folder / job.pattern.stem)
+        found = Finding(shot_plan(job, update), time.time_ns() // 1_000_000)
+        if update.missing_drive:
+            details = (f"Mount the drive at {update.missing_drive}.",)
+            found = Finding(obstacle=_ABSENT, details=details, is_unreachable=True)
+        elif prepared and prepared.lacking and not (update.waits_for or update.waits_on_farm):
+            found = _refusal(self._drives.behind(prepared.lacking[0]) or prepared.lacking[0])
+        return replace(found, frames=job.scene.frames, film=job.spec.film, destination=destination)
+
+
+def _statuses(rows: Iterable[_Row]) -> list[ShotStatus]:
+    return [status_of(*row) for row in sorted(rows, key=lambda row: film_order(*row))]
+
+
+def _as_mesh_error(error: MeshError | OSError, path: str | Path) -> MeshError:
+    return storage_error(error, path) if isinstance(error, OSError) else error
+
+
+def _refusal(error: MeshError) -> Finding:
+    details = tuple(map(str, error.each))
+    if isinstance(error, NotComparable):
+        return Finding(obstacle=str(error))
+    if any(isinstance(part, NotMounted | SceneNotMounted) for part in error.each):
+        return Finding(obstacle=_ABSENT, details=details, is_unreachable=True)
+    if any(isinstance(part, DriveHangs | StorageFailed) for part in error.each):
+        return Finding(obstacle=_HANGS, details=details, is_unreachable=True)
+    return Finding(obstacle="an update would be refused", details=details)
+
+
+def _rows_of_refused(
+    entry: JobEntry, spec: JobSpec, error: MeshError, known: Sequence[ShotHistory]
+) -> list[_Row]:
+    """The entry's scene may be unreadable, so only the records say which shots it has."""
+    name, finding = spec.name or Path(spec.files[0]).stem, replace(_refusal(error), film=entry.film)
+    same_film = [shot for shot in known if shot.film and entry.film and shot.film.file == entry.film.file]
+    shots = [shot for shot in same_film if shot.name == name]
+    shots = shots or [shot for shot in same_film if shot.name.startswith(f"{name}-")]
+    shots = shots or [shot for shot in known if shot.name == name and shot.film is None]
+    if shots:
+        return [(shot, finding) for shot in shots]
+    address = ShotAddress(name, os.path.abspath(spec.output or ""))
+    with suppress(MeshError):  # the finding has that error
+        finding = replace(finding, frames=frames_in(spec.frames or ""))
+    return [(history_of(ShotRecords(address)), finding)]

@@ -1,0 +1,153 @@
+"""The request and the version that a recipe records, from which the history of its shot is derived (docs/design/shots.md)."""
+
+from __future__ import annotations
+
+import os
+import secrets
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+
+from mesh.api.convert import Json, to_json
+from mesh.jobs.planning.plan import PlannedJob, ShotUpdate
+from mesh.jobs.results.freshness import differences, earlier_fault
+from mesh.jobs.results.outputs import DEFAULT_FOLDER
+from mesh.jobs.results.recipes import JobRecipe, Records
+from mesh.jobs.results.shot_facts import ShotRequest, VersionTag
+from mesh.jobs.results.versions import existing_versions, version_numbers
+from mesh.jobs.shots.history import ShotHistory, Version
+from mesh.jobs.shots.loading import ShotLoader
+from mesh.jobs.spec.job_spec import JobSpec
+from mesh.jobs.spec.options import with_absolute_paths
+from mesh.model.frames import format_frames
+from mesh.model.requests import RequestKind
+from mesh.model.status import JobStatus
+from mesh.system.real_paths import real_path
+
+_OF_ONE_SUBMISSION = (
+    *(
+        "overwrite",
+        "skip_existing",
+        "update",
+        "detach",
+        "as_json",
+        "wait_for_files",
+        "after",
+        "paused",
+        "scout",
+    ),
+    *("start_at", "destination", "ticket", "queued_with", "film"),
+)
+"""The fields of a spec that say when and how it is submitted, and not what the shot is."""
+
+
+def own_spec(job: PlannedJob) -> JobSpec:
+    """A spec that plans this job alone, under the same name and with the same output."""
+    scene, target = job.scene, job.scene.target
+    assert scene.wish is not None, "an archive has no spec of its own"
+    chosen = {scene.engine.scene_option: target.scene} if target.scene else {}
+    spec = replace(
+        job.spec,
+        files=(os.path.abspath(target.file),),
+        name=target.name,
+        options=job.spec.options | chosen,
+        deliver=scene.wish.wish.name_after_scene,
+    )
+    if not spec.new_version:  # it keeps the version folder that it has been given
+        spec = replace(spec, output=job.output or DEFAULT_FOLDER, scene_output=False)
+    elif not spec.scene_output:
+        spec = replace(spec, output=spec.output or DEFAULT_FOLDER)
+    return with_absolute_paths(spec)
+
+
+def shot_request(job: PlannedJob) -> ShotRequest:
+    scene, spec = job.scene, job.spec
+    wish = scene.wish.wish if scene.wish else None
+    environment = os.environ if wish is None or wish.environment is None else wish.environment
+    return ShotRequest(
+        stem=job.pattern.stem,
+        endings=job.pattern.endings,
+        frames=format_frames(scene.frames),
+        is_whole=spec.film.has_own_frames if spec.film else spec.frames is None,
+        given_folder=os.path.abspath(job.pattern.folder),
+        has_place=job.is_written or job.destination is not None,
+        look=scene.look_key,
+        film=None if scene.is_upload else spec.film,  # an upload may name any path
+        request=scene.stored.id if scene.stored else "",
+        spec=_recorded_fields(job) if _can_be_repeated(job) else None,
+        environment=scene.engine.variables(environment),
+        origin=str(wish.access.origin or "") if wish else "",
+        readable=str(scene.readable or ""),
+    )
+
+
+def _can_be_repeated(job: PlannedJob) -> bool:
+    """A job that has waited for its files has its engine's options only in packed form."""
+    scene = job.scene
+    has_waited = scene.stored is not None and scene.stored.kind is RequestKind.JOB
+    return scene.can_wait and not (job.spec.snapshot or job.spec.destination or has_waited)
+
+
+def _recorded_fields(job: PlannedJob) -> dict[str, Json]:
+    if job.scene.unversioned is not None:  # the next version gets a folder of its own
+        job = replace(job, scene=replace(job.scene, spec=job.scene.unversioned))
+    spec, defaults = own_spec(job), JobSpec()
+    names = (name for name in to_json(spec) if name not in _OF_ONE_SUBMISSION)
+    return {
+        name: to_json(getattr(spec, name)) for name in names if getattr(spec, name) != getattr(defaults, name)
+    }
+
+
+def record_request(job: PlannedJob, update: ShotUpdate, records: Records) -> None:
+    """An update that renders nothing may still have shortened the shot, or moved it within its job file."""
+    if update.alike:
+        records.set_request(update.alike, shot_request(job), _tag_of(update.alike, records))
+
+
+def version_tag(
+    job: PlannedJob, today: JobRecipe, records: Records, farm_jobs: Sequence[JobStatus]
+) -> VersionTag:
+    """The tag of a version that has today's scene and options, or else a new one."""
+    update = job.update
+    if update and (tag := _tag_of(update.alike, records)):
+        return tag
+    history = history_of_planned(job, ShotLoader(records, farm_jobs))
+    reasons: dict[Version, str] = {}
+    for take in reversed(history.standing):
+        version = history.version_of(take.id)
+        if version and take.recipe and version not in reasons:
+            reasons[version] = _difference(records, take.recipe, today, job.scene.look_key)
+            if version.tag and not reasons[version]:
+                return version.tag
+    reason = update.reason if update and update.is_stale else next(iter(reasons.values()), "")
+    return VersionTag(secrets.token_hex(8), history.next_number, reason)
+
+
+def history_of_planned(job: PlannedJob, loader: ShotLoader) -> ShotHistory:
+    """The history of the shot that a job is planned for, with the version folders that its output has now."""
+    folder = Path(real_path(job.pattern.folder))
+    parent = folder.parent if version_numbers(Path(folder.name)) else folder
+    others = [str(parent / version) for version in existing_versions(f"{parent}{os.sep}")]
+    return loader.at(job.name, str(folder), job.pattern.stem, (str(parent), *others))
+
+
+def _tag_of(jobs: Iterable[str], records: Records) -> VersionTag | None:
+    """The jobs have several tags if their scene was only saved between two submissions that were no updates."""
+    tags = (recipe.version for recipe in map(records.recipe, jobs) if recipe and recipe.version)
+    return max(tags, key=lambda tag: (tag.number, tag.id), default=None)
+
+
+def _difference(records: Records, old: JobRecipe, today: JobRecipe, look: str) -> str:
+    """The first reason why the two may give other frames, or an empty string."""
+    if old.request and old.request.look != look:
+        return "the view or the format changed"
+    # A large file that has another size need not be read.
+    sizes = {file.path: file.stamp.partition(" ")[0] for file in old.inputs if file.stamp}
+    for file in today.inputs:
+        size = file.stamp.partition(" ")[0]
+        if file.name and size and sizes.get(file.path, size) != size:
+            return f"{file.name} changed"
+    with suppress(OSError):
+        return next(differences(records, old, today), "") or earlier_fault(old, today)
+    return "its files could not be compared"

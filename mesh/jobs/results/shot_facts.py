@@ -1,0 +1,47 @@
+"""What a recipe records about the request and the version of its job. Recipes up to 0.5.0 have neither (docs/design/shots.md)."""
+
+from __future__ import annotations
+
+from mesh.api.convert import Json
+from mesh.lazy.dataclasses import dataclass
+from mesh.model.shots import FilmPlace
+
+
+@dataclass(frozen=True, slots=True)
+class ShotRequest:
+    """The last request that a job has served. An update that finds the job's files current replaces it."""
+
+    stem: str
+    endings: tuple[str, ...]
+    """These two are as in `OutputPattern`. The folder is the recipe's."""
+    frames: str
+    """All frames that were asked for, including those that the job did not have to render."""
+    is_whole: bool = False
+    """Whether the scene or a job file has stated the frames. Only such a request can shorten its shot."""
+    given_folder: str = ""
+    """The output folder as an absolute path, but with its links."""
+    has_place: bool = True
+    """False if the frames were to stay on the farm, and the user has chosen no output."""
+    look: str = ""
+    """As in `FileReceipt`."""
+    film: FilmPlace | None = None
+    request: str = ""
+    """The ID of the stored request that has submitted the job, if any."""
+    spec: dict[str, Json] | None = None
+    """The fields of a `JobSpec` that plans this shot alone, with absolute paths. None if the request cannot be repeated."""
+    environment: dict[str, str] | None = None
+    """As in `PendingRequest`."""
+    origin: str = ""
+    readable: str = ""
+    """These two are as in `Caller`. A watched scene stays somebody else's when it is read again."""
+
+
+@dataclass(frozen=True, slots=True)
+class VersionTag:
+    """Which state of its shot a job renders."""
+
+    id: str
+    """All jobs of a version have the same. The number alone is not enough, because two submissions at once can get the same."""
+    number: int
+    reason: str = ""
+    """How it differs from the version before it. The recipe of that one may be removed first."""

@@ -1,0 +1,8 @@
+"""The history of a shot: its versions in one order, and which of them holds or will write each frame (docs/design/shots.md).
+
+facts      the records of one shot, as plain values
+history    derives the history from them. It is pure.
+activity   what the shot's jobs and requests are doing now. It is pure.
+status     the shot's row, from its history and a comparison of its files. It is pure.
+loading    reads the records from the data folder. It touches no output drive.
+"""

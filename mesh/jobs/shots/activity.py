@@ -1,0 +1,69 @@
+"""What the jobs and requests of a shot are doing now. Those of older versions do not count."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from mesh.jobs.shots.history import ShotHistory
+from mesh.model.shots import ShotState
+from mesh.model.status import JobState, JobStatus
+from mesh.model.verdict import Verdict
+
+_STATES = {
+    Verdict.FAILED: ShotState.FAILED,
+    Verdict.RUNNING: ShotState.RENDERING,
+    Verdict.WRITING: ShotState.RENDERING,
+    Verdict.PAUSED: ShotState.PAUSED,
+    Verdict.HELD: ShotState.WAITING,
+    Verdict.WAITING: ShotState.WAITING,
+}
+"""The first that any job has decides, because a movie or a request that waits only follows its frames."""
+
+
+class Activity(NamedTuple):
+    state: ShotState
+    job: JobStatus
+    """The job, request, movie or package that decides the state."""
+    jobs: tuple[JobStatus, ...]
+    """All that are unfinished or have failed."""
+
+    @property
+    def reason(self) -> str:
+        job = self.job
+        if self.state is ShotState.FAILED:
+            return "".join(job.failures[:1]) or f"{job.name} has failed"
+        return job.delivery_waiting or (job.movie or job).waiting
+
+    @property
+    def seconds_left(self) -> float | None:
+        """None if the shot does not finish by itself, or no job has an estimate."""
+        if any(job.verdict in (Verdict.FAILED, Verdict.PAUSED, Verdict.HELD) for job in self.jobs):
+            return None
+        return max((job.seconds_left for job in self.jobs if job.seconds_left is not None), default=None)
+
+
+def activity_of(history: ShotHistory) -> Activity | None:
+    jobs = tuple(job for job in _relevant(history) if job.verdict in _STATES and not job.successor)
+    if not jobs:
+        return None
+    leading = min(jobs, key=lambda job: list(_STATES).index(job.verdict))
+    return Activity(_STATES[leading.verdict], leading, jobs)
+
+
+def _relevant(history: ShotHistory) -> Iterator[JobStatus]:
+    current = history.current
+    unserved = {frame for frame in history.lacking() if current is None or frame not in current.coming}
+    for take in history.standing:
+        if take.status is None:
+            continue
+        has_failed = take.status.state is JobState.FAILED
+        if take.is_request:
+            if not has_failed or take is history.newest:
+                yield take.status
+        elif history.version_of(take.id) is current and not (has_failed and unserved.isdisjoint(take.frames)):
+            yield take.status
+    last_parts = {part.name: (shown, part) for shown, part in history.parts}
+    for shown, part in last_parts.values():
+        if history.version_of(shown) is current:
+            yield part

@@ -1,0 +1,322 @@
+"""Derives a shot's history from its records. It reads no file and no clock (docs/design/shots.md)."""
+
+from __future__ import annotations
+
+import json
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from mesh.jobs.results.outputs import name_key
+from mesh.jobs.results.recipes import JobRecipe
+from mesh.jobs.results.shot_facts import VersionTag
+from mesh.jobs.shots.facts import Claim, ShotAddress, ShotRecords, Take, WrittenFile
+from mesh.lazy.dataclasses import dataclass
+from mesh.model.delivery import UNDER_WAY
+from mesh.model.shots import FilmPlace
+from mesh.model.status import JobState, JobStatus
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Version:
+    """One state of the scene and the options. A request is a version of its own until it is planned."""
+
+    tag: VersionTag | None
+    """None for a request, and if only releases up to 0.5.0 have submitted it."""
+    takes: tuple[Take, ...]
+    """In the history's order."""
+    held: Mapping[int, WrittenFile]
+    """The frames whose files it has written last, in any version folder."""
+    coming: Mapping[int, Take]
+    """The frames that it is going to write, each with the job or request that does so."""
+
+    @property
+    def number(self) -> int | None:
+        return self.tag.number if self.tag else None
+
+    @property
+    def is_request(self) -> bool:
+        return self.takes[0].is_request
+
+
+class FrameSource(NamedTuple):
+    """Where one frame of a version can be had."""
+
+    file: WrittenFile | None
+    """Check the file against its receipt before you use it."""
+    jobs: tuple[Take, ...]
+    """The jobs on the farm that include the frame, the newest first. They may not have rendered it."""
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class ShotHistory:
+    address: ShotAddress
+    takes: tuple[Take, ...]
+    """All jobs and requests in the one order, the oldest first."""
+    standing: tuple[Take, ...]
+    """Those of `takes` that still count. The others were cancelled or have left the farm, and hold no file."""
+    versions: tuple[Version, ...]
+    """The oldest first. Those without a standing take come before the others."""
+    frames: tuple[int, ...]
+    """The frames that were last asked for."""
+    has_stated_frames: bool
+    """Whether a scene or a job file has stated them. Otherwise they are all the frames that were ever typed."""
+    parts: tuple[tuple[str, JobStatus], ...]
+    """As in `ShotRecords`, the oldest first."""
+    _version_of: Mapping[str, Version]
+    _holders: Mapping[int, Version]
+    _writers: Mapping[int, Version]
+
+    @property
+    def name(self) -> str:
+        return self.address.name
+
+    @property
+    def is_kept(self) -> bool:
+        """Whether this machine has anything to show: a file that it has written, or a job or request on the farm."""
+        return bool(self.standing) or any(take.status for take in self.takes)
+
+    @property
+    def newest(self) -> Take | None:
+        """The job or request that the shot's name stands for. If none is standing, it is the last that the farm has."""
+        listed = [take for take in self.takes if take.status]
+        return _last(self.standing or listed)
+
+    @property
+    def newest_job(self) -> Take | None:
+        """Like `newest`, without the requests. Its folder is the shot's."""
+        return _newest_job(self.takes, self.standing)
+
+    @property
+    def current(self) -> Version | None:
+        """The version of `newest_job`. The shot's files are meant to be of this version."""
+        job = self.newest_job
+        return self._version_of[job.id] if job else None
+
+    @property
+    def film(self) -> FilmPlace | None:
+        """A test of one scene on the command line does not take the shot out of its film."""
+        places = (take.request.film for take in reversed(self.standing or self.takes) if take.request)
+        return next(filter(None, places), None)
+
+    @property
+    def next_number(self) -> int:
+        return 1 + max((version.number or 0 for version in self.versions), default=0)
+
+    def version_of(self, job: str) -> Version | None:
+        """None if the job or request is not of this shot."""
+        return self._version_of.get(job)
+
+    def holder(self, frame: int) -> Version | None:
+        """The version whose file the frame has in the shot's folder, according to the receipts."""
+        return self._holders.get(frame)
+
+    def writer(self, frame: int) -> Version | None:
+        """The version that is going to write the frame last."""
+        return self._writers.get(frame)
+
+    def lacking(self) -> tuple[int, ...]:
+        """The frames that the current version does not hold."""
+        current = self.current
+        return tuple(frame for frame in self.frames if current is None or self.holder(frame) is not current)
+
+    def newer(self, job: str) -> Take | None:
+        """The standing take that follows a job. One that no longer stands is followed by the first that does."""
+        ids = [take.id for take in self.standing]
+        if job not in self._version_of:
+            return None
+        following = self.standing[ids.index(job) + 1 :] if job in ids else self.standing
+        return following[0] if following else None
+
+    def source(self, version: Version, frame: int) -> FrameSource:
+        jobs = (take for take in reversed(version.takes) if not take.is_request and frame in take.frames)
+        return FrameSource(version.held.get(frame), tuple(jobs))
+
+
+def history_of(records: ShotRecords) -> ShotHistory:
+    takes = _in_order(records)
+    files = _files_by_frame(records.files, takes)
+    holding = {file.job for file in records.files}
+    standing = tuple(take for take in takes if take.id in holding or _is_wanted(take))
+    newest_job = _newest_job(takes, standing)
+    folder = newest_job.folder if newest_job else ""
+    writers = _writers(standing, records.claims, files)
+    versions = _versions(takes, standing, files, writers)
+    version_of = {take.id: version for version in versions for take in version.takes}
+    frames, has_stated_frames = _frames(standing or takes[-1:], records.files)
+    return ShotHistory(
+        records.address,
+        takes,
+        standing,
+        versions,
+        frames,
+        has_stated_frames,
+        tuple(sorted(records.parts, key=lambda part: (part[1].submitted_ms, part[1].job))),
+        version_of,
+        {frame: version_of[file.job] for frame, file in files[folder].items() if file.job in version_of},
+        {frame: version_of[take.id] for take in standing for frame in writers[take.id]},
+    )
+
+
+def _last(takes: Sequence[Take]) -> Take | None:
+    return takes[-1] if takes else None
+
+
+def _newest_job(takes: Sequence[Take], standing: Sequence[Take]) -> Take | None:
+    jobs = [take for take in standing if not take.is_request]
+    return _last(jobs or [take for take in takes if take.status and not take.is_request])
+
+
+def _is_wanted(take: Take) -> bool:
+    """A failed job or request stands, because the user still wants its frames."""
+    status = take.status
+    if status is None or (take.is_request and status.superseded):
+        return False
+    # A job of 0.3.0 has written its files without receipts.
+    has_unrecorded_files = status.frames_delivered > 0 and not status.lost_files
+    return status.state is not JobState.CANCELLED or has_unrecorded_files
+
+
+# --- the order --------------------------------------------------------------------------------------------
+
+
+def _in_order(records: ShotRecords) -> tuple[Take, ...]:
+    """The claims in a folder decide, because they need no clock. Times place the takes that have none, and join the folders."""
+    times = {take.id: take.submitted_ms for take in records.takes}
+    submitted = dict(times)
+    for file in records.files:
+        has_taken_back = file.job in times and submitted.get(file.replaced, 0) > submitted[file.job]
+        if has_taken_back:  # its claim says so too, but claims are removed sooner than receipts
+            times[file.job] = max(times[file.job], file.unix_ms)
+    takes = sorted(records.takes, key=lambda take: (times[take.id], take.id))
+
+    ranks: dict[tuple[str, str], tuple[int, int]] = {}
+    for folder, claim in records.claims:
+        rank = (claim.rank, claim.number)
+        ranks[folder, claim.job] = max(ranks.get((folder, claim.job), rank), rank)
+    for folder in {folder for folder, _ in ranks}:
+        places = [at for at, take in enumerate(takes) if take.folder == folder and (folder, take.id) in ranks]
+        ranked = sorted((takes[at] for at in places), key=lambda take: ranks[take.folder, take.id])
+        for at, take in zip(places, ranked, strict=True):
+            takes[at] = take
+    return tuple(takes)
+
+
+# --- versions ---------------------------------------------------------------------------------------------
+
+
+def _versions(
+    takes: Sequence[Take],
+    standing: Sequence[Take],
+    files: Mapping[str, Mapping[int, WrittenFile]],
+    writers: Mapping[str, Sequence[int]],
+) -> tuple[Version, ...]:
+    held_by: dict[str, dict[int, WrittenFile]] = defaultdict(dict)
+    for folder in sorted(files):
+        for frame, file in files[folder].items():
+            held_by[file.job][frame] = file
+    versions = [
+        Version(
+            next((take.recipe.version for take in group if take.recipe and take.recipe.version), None),
+            tuple(group),
+            {frame: file for take in group for frame, file in held_by[take.id].items()},
+            {frame: take for take in group for frame in writers.get(take.id, ())},
+        )
+        for group in _grouped(takes)
+    ]
+    # A cancelled job of an old version must not make that version the last.
+    places = {take.id: (take in standing, at) for at, take in enumerate(takes)}
+    return tuple(sorted(versions, key=lambda version: max(places[take.id] for take in version.takes)))
+
+
+def _grouped(takes: Sequence[Take]) -> Iterable[list[Take]]:
+    """The one rule for what is a version. Jobs with the same tag are one. A job without a tag joins those with its content."""
+    tagged: dict[Hashable, str] = {}
+    if any(take.recipe and not take.recipe.version for take in takes):
+        tagged = {
+            _content(take.recipe): take.recipe.version.id
+            for take in takes
+            if take.recipe and take.recipe.version
+        }
+    groups: dict[Hashable, list[Take]] = defaultdict(list)
+    for take in takes:
+        key: Hashable = take.id
+        if take.recipe and take.recipe.version:
+            key = take.recipe.version.id
+        elif take.recipe and (content := _content(take.recipe)):
+            key = tagged.get(content, content)
+        groups[key].append(take)
+    return groups.values()
+
+
+def _content(recipe: JobRecipe) -> Hashable:
+    """None if it is not known, so that the job is a version of its own."""
+    named = [file for file in recipe.inputs if file.name and file.exists]
+    if not (named and recipe.options):
+        return None
+    inputs = frozenset((file.name, file.digest or file.mark) for file in named)
+    # An earlier release may have rendered the same files wrongly. An update records it if that is not so.
+    return json.dumps(recipe.options, sort_keys=True), inputs, bool(recipe.earlier_faults)
+
+
+# --- frames -----------------------------------------------------------------------------------------------
+
+
+def _frames(takes: Sequence[Take], files: Iterable[WrittenFile]) -> tuple[tuple[int, ...], bool]:
+    """A request for some frames adds them to the shot. Only one that states all frames can remove any."""
+    frames: set[int] = set()
+    unrecorded: set[str] = set()
+    has_stated = False
+    for take in reversed(takes):
+        frames.update(take.asked_frames)
+        if take.request is None:
+            unrecorded.add(take.id)
+        elif take.request.is_whole:
+            has_stated = True
+            break
+    frames.update(file.frame for file in files if file.job in unrecorded)
+    return tuple(sorted(frames)), has_stated
+
+
+def _files_by_frame(files: Iterable[WrittenFile], takes: Sequence[Take]) -> dict[str, dict[int, WrittenFile]]:
+    """For each folder, the file that decides who holds each frame.
+
+    That is its oldest, because a new PNG beside an old EXR is no new frame. Formats that are no longer written do not count.
+    """
+    endings = {take.folder: tuple(map(name_key, take.endings)) for take in takes if take.endings}
+    found: dict[str, dict[int, WrittenFile]] = defaultdict(dict)
+
+    def precedence(file: WrittenFile) -> tuple[bool, int, str]:
+        return not file.name.endswith(endings.get(file.folder, "")), file.unix_ms, file.name
+
+    for file in files:
+        other = found[file.folder].get(file.frame)
+        if other is None or precedence(file) < precedence(other):
+            found[file.folder][file.frame] = file
+    return found
+
+
+def _writers(
+    standing: Sequence[Take],
+    claims: Iterable[tuple[str, Claim]],
+    files: Mapping[str, Mapping[int, WrittenFile]],
+) -> dict[str, list[int]]:
+    """The frames that each take is going to write."""
+    newest_first: dict[str, list[Claim]] = defaultdict(list)
+    for folder, claim in sorted(claims, key=lambda found: -found[1].number):
+        newest_first[folder].append(claim)
+    writers: dict[str, list[int]] = defaultdict(list)
+    for take in standing:
+        if take.status is None or not take.is_under_way:
+            continue
+        here, written = newest_first[take.folder], files.get(take.folder, {})
+        has_claimed = any(claim.job == take.id for claim in here)
+        if not (has_claimed or take.is_request or take.status.delivery in UNDER_WAY):
+            continue  # its frames stay on the farm
+        for frame in take.frames:
+            owner = (
+                next((claim.job for claim in here if frame in claim.frames), "") if has_claimed else take.id
+            )
+            if owner == take.id and not (frame in written and written[frame].job == take.id):
+                writers[take.id].append(frame)
+    return writers

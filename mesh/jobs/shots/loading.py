@@ -1,0 +1,238 @@
+"""Reads the records of shots from the data folder. It touches no output drive and changes nothing. Every method blocks."""
+
+from __future__ import annotations
+
+import os
+import re
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from functools import cache
+from itertools import takewhile
+from pathlib import Path
+
+from mesh.config.paths import Paths
+from mesh.jobs.results.claims import ClaimRecord, NameClaim, local_record
+from mesh.jobs.results.outputs import file_name, name_key
+from mesh.jobs.results.recipes import JobRecipe, Records
+from mesh.jobs.shots.facts import Claim, ShotAddress, ShotRecords, Take, WrittenFile
+from mesh.jobs.shots.history import ShotHistory, history_of
+from mesh.model.kinds import Kind
+from mesh.model.status import JobStatus
+
+_ENDINGS = re.compile(r"\.?\{[^{}]*\}$|\.\w*[A-Za-z]\w*$")
+"""What follows the stem in `JobStatus.destination`."""
+_RENDERS = (Kind.RENDER, Kind.STILL)
+_PARTS = (Kind.MOVIE, Kind.PACKAGE)
+
+
+class RecipeNames:
+    """Finds recipes by the name of their shot. It reads a recipe again only if it has changed, so a node keeps one of these."""
+
+    def __init__(self, paths: Paths) -> None:
+        self._folder = paths.recipes
+        self._known: dict[str, tuple[int, str]] = {}
+
+    def read(self, records: Records) -> dict[str, list[str]]:
+        known: dict[str, tuple[int, str]] = {}
+        for path in self._folder.glob("*.recipe"):
+            job = path.stem
+            with suppress(OSError):  # it has just been removed
+                changed_ns = path.stat().st_mtime_ns
+                if job in self._known and self._known[job][0] == changed_ns:
+                    known[job] = self._known[job]
+                elif not job.startswith("draft") and (recipe := records.recipe(job)):
+                    known[job] = changed_ns, recipe.name if _renders_frames(recipe) else ""
+        self._known = known
+        jobs: dict[str, list[str]] = defaultdict(list)
+        for job, (_, name) in known.items():
+            if name:
+                jobs[name].append(job)
+        return jobs
+
+
+class ShotLoader:
+    """It reads each record once, so use a new one to see later changes."""
+
+    def __init__(self, records: Records, jobs: Iterable[JobStatus], names: RecipeNames | None = None) -> None:
+        """`jobs` are those of the farm, with this node's requests. Without a running node there are none."""
+        self._records, self._names = records.without_volumes(), names or RecipeNames(records.paths)
+        self._receipts = self._records.receipts
+        self._jobs: dict[str, JobStatus] = {}
+        self._jobs_named: dict[str, list[str]] = defaultdict(list)
+        self._parts: list[JobStatus] = []
+        for job in jobs:
+            if job.kind in _RENDERS and not job.unlisted:
+                self._jobs[job.job] = job
+                self._jobs_named[job.name].append(job.job)
+            elif job.kind in _PARTS and job.destination:
+                self._parts.append(job)
+        self._claims_in = cache(self._read_claims)
+        self._files_of = cache(self._read_files)
+        self._names_in = cache(lambda folder: sorted(self._receipts.names(folder)))
+
+    def at(self, name: str, folder: str, stem: str, other_folders: Iterable[str] = ()) -> ShotHistory:
+        """The shot that writes `stem` into the real path `folder`. It reads the records of no other shot.
+
+        It finds earlier version folders only if the farm has their jobs, or if they are among `other_folders`.
+        """
+        address, jobs = ShotAddress.of(name, folder, stem), set(self._jobs_named.get(name, ()))
+        for place in (folder, *other_folders):
+            jobs.update(claim.job for _, claim in self._claims_on(place, stem))
+            jobs.update(job for file in self._files_of(place, stem) for job in (file.job, file.replaced))
+        return self._history(address, self._takes_by_shot(name, jobs).get(address, []))
+
+    def of_job(self, job: str) -> ShotHistory | None:
+        """The shot of a job or a request, given its full ID. None if it is another machine's, or has no destination."""
+        known = self._records.recipe(job) or self._jobs.get(job)
+        if known is None:
+            return None
+        for address, takes in self._takes_by_shot(known.name, {job, *self._jobs_named[known.name]}).items():
+            for take in takes:
+                if take.id == job:
+                    return self.at(address.name, take.folder, take.stem)
+        return None
+
+    def named(self, name: str) -> list[ShotHistory]:
+        """The shots of this name, with all their versions. There is one for each destination."""
+        return self._kept(name, self._names.read(self._records).get(name, ()))
+
+    def all(self) -> list[ShotHistory]:
+        recorded = self._names.read(self._records)
+        names = sorted({*recorded, *self._jobs_named})
+        return [history for name in names for history in self._kept(name, recorded.get(name, ()))]
+
+    def _kept(self, name: str, recorded: Iterable[str]) -> list[ShotHistory]:
+        shots = self._takes_by_shot(name, {*recorded, *self._jobs_named.get(name, ())})
+        histories = (self._history(address, takes) for address, takes in sorted(shots.items()))
+        return [history for history in histories if history.is_kept]
+
+    def _history(self, address: ShotAddress, takes: Sequence[Take]) -> ShotHistory:
+        places = {(take.folder, take.stem) for take in takes}
+        ids = {take.id for take in takes}
+        claims = (
+            (folder, Claim(claim.job, claim.frames, number, number if claim.rank is None else claim.rank))
+            for folder, stem in places
+            for number, claim in self._claims_on(folder, stem)
+        )
+        files = (file for folder, stem in places for file in self._files_of(folder, stem))
+        parts = ((shown, part) for part in self._parts if (shown := self._shown_job(part)) in ids)
+        return history_of(ShotRecords(address, tuple(takes), tuple(claims), tuple(files), tuple(parts)))
+
+    def _shown_job(self, part: JobStatus) -> str:
+        """A movie that an update has made from the files has no `part_of`. One of `mesh encode` has no options."""
+        if part.part_of:
+            return part.part_of
+        recipe = self._records.recipe(part.job)
+        return recipe.shot if recipe and recipe.options else ""
+
+    # --- which shot a job belongs to ------------------------------------------------------------------
+
+    def _takes_by_shot(self, name: str, jobs: Iterable[str]) -> dict[ShotAddress, list[Take]]:
+        takes: list[Take] = []
+        requests: list[JobStatus] = []
+        for job in sorted(filter(None, jobs)):
+            status, recipe = self._jobs.get(job), self._records.recipe(job)
+            known = recipe or status
+            if known is None or known.name != name or (recipe and not _renders_frames(recipe)):
+                continue
+            if status and status.is_request:
+                requests.append(status)
+            elif take := self._take(job, recipe, status):
+                takes.append(take)
+        shots: dict[ShotAddress, list[Take]] = defaultdict(list)
+        for take in (*takes, *(_take_of_request(request, takes) for request in requests)):
+            shots[ShotAddress.of(name, take.folder, take.stem)].append(take)
+        return shots
+
+    def _take(self, job: str, recipe: JobRecipe | None, status: JobStatus | None) -> Take | None:
+        """A job may have been given another destination since its recipe was made. Its claims show that."""
+        folder, stem = _split(status.destination if status else "")
+        if claim := self._claim_of(job, folder, stem):
+            return Take(job, folder, claim.stem, claim.endings, recipe, status)
+        if recipe and recipe.request and recipe.request.has_place:
+            return Take(job, recipe.folder, recipe.request.stem, recipe.request.endings, recipe, status)
+        if recipe and (claim := self._claim_of(job, recipe.folder, stem)):
+            return Take(job, recipe.folder, claim.stem, claim.endings, recipe, status)
+        if recipe and (written := self._written_pattern(job, recipe)):
+            return Take(job, recipe.folder, *written, recipe, status)
+        return Take(job, recipe.folder if recipe else folder, stem, (), recipe, status) if stem else None
+
+    def _claim_of(self, job: str, folder: str, stem: str) -> NameClaim | None:
+        claims = (claim for _, claim in self._claims_in(folder) if claim.job == job)
+        return next((claim for claim in claims if stem in ("", claim.stem)), None)
+
+    def _written_pattern(self, job: str, recipe: JobRecipe) -> tuple[str, tuple[str, ...]] | None:
+        """The stem and the endings of a job of an earlier release, from the names of the files that it has written."""
+        written = self._records.written_by(recipe.folder, recipe.name)
+        own = {name: receipt.frame for name, receipt in written.items() if receipt.job == job}
+        frames = own or {name: receipt.frame for name, receipt in written.items()}  # it was replaced
+        if not frames:
+            return None
+        stated = tuple(name_key(file[1:]) for file in recipe.scan.get("files", ()))
+        patterns: dict[str, dict[str, None]] = defaultdict(dict)
+        lowest = min(frames.values(), key=abs)  # only a short number shows the padding
+        for name in sorted(name for name, frame in frames.items() if frame == lowest):
+            ending = next(filter(name.endswith, stated), os.path.splitext(name)[1])
+            patterns[_with_hashes(name.removesuffix(ending), lowest)][ending] = None
+        # The other patterns are those of passes.
+        start = name_key(file_name(recipe.name))
+        stem = min(patterns, key=lambda stem: ("/" in stem, not stem.startswith(start), len(stem), stem))
+        return stem, tuple(patterns[stem])
+
+    # --- the records of a folder ----------------------------------------------------------------------
+
+    def _read_claims(self, folder: str) -> list[tuple[int, NameClaim]]:
+        with suppress(OSError):
+            record = ClaimRecord(local_record(self._records.paths.owners, folder))
+            return [(int(entry.name), claim) for entry, claim in record.newest_first(strict=False)]
+        return []
+
+    def _claims_on(self, folder: str, stem: str) -> Iterator[tuple[int, NameClaim]]:
+        key = name_key(stem)
+        return (found for found in self._claims_in(folder) if name_key(found[1].stem) == key)
+
+    def _read_files(self, folder: str, stem: str) -> list[WrittenFile]:
+        fixed = re.split("#+", name_key(stem))
+        is_frame = re.compile(r"-?\d+".join(map(re.escape, fixed)) + r"(_[^./]*)?\.[^./]+").fullmatch
+        names = self._names_in(folder)
+        start = bisect_left(names, fixed[0])
+        files = []
+        for name in filter(is_frame, takewhile(lambda name: name.startswith(fixed[0]), names[start:])):
+            if found := self._receipts.last_writers(folder, name):
+                receipt, replaced = found
+                files.append(WrittenFile(receipt.frame, folder, name, receipt.job, receipt.unix_ms, replaced))
+        return files
+
+
+def _renders_frames(recipe: JobRecipe) -> bool:
+    return "engine" in recipe.options and not recipe.shot
+
+
+def _split(destination: str) -> tuple[str, str]:
+    folder, name = os.path.split(destination)
+    return folder, _ENDINGS.sub("", name)
+
+
+def _with_hashes(name: str, frame: int) -> str:
+    number = re.compile(f"{'-' if frame < 0 else ''}(?<![0-9])(0*{abs(frame)})(?![0-9])")
+    found = list(number.finditer(name))
+    if not found:
+        return name
+    return f"{name[: found[-1].start()]}{'#' * len(found[-1][1])}{name[found[-1].end() :]}"
+
+
+def _take_of_request(request: JobStatus, jobs: Sequence[Take]) -> Take:
+    """A request has its output as the user gave it. Resolving links would touch the drive, so the shot's jobs do that."""
+    folder, stem = _split(request.destination)
+    if "#" not in stem and stem == Path(request.destination).name:  # it names a folder
+        folder, stem = os.path.normpath(request.destination), f"{file_name(request.name)}.####"
+    for job in sorted(jobs, key=lambda job: -job.submitted_ms):
+        given = [_split(job.status.destination)] if job.status else []
+        given += [(job.request.given_folder, job.stem)] if job.request else []
+        addresses = {ShotAddress.of(request.name, *place) for place in given}
+        # The request of a watched file has no destination.
+        if not request.destination or ShotAddress.of(request.name, folder, stem) in addresses:
+            return Take(request.job, job.folder, job.stem, status=request)
+    return Take(request.job, folder if request.destination else "", stem, status=request)

@@ -1,0 +1,109 @@
+"""A shot's row, from its history and from a comparison of its files. It reads no file and no clock."""
+
+from __future__ import annotations
+
+import os
+
+from mesh.api.bodies.plans import ShotPlan, UpdateAction
+from mesh.jobs.shots.activity import Activity, activity_of
+from mesh.jobs.shots.history import ShotHistory, Version
+from mesh.lazy.dataclasses import dataclass
+from mesh.model.frames import format_frames, frames_in_words
+from mesh.model.shots import FilmPlace, ShotState, ShotStatus, VersionStatus
+from mesh.model.status import MeshStatus
+
+
+@dataclass(frozen=True, slots=True)
+class Finding:
+    """The answer of one comparison. `mesh/jobs/planning/checking.py` makes it."""
+
+    plan: ShotPlan | None = None
+    """What an update would do. None if the shot could not be compared."""
+    checked_ms: int = 0
+    obstacle: str = ""
+    """Why it could not. It names no folder, so a viewer may read it."""
+    details: tuple[str, ...] = ()
+    is_unreachable: bool = False
+    """Whether a drive that the shot needs is absent or hangs."""
+    frames: tuple[int, ...] = ()
+    """The frames that were compared. A job file or a scene may ask for others than it did."""
+    film: FilmPlace | None = None
+    destination: str = ""
+    """These two are as the job file has them now."""
+
+
+def status_of(history: ShotHistory, finding: Finding | None = None) -> ShotStatus:
+    """Without a `finding`, no shot is up to date or stale."""
+    finding = finding or Finding()
+    activity = activity_of(history)
+    state, reason = _state(history, activity, finding)
+    film, current, place = finding.film or history.film, history.current, history.newest_job or history.newest
+    is_active = activity is not None and state is activity.state
+    return ShotStatus(
+        shot=history.address.id,
+        name=history.name,
+        frames=format_frames(finding.frames or history.frames),
+        state=state,
+        reason=reason,
+        details=(*finding.details, *(finding.plan.left if finding.plan else ())),
+        version=current.number if current else None,
+        seconds_left=activity.seconds_left if activity and is_active else None,
+        checked_ms=finding.checked_ms if finding.plan else 0,
+        film=film.file if film else "",
+        destination=os.path.join(place.folder, place.stem) if place else finding.destination,
+        versions=tuple(map(_version_status, history.versions)),
+    )
+
+
+def _state(history: ShotHistory, activity: Activity | None, finding: Finding) -> tuple[ShotState, str]:
+    plan = finding.plan
+    if plan is None:
+        if activity and not finding.is_unreachable:
+            return activity.state, _reason_of(activity, history)
+        return ShotState.UNCHECKED, finding.obstacle or _what_is_lacking(history)
+    if plan.action is UpdateAction.NONE and not plan.stays_stale:
+        return ShotState.UP_TO_DATE, plan.reason.removeprefix("up to date").strip().removeprefix(
+            "("
+        ).removesuffix(")")
+    # A request compares the shot when its turn comes, so it covers whatever an update would submit now.
+    has_request = activity is not None and any(job.is_request for job in activity.jobs)
+    if activity and (plan.action is UpdateAction.CONTINUE or has_request):
+        return activity.state, _reason_of(activity, history)
+    return ShotState.STALE, plan.reason
+
+
+def _reason_of(activity: Activity, history: ShotHistory) -> str:
+    """A shot that simply renders shows why it does."""
+    tag = history.current.tag if history.current else None
+    return activity.reason or (tag.reason if tag else "")
+
+
+def _what_is_lacking(history: ShotHistory) -> str:
+    older = [frame for frame in history.lacking() if history.holder(frame)]
+    return f"another version has written {frames_in_words(older)}" if older else ""
+
+
+def _version_status(version: Version) -> VersionStatus:
+    return VersionStatus(
+        number=version.number,
+        reason=version.tag.reason if version.tag else "",
+        submitted_ms=min(take.submitted_ms for take in version.takes),
+        held=format_frames(version.held),
+        coming=format_frames(version.coming),
+        jobs=tuple(take.id for take in version.takes if take.status),
+    )
+
+
+def film_order(history: ShotHistory, finding: Finding | None = None) -> tuple[str, int, str, str]:
+    """The sort key of all lists: the shots of a job file in its order, and the others by their scene's folder and their name."""
+    if film := (finding and finding.film) or history.film:
+        return film.file, film.index, history.name, history.address.place
+    recipe = history.newest_job.recipe if history.newest_job else None
+    scene = recipe.scene_paths[0] if recipe and recipe.scene_paths else history.address.place
+    return os.path.dirname(scene), 0, history.name, history.address.place
+
+
+def other_submitters(mesh: MeshStatus, name: str = "") -> tuple[str, ...]:
+    """The names of the other machines that have submitted jobs, or jobs of this name. Only they have the records of those shots."""
+    nodes = {job.submitter_node for job in mesh.jobs if name in ("", job.name) and not job.hidden}
+    return tuple(sorted(node.name for node in mesh.nodes if node.node in nodes and not node.is_me))

@@ -1,0 +1,77 @@
+"""A shot as every view shows it (docs/design/shots.md)."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+
+from mesh.lazy.dataclasses import dataclass
+
+
+class ShotState(StrEnum):
+    UP_TO_DATE = "up-to-date"
+    """Its files were just compared, and an update would do nothing. No other state has a check mark."""
+    STALE = "stale"
+    """An update has work to do that no job is doing, or would have to leave a file that may be out of date."""
+    RENDERING = "rendering"
+    WAITING = "waiting"
+    PAUSED = "paused"
+    FAILED = "failed"
+    UNCHECKED = "unchecked"
+    """Its files were not compared, or could not be."""
+
+
+@dataclass(frozen=True, slots=True)
+class FilmPlace:
+    """The entry of a job file that a request was made from."""
+
+    file: str
+    """The job file's absolute path."""
+    digest: str
+    """The SHA-256 of its content."""
+    index: int
+    """The entry's place in the file, from 0."""
+    has_own_frames: bool = True
+    """False if `--frames` on the command line has replaced the entry's frames."""
+
+
+@dataclass(frozen=True, slots=True)
+class VersionStatus:
+    """One state of a shot's scene and options."""
+
+    number: int | None
+    """It is null for a request that is not planned yet, and for a version that a release up to 0.5.0 has submitted."""
+    reason: str
+    """How it differs from the version before it, such as `lib/chair.blend changed`."""
+    submitted_ms: int
+    held: str
+    """The frames whose files it has written last, as a frame set."""
+    coming: str
+    """The frames that it is going to write."""
+    jobs: tuple[str, ...]
+    """The IDs of its jobs and requests that the farm still has, the oldest first."""
+
+
+@dataclass(frozen=True, slots=True)
+class ShotStatus:
+    """A shot: a name and a destination, with the frames that were last asked for."""
+
+    shot: str
+    """Its ID, which follows from its name and its destination."""
+    name: str
+    frames: str
+    """As a frame set."""
+    state: ShotState
+    reason: str = ""
+    details: tuple[str, ...] = ()
+    """Further sentences, such as the files that an update would leave, or why it was not compared. The web port leaves them out."""
+    version: int | None = None
+    """The number of its current version, if that has one."""
+    seconds_left: float | None = None
+    checked_ms: int = 0
+    """When its files were compared, or 0."""
+    film: str = ""
+    """The path of its job file, if it has one. The web port reports only the file's name."""
+    destination: str = ""
+    """The path of its frames, without the file extension. The web port reports it only while the farm has a job of the shot."""
+    versions: tuple[VersionStatus, ...] = ()
+    """The oldest comes first."""

@@ -1,0 +1,53 @@
+"""The shot endpoints of the control API."""
+
+from __future__ import annotations
+
+from mesh.api.bodies.core import LONG_WAIT
+from mesh.api.bodies.shots import ShotList
+from mesh.server.handlers import Call
+from mesh.server.route import Query, Route, Web
+
+_NAME = Query("name", str, "", "List only the shots of this name.")
+
+
+async def shots(call: Call) -> ShotList:
+    return await call.service.shots.listed(call.query["name"], is_visitor=call.visitor is not None)
+
+
+async def checked_shots(call: Call) -> ShotList:
+    name, seconds = call.query["name"], call.query["wait"]
+    return await call.service.shots.checked(name, seconds, is_visitor=call.visitor is not None)
+
+
+SHOT_ROUTES = (
+    Route(
+        "shots",
+        "GET",
+        "/v1/shots",
+        "List the shots that this machine has submitted. No file is compared, so no shot is `up-to-date` or `stale`.",
+        shots,
+        ShotList,
+        query=(_NAME,),
+        web=Web.VIEWER,
+    ),
+    Route(
+        "check_shots",
+        "GET",
+        "/v1/shots/checked",
+        "Compare this machine's shots with their files, and list them. The web port repeats its last answer for at least "
+        "30 seconds, so read `checked_ms`.",
+        checked_shots,
+        ShotList,
+        query=(
+            _NAME,
+            Query(
+                "wait",
+                float,
+                60.0,
+                "How long to wait for the comparison, in seconds. After that, the shots are listed without it.",
+                high=LONG_WAIT,
+            ),
+        ),
+        web=Web.VIEWER,
+    ),
+)

@@ -1,0 +1,124 @@
+"""Answers the shot routes. It does nothing unless it is asked, so it wakes no drive while nobody is looking."""
+
+from __future__ import annotations
+
+import json
+import math
+import os
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
+from functools import partial
+
+import trio
+
+from mesh.api.bodies.shots import ShotList
+from mesh.api.convert import from_json
+from mesh.config.paths import Paths
+from mesh.jobs.results.recipes import Records
+from mesh.jobs.shots.loading import RecipeNames, ShotLoader
+from mesh.jobs.shots.status import Finding, film_order, other_submitters, status_of
+from mesh.model.shots import ShotStatus
+from mesh.model.status import JobStatus, MeshStatus
+from mesh.system.child import Child
+
+REST_SECONDS = 30.0
+_REST_FACTOR = 10
+"""Visitors keep the machine checking for at most a tenth of the time."""
+_CHECK_SECONDS = 1800.0
+
+Checker = Callable[[Paths, str], Sequence[ShotStatus]]
+"""Compares the shots of a name, or all. It blocks, and raises CheckFailed."""
+
+
+class CheckFailed(Exception):
+    """Its message may name paths."""
+
+
+def check_in_child(paths: Paths, name: str) -> tuple[ShotStatus, ...]:
+    """See `Checker`."""
+    command = (sys.executable, "-P", "-m", "mesh.services.shots.worker")
+    sent, environment = json.dumps(name).encode() + b"\n", {**os.environ, "MESH_HOME": str(paths.home)}
+    try:
+        with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as log:
+            with Child(
+                command, send=sent, keep_input_open=True, stdout=output, stderr=log, env=environment
+            ) as child:
+                code = child.wait(_CHECK_SECONDS)
+            if code is None:
+                raise CheckFailed(f"It has not ended within {_CHECK_SECONDS / 60:g} minutes.")
+            last = log if code else output
+            last.seek(0)
+            line = "".join(last.read().decode("utf-8", "replace").splitlines()[-1:])
+        if code:
+            raise CheckFailed(line or f"Its process has ended with code {code}.")
+        return from_json(tuple[ShotStatus, ...], json.loads(line))
+    except (OSError, ValueError) as error:
+        raise CheckFailed(str(error)) from error
+
+
+class ShotService:
+    def __init__(
+        self, paths: Paths, status: Callable[[], MeshStatus], check: Checker = check_in_child
+    ) -> None:
+        self._paths, self._status, self._check = paths, status, check
+        self._names = RecipeNames(paths)
+        self._reading = trio.CapacityLimiter(2)
+        self._checking = trio.CapacityLimiter(1)
+        """An abandoned check keeps its turn until it has ended, so that threads and processes do not pile up."""
+        self._for_visitors: Sequence[ShotStatus] | CheckFailed = ()
+        self._rest_until = -math.inf
+
+    async def listed(self, name: str, *, is_visitor: bool) -> ShotList:
+        return await self._unchecked(name, None, is_visitor=is_visitor)
+
+    async def checked(self, name: str, seconds: float, *, is_visitor: bool) -> ShotList:
+        """A visitor's check that takes longer than `seconds` continues, and a later call gets its answer."""
+        check = self._check_for_visitors if is_visitor else partial(self._check, self._paths, name)
+        finding = Finding(obstacle="the comparison has not ended yet")
+        try:
+            with trio.move_on_after(seconds):
+                shots = await trio.to_thread.run_sync(check, abandon_on_cancel=True, limiter=self._checking)
+                return self._answer(
+                    (shot for shot in shots if name in ("", shot.name)), is_visitor=is_visitor
+                )
+        except CheckFailed as error:
+            finding = Finding(obstacle="the comparison has failed", details=(str(error),))
+        return await self._unchecked(name, finding, is_visitor=is_visitor)
+
+    def _check_for_visitors(self) -> Sequence[ShotStatus]:
+        """All visitors share one check of all shots, so that other names or links cause no more."""
+        if (began := time.monotonic()) >= self._rest_until:
+            try:
+                self._for_visitors = self._check(self._paths, "")
+            except CheckFailed as error:
+                self._for_visitors = error
+            ended = time.monotonic()
+            self._rest_until = ended + max(REST_SECONDS, _REST_FACTOR * (ended - began))
+        if isinstance(self._for_visitors, CheckFailed):
+            raise CheckFailed(str(self._for_visitors))
+        return self._for_visitors
+
+    async def _unchecked(self, name: str, finding: Finding | None, *, is_visitor: bool) -> ShotList:
+        read = partial(self._read, name, self._status().jobs, finding)
+        return self._answer(await trio.to_thread.run_sync(read, limiter=self._reading), is_visitor=is_visitor)
+
+    def _read(self, name: str, jobs: Sequence[JobStatus], finding: Finding | None) -> list[ShotStatus]:
+        loader = ShotLoader(Records(self._paths), jobs, self._names)
+        histories = loader.named(name) if name else loader.all()
+        return [status_of(history, finding) for history in sorted(histories, key=film_order)]
+
+    def _answer(self, shots: Iterable[ShotStatus], *, is_visitor: bool) -> ShotList:
+        return ShotList(
+            tuple(map(_for_visitor, shots) if is_visitor else shots), other_submitters(self._status())
+        )
+
+
+def _for_visitor(shot: ShotStatus) -> ShotStatus:
+    """A visitor knows a destination only from the jobs on the farm, and never learns where a job file or a scene is."""
+    has_jobs = any(version.jobs for version in shot.versions)
+    return replace(
+        shot, details=(), film=os.path.basename(shot.film), destination=shot.destination if has_jobs else ""
+    )
