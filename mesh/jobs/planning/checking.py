@@ -6,7 +6,7 @@ import hashlib
 import json
 import os
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import replace
 from pathlib import Path
@@ -32,7 +32,8 @@ from mesh.jobs.submission import wanted
 from mesh.model.shots import ShotStatus
 from mesh.model.status import JobStatus
 
-_Row = tuple[ShotHistory, Finding]
+_Row = tuple[ShotHistory, PlannedJob | Finding]
+"""A shot with its planned update, or with the reason why it has none."""
 _ABSENT = "a drive that it needs is not mounted"
 _HANGS = "a drive that it needs does not answer"
 
@@ -63,7 +64,7 @@ class ShotCheck:
 
     def film(self, file: Path) -> list[ShotStatus]:
         """The shots that a job file has now, in its order. Raises BadJobFile if it cannot be read."""
-        return _statuses(self._film_rows(file, self.mistakes))
+        return self._statuses(self._film_rows(file, self.mistakes))
 
     def kept(self, name: str = "") -> list[ShotStatus]:
         """All shots of this machine, or those of one name, each compared with its recorded options."""
@@ -75,8 +76,8 @@ class ShotCheck:
         for file, shots in self._with_changed_film(histories).items():
             rows |= {row[0].address: row for row in self._rows_of_changed_film(file, shots)}
         others = [history for history in histories if history.address not in rows]
-        found = (*rows.values(), *self._recorded_rows(others))
-        return _statuses(row for row in found if name in ("", row[0].name))
+        found = self._together([*rows.values(), *map(self._recorded_row, others)])
+        return self._statuses(row for row in found if name in ("", row[0].name))
 
     # --- job files ------------------------------------------------------------------------------------
 
@@ -106,7 +107,7 @@ class ShotCheck:
                 if not (wanted(cause) or isinstance(cause, NotMounted | DriveHangs)):  # those have their rows
                     of_no_shot.add(error)
         loader = ShotLoader(planner.records, self._jobs)
-        rows = [(history_of_planned(job, loader), self._finding(job)) for job in jobs]
+        rows: list[_Row] = [(history_of_planned(job, loader), job) for job in jobs]
         known = loader.all() if refused else []
         return rows + [row for entry in refused for row in _rows_of_refused(*entry, known)]
 
@@ -152,20 +153,11 @@ class ShotCheck:
 
     # --- recorded options -----------------------------------------------------------------------------
 
-    def _recorded_rows(self, histories: Sequence[ShotHistory]) -> Iterator[_Row]:
-        planned: dict[int, ShotHistory] = {}
-        jobs: list[PlannedJob] = []
-        for history in histories:
-            try:
-                jobs.append(plan_recorded(self._planner_for(history), history))
-                planned[id(jobs[-1].scene)] = history
-            except (MeshError, OSError) as error:
-                yield history, _refusal(_as_mesh_error(error, history.address.place))
-        if jobs:
-            # Their clashes would only matter if they were submitted together.
-            with suppress(MeshError, OSError):
-                jobs = self._planner.together(jobs, Mistakes())
-        yield from ((planned[id(job.scene)], self._finding(job)) for job in jobs)
+    def _recorded_row(self, history: ShotHistory) -> _Row:
+        try:
+            return history, plan_recorded(self._planner_for(history), history)
+        except (MeshError, OSError) as error:
+            return history, _refusal(_as_mesh_error(error, history.address.place))
 
     def _planner_for(self, history: ShotHistory) -> Planner:
         """One with the variables and the restrictions that the shot was submitted with."""
@@ -174,8 +166,7 @@ class ShotCheck:
             return self._planner
         request, origin = take.request, take.request.origin
         if not (origin or self._is_owner):
-            origin = history.film.file if history.film else request.spec["files"][0]
-            origin = os.path.dirname(origin)
+            origin = os.path.dirname(history.film.file if history.film else take.request.spec["files"][0])
         key = (origin, request.readable, json.dumps(request.environment, sort_keys=True))
         if key not in self._planners:
             caller = replace(
@@ -188,6 +179,20 @@ class ShotCheck:
             self._planners[key] = self._stack.enter_context(Planner(caller, self._drives, self._planner))
         return self._planners[key]
 
+    # --- the rows -------------------------------------------------------------------------------------
+
+    def _together(self, rows: Sequence[_Row]) -> list[_Row]:
+        """A shot is not up to date while the files that it reads are about to change, whichever film those belong to."""
+        jobs = [job for _, job in rows if isinstance(job, PlannedJob)]
+        with suppress(MeshError, OSError):  # their clashes would only matter if they were submitted together
+            jobs = self._planner.together(jobs, Mistakes())
+        placed = {id(job.scene): job for job in jobs}
+        return [(shot, placed[id(job.scene)] if isinstance(job, PlannedJob) else job) for shot, job in rows]
+
+    def _statuses(self, rows: Iterable[_Row]) -> list[ShotStatus]:
+        found = [(shot, self._finding(job) if isinstance(job, PlannedJob) else job) for shot, job in rows]
+        return [status_of(*row) for row in sorted(found, key=lambda row: film_order(*row))]
+
     def _finding(self, job: PlannedJob) -> Finding:
         update, prepared = job.update, job.scene.prepared
         assert update is not None, "a check plans only updates"
@@ -199,10 +204,6 @@ class ShotCheck:
         elif prepared and prepared.lacking and not (update.waits_for or update.waits_on_farm):
             found = _refusal(self._drives.behind(prepared.lacking[0]) or prepared.lacking[0])
         return replace(found, frames=job.scene.frames, film=job.spec.film, destination=destination)
-
-
-def _statuses(rows: Iterable[_Row]) -> list[ShotStatus]:
-    return [status_of(*row) for row in sorted(rows, key=lambda row: film_order(*row))]
 
 
 def _as_mesh_error(error: MeshError | OSError, path: str | Path) -> MeshError:

@@ -85,7 +85,7 @@ class Planner:
     ) -> None:
         """A `sibling` plans other shots of the same check. The two share what they know about the records and the farm."""
         self.caller, self._sibling = caller, sibling
-        self._resources = PlanResources(caller, sibling._resources if sibling else None)
+        self._resources: PlanResources = PlanResources(caller, sibling._resources if sibling else None)
         self._locks = ExitStack()
         self._versions: dict[str, str] = {}
         """The version that this request has in each output folder."""

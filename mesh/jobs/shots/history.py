@@ -12,7 +12,7 @@ from mesh.jobs.results.recipes import JobRecipe
 from mesh.jobs.results.shot_facts import VersionTag
 from mesh.jobs.shots.facts import Claim, ShotAddress, ShotRecords, Take, WrittenFile
 from mesh.lazy.dataclasses import dataclass
-from mesh.model.delivery import UNDER_WAY
+from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.shots import FilmPlace
 from mesh.model.status import JobState, JobStatus
 
@@ -54,9 +54,9 @@ class ShotHistory:
     takes: tuple[Take, ...]
     """All jobs and requests in the one order, the oldest first."""
     standing: tuple[Take, ...]
-    """Those of `takes` that still count. The others were cancelled or have left the farm, and hold no file."""
+    """Those of `takes` that still count. The others hold no file, and were cancelled or replaced, or have left the farm."""
     versions: tuple[Version, ...]
-    """The oldest first. Those without a standing take come before the others."""
+    """The oldest first. The last one may have been cancelled, so use `current`."""
     frames: tuple[int, ...]
     """The frames that were last asked for."""
     has_stated_frames: bool
@@ -121,12 +121,12 @@ class ShotHistory:
         return tuple(frame for frame in self.frames if current is None or self.holder(frame) is not current)
 
     def newer(self, job: str) -> Take | None:
-        """The standing take that follows a job. One that no longer stands is followed by the first that does."""
-        ids = [take.id for take in self.standing]
-        if job not in self._version_of:
+        """The standing take that follows a job. A job that was abandoned last is followed by `newest`, which is older."""
+        ids = [take.id for take in self.takes]
+        if job not in ids or (self.newest and self.newest.id == job):
             return None
-        following = self.standing[ids.index(job) + 1 :] if job in ids else self.standing
-        return following[0] if following else None
+        later = self.takes[ids.index(job) + 1 :]
+        return next((take for take in later if take in self.standing), self.newest)
 
     def source(self, version: Version, frame: int) -> FrameSource:
         jobs = (take for take in reversed(version.takes) if not take.is_request and frame in take.frames)
@@ -171,6 +171,8 @@ def _is_wanted(take: Take) -> bool:
     """A failed job or request stands, because the user still wants its frames."""
     status = take.status
     if status is None or (take.is_request and status.superseded):
+        return False
+    if status.delivery is DeliveryState.REPLACED:
         return False
     # A job of 0.3.0 has written its files without receipts.
     has_unrecorded_files = status.frames_delivered > 0 and not status.lost_files
@@ -226,7 +228,7 @@ def _versions(
     ]
     # A cancelled job of an old version must not make that version the last.
     places = {take.id: (take in standing, at) for at, take in enumerate(takes)}
-    return tuple(sorted(versions, key=lambda version: max(places[take.id] for take in version.takes)))
+    return tuple(sorted(versions, key=lambda version: max(places[take.id] for take in version.takes)[1]))
 
 
 def _grouped(takes: Sequence[Take]) -> Iterable[list[Take]]:
@@ -243,7 +245,7 @@ def _grouped(takes: Sequence[Take]) -> Iterable[list[Take]]:
         key: Hashable = take.id
         if take.recipe and take.recipe.version:
             key = take.recipe.version.id
-        elif take.recipe and (content := _content(take.recipe)):
+        elif take.recipe and (content := _content(take.recipe)) is not None:
             key = tagged.get(content, content)
         groups[key].append(take)
     return groups.values()

@@ -29,16 +29,13 @@ _REST_FACTOR = 10
 """Visitors keep the machine checking for at most a tenth of the time."""
 _CHECK_SECONDS = 1800.0
 
-Checker = Callable[[Paths, str], Sequence[ShotStatus]]
-"""Compares the shots of a name, or all. It blocks, and raises CheckFailed."""
-
 
 class CheckFailed(Exception):
     """Its message may name paths."""
 
 
 def check_in_child(paths: Paths, name: str) -> tuple[ShotStatus, ...]:
-    """See `Checker`."""
+    """Compare the shots of a name, or all. It blocks. Raises CheckFailed."""
     command = (sys.executable, "-P", "-m", "mesh.services.shots.worker")
     sent, environment = json.dumps(name).encode() + b"\n", {**os.environ, "MESH_HOME": str(paths.home)}
     try:
@@ -60,10 +57,8 @@ def check_in_child(paths: Paths, name: str) -> tuple[ShotStatus, ...]:
 
 
 class ShotService:
-    def __init__(
-        self, paths: Paths, status: Callable[[], MeshStatus], check: Checker = check_in_child
-    ) -> None:
-        self._paths, self._status, self._check = paths, status, check
+    def __init__(self, paths: Paths, status: Callable[[], MeshStatus]) -> None:
+        self._paths, self._status = paths, status
         self._names = RecipeNames(paths)
         self._reading = trio.CapacityLimiter(2)
         self._checking = trio.CapacityLimiter(1)
@@ -76,7 +71,7 @@ class ShotService:
 
     async def checked(self, name: str, seconds: float, *, is_visitor: bool) -> ShotList:
         """A visitor's check that takes longer than `seconds` continues, and a later call gets its answer."""
-        check = self._check_for_visitors if is_visitor else partial(self._check, self._paths, name)
+        check = self._check_for_visitors if is_visitor else partial(check_in_child, self._paths, name)
         finding = Finding(obstacle="the comparison has not ended yet")
         try:
             with trio.move_on_after(seconds):
@@ -92,7 +87,7 @@ class ShotService:
         """All visitors share one check of all shots, so that other names or links cause no more."""
         if (began := time.monotonic()) >= self._rest_until:
             try:
-                self._for_visitors = self._check(self._paths, "")
+                self._for_visitors = check_in_child(self._paths, "")
             except CheckFailed as error:
                 self._for_visitors = error
             ended = time.monotonic()
