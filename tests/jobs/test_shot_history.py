@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 from mesh.api.bodies.plans import ShotPlan, UpdateAction
 from mesh.jobs.results.recipes import Input, JobRecipe
 from mesh.jobs.results.shot_facts import ShotRequest, VersionTag
-from mesh.jobs.shots.facts import Claim, ShotAddress, ShotRecords, Take, WrittenFile, frames_in
+from mesh.jobs.shots.facts import FrameClaim, ShotAddress, ShotRecords, Take, WrittenFile, frames_in
 from mesh.jobs.shots.history import ShotHistory, history_of
-from mesh.jobs.shots.status import Finding, status_of
+from mesh.jobs.shots.status import ShotFinding, status_of
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import format_frames
 from mesh.model.requests import RequestState
@@ -31,7 +31,7 @@ class Shot:
     """Keeps records as a node would. Each step happens a second after the one before."""
 
     takes: dict[str, Take] = field(default_factory=dict)
-    claims: list[tuple[str, Claim]] = field(default_factory=list)
+    claims: list[tuple[str, FrameClaim]] = field(default_factory=list)
     files: dict[tuple[str, int, str], WrittenFile] = field(default_factory=dict)
     now_ms: int = 1_000_000
 
@@ -70,7 +70,7 @@ class Shot:
     def claim(self, job, frames):
         number = len(self.claims) + 1
         folder = self.takes[job].folder if job in self.takes else OUT
-        self.claims.append((folder, Claim(job, frames_in(frames), number, number)))
+        self.claims.append((folder, FrameClaim(job, frames_in(frames), number, number)))
         return self
 
     def write(self, job, frames, ending=".png"):
@@ -209,8 +209,8 @@ def test_a_resubmission_that_gets_no_file_is_not_the_newest():
     assert shot.history().current.number == 2
 
 
-def found(action: UpdateAction, **changes) -> Finding:
-    return Finding(ShotPlan("shot", action, "the reason", **changes), checked_ms=1)
+def found(action: UpdateAction, **changes) -> ShotFinding:
+    return ShotFinding(ShotPlan("shot", action, "the reason", **changes), checked_ms=1)
 
 
 STATES = {
@@ -230,7 +230,7 @@ STATES = {
     "an older version has failed": (first(state=FAILED).submit("b", 2, "1-4"), None, ShotState.UNCHECKED),
     "an update waits": (first().request("r", "1-4"), found(UpdateAction.WAIT), ShotState.WAITING),
     "its plate is stale": (first(), found(UpdateAction.WAIT), ShotState.STALE),
-    "its drive is absent": (first(state=RUNNING), Finding(is_unreachable=True), ShotState.UNCHECKED),
+    "its drive is absent": (first(state=RUNNING), ShotFinding(is_unreachable=True), ShotState.UNCHECKED),
 }
 
 

@@ -114,7 +114,7 @@ def test_json_is_checked_like_an_option(body, words):
 )
 def test_json_takes_what_a_job_file_takes(line):
     entry, spec = spec_of(line, Path("job.toml"))
-    spec = replace(spec, folder="", after=tuple(entry.texts("after")))
+    spec = replace(spec, folder="", film=None, after=tuple(entry.texts("after")))
     assert spec_from_json({"file": "a.glb", **tomllib.loads(line)}) == spec != JobSpec(("a.glb",))
 
 

@@ -20,19 +20,19 @@ from mesh.jobs.planning.needed_drives import SceneNotMounted
 from mesh.jobs.planning.plan import PlannedJob, shot_plan
 from mesh.jobs.planning.planner import Planner
 from mesh.jobs.planning.probing import DriveHangs, ProbedDrives
-from mesh.jobs.planning.recorded_scenes import NotComparable, plan_recorded
+from mesh.jobs.planning.recorded_scenes import ShotNotComparable, plan_recorded
 from mesh.jobs.planning.shot_requests import history_of_planned
 from mesh.jobs.shots.facts import ShotAddress, ShotRecords, frames_in
 from mesh.jobs.shots.history import ShotHistory, history_of
 from mesh.jobs.shots.loading import ShotLoader
-from mesh.jobs.shots.status import Finding, film_order, status_of
+from mesh.jobs.shots.status import ShotFinding, film_order, status_of
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.options import FIELDS
 from mesh.jobs.submission import wanted
 from mesh.model.shots import ShotStatus
 from mesh.model.status import JobStatus
 
-_Row = tuple[ShotHistory, PlannedJob | Finding]
+_Row = tuple[ShotHistory, PlannedJob | ShotFinding]
 """A shot with its planned update, or with the reason why it has none."""
 _ABSENT = "a drive that it needs is not mounted"
 _HANGS = "a drive that it needs does not answer"
@@ -137,7 +137,7 @@ class ShotCheck:
     def _rows_of_changed_film(self, file: str, shots: Sequence[ShotHistory]) -> list[_Row]:
         """A watched file is somebody else's, so only its watcher may follow it."""
         is_watched = any(take.request and take.request.origin for shot in shots for take in shot.standing)
-        finding = Finding(obstacle=f"{os.path.basename(file)} has changed since the last update")
+        finding = ShotFinding(obstacle=f"{os.path.basename(file)} has changed since the last update")
         try:
             self._drives.wait_for([file])
             if missing := self._drives.missing_input(Path(file)):
@@ -193,14 +193,14 @@ class ShotCheck:
         found = [(shot, self._finding(job) if isinstance(job, PlannedJob) else job) for shot, job in rows]
         return [status_of(*row) for row in sorted(found, key=lambda row: film_order(*row))]
 
-    def _finding(self, job: PlannedJob) -> Finding:
+    def _finding(self, job: PlannedJob) -> ShotFinding:
         update, prepared = job.update, job.scene.prepared
         assert update is not None, "a check plans only updates"
         destination = os.path.abspath(job.pattern.folder / job.pattern.stem)
-        found = Finding(shot_plan(job, update), time.time_ns() // 1_000_000)
+        found = ShotFinding(shot_plan(job, update), time.time_ns() // 1_000_000)
         if update.missing_drive:
             details = (f"Mount the drive at {update.missing_drive}.",)
-            found = Finding(obstacle=_ABSENT, details=details, is_unreachable=True)
+            found = ShotFinding(obstacle=_ABSENT, details=details, is_unreachable=True)
         elif prepared and prepared.lacking and not (update.waits_for or update.waits_on_farm):
             found = _refusal(self._drives.behind(prepared.lacking[0]) or prepared.lacking[0])
         return replace(found, frames=job.scene.frames, film=job.spec.film, destination=destination)
@@ -210,15 +210,15 @@ def _as_mesh_error(error: MeshError | OSError, path: str | Path) -> MeshError:
     return storage_error(error, path) if isinstance(error, OSError) else error
 
 
-def _refusal(error: MeshError) -> Finding:
+def _refusal(error: MeshError) -> ShotFinding:
     details = tuple(map(str, error.each))
-    if isinstance(error, NotComparable):
-        return Finding(obstacle=str(error))
+    if isinstance(error, ShotNotComparable):
+        return ShotFinding(obstacle=str(error))
     if any(isinstance(part, NotMounted | SceneNotMounted) for part in error.each):
-        return Finding(obstacle=_ABSENT, details=details, is_unreachable=True)
+        return ShotFinding(obstacle=_ABSENT, details=details, is_unreachable=True)
     if any(isinstance(part, DriveHangs | StorageFailed) for part in error.each):
-        return Finding(obstacle=_HANGS, details=details, is_unreachable=True)
-    return Finding(obstacle="an update would be refused", details=details)
+        return ShotFinding(obstacle=_HANGS, details=details, is_unreachable=True)
+    return ShotFinding(obstacle="an update would be refused", details=details)
 
 
 def _rows_of_refused(

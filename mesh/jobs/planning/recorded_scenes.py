@@ -29,19 +29,19 @@ from mesh.model.frames import format_frames
 from mesh.model.look import Look
 
 
-class NotComparable(MeshError):
+class ShotNotComparable(MeshError):
     """{reason}"""
 
 
 def plan_recorded(planner: Planner, history: ShotHistory) -> PlannedJob:
-    """Raises NotComparable, NotMounted, and the planner's errors."""
+    """Raises ShotNotComparable, NotMounted, and the planner's errors."""
     take = history.newest_job
     if take is None:
-        raise NotComparable(reason="it has not been rendered yet")
+        raise ShotNotComparable(reason="it has not been rendered yet")
     if take.recipe is None or not (take.recipe.scan and take.recipe.inputs):
-        raise NotComparable(reason="the files that it was made from are not recorded. Update it once")
+        raise ShotNotComparable(reason="the files that it was made from are not recorded. Update it once")
     if take.recipe.scan.get("is_copy"):
-        raise NotComparable(reason="its scene was an upload, an archive or a checkout")
+        raise ShotNotComparable(reason="its scene was an upload, an archive or a checkout")
     planner.drives.wait_for({take.folder, *(os.path.dirname(file.path) for file in take.recipe.inputs)})
     if missing := Drives(planner.caller.paths).missing([take.folder, take.recipe.inputs[0].path]):
         raise missing
@@ -115,12 +115,12 @@ def _wanted_frames(history: ShotHistory) -> tuple[int, ...]:
 def _plan_without_scan(
     planner: Planner, take: Take, recipe: JobRecipe, frames: tuple[int, ...]
 ) -> PlannedJob:
-    """Today's recipe is the recorded one, with its files as they are now. Raises NotComparable if only a scan can tell."""
+    """Today's recipe is the recorded one, with its files as they are now. Raises ShotNotComparable if only a scan can tell."""
     records, renderer = planner.records, engine(recipe.options["engine"])
     if not take.endings:
-        raise NotComparable(reason="none of its files is written yet")
+        raise ShotNotComparable(reason="none of its files is written yet")
     if not os.path.exists(recipe.inputs[0].path):
-        raise NotComparable(reason=f"its scene {os.path.basename(recipe.inputs[0].path)} is missing")
+        raise ShotNotComparable(reason=f"its scene {os.path.basename(recipe.inputs[0].path)} is missing")
     named = [file for file in recipe.inputs if file.name]
     inputs = records.inputs((file.name, file.link or file.path) for file in named)
     today = replace(recipe, inputs=inputs, scan=recipe.scan | {"frames": format_frames(frames)}, resaved=())
@@ -146,12 +146,12 @@ def _plan_without_scan(
     if job.has_work or (job.update and job.update.stays_stale):
         return job
     if recipe.earlier_faults is None and isinstance(renderer, HasEarlierFaults):
-        raise NotComparable(
+        raise ShotNotComparable(
             reason="its files are unchanged, but an earlier release has rendered it. Update it once"
         )
     if "surplus" in recipe.scan and has_new_files(placed, records, recipe):
-        raise NotComparable(reason="there are other files where its scene looks for some. Update it once")
+        raise ShotNotComparable(reason="there are other files where its scene looks for some. Update it once")
     resave = Resaves(records, planner.caller.config).compare(take.id, recipe, today)
     if recipe.scan.get("has_other_frames") or (resave and not resave.changes.has_same_frames):
-        raise NotComparable(reason="its scene has another frame range now. Update it once")
+        raise ShotNotComparable(reason="its scene has another frame range now. Update it once")
     return job

@@ -81,7 +81,7 @@ class Take:
         return self.status.state not in ENDED or self.status.delivery in UNDER_WAY
 
 
-class Claim(NamedTuple):
+class FrameClaim(NamedTuple):
     """A job's claim on the names of some frames, in the folder of its take."""
 
     job: str
@@ -112,7 +112,7 @@ class ShotRecords:
 
     address: ShotAddress
     takes: tuple[Take, ...] = ()
-    claims: tuple[tuple[str, Claim], ...] = ()
+    claims: tuple[tuple[str, FrameClaim], ...] = ()
     """Each with its folder. They include the claims of other shots on the same names."""
     files: tuple[WrittenFile, ...] = ()
     parts: tuple[tuple[str, JobStatus], ...] = ()

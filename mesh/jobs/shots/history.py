@@ -10,7 +10,7 @@ from typing import NamedTuple
 from mesh.jobs.results.outputs import name_key
 from mesh.jobs.results.recipes import JobRecipe
 from mesh.jobs.results.shot_facts import VersionTag
-from mesh.jobs.shots.facts import Claim, ShotAddress, ShotRecords, Take, WrittenFile
+from mesh.jobs.shots.facts import FrameClaim, ShotAddress, ShotRecords, Take, WrittenFile
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.shots import FilmPlace
@@ -39,7 +39,7 @@ class Version:
         return self.takes[0].is_request
 
 
-class FrameSource(NamedTuple):
+class FrameOrigin(NamedTuple):
     """Where one frame of a version can be had."""
 
     file: WrittenFile | None
@@ -128,9 +128,9 @@ class ShotHistory:
         later = self.takes[ids.index(job) + 1 :]
         return next((take for take in later if take in self.standing), self.newest)
 
-    def source(self, version: Version, frame: int) -> FrameSource:
+    def source(self, version: Version, frame: int) -> FrameOrigin:
         jobs = (take for take in reversed(version.takes) if not take.is_request and frame in take.frames)
-        return FrameSource(version.held.get(frame), tuple(jobs))
+        return FrameOrigin(version.held.get(frame), tuple(jobs))
 
 
 def history_of(records: ShotRecords) -> ShotHistory:
@@ -300,11 +300,11 @@ def _files_by_frame(files: Iterable[WrittenFile], takes: Sequence[Take]) -> dict
 
 def _writers(
     standing: Sequence[Take],
-    claims: Iterable[tuple[str, Claim]],
+    claims: Iterable[tuple[str, FrameClaim]],
     files: Mapping[str, Mapping[int, WrittenFile]],
 ) -> dict[str, list[int]]:
     """The frames that each take is going to write."""
-    newest_first: dict[str, list[Claim]] = defaultdict(list)
+    newest_first: dict[str, list[FrameClaim]] = defaultdict(list)
     for folder, claim in sorted(claims, key=lambda found: -found[1].number):
         newest_first[folder].append(claim)
     writers: dict[str, list[int]] = defaultdict(list)

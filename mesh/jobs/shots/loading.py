@@ -16,7 +16,7 @@ from mesh.config.paths import Paths
 from mesh.jobs.results.claims import ClaimRecord, NameClaim, local_record
 from mesh.jobs.results.outputs import file_name, name_key
 from mesh.jobs.results.recipes import JobRecipe, Records
-from mesh.jobs.shots.facts import Claim, ShotAddress, ShotRecords, Take, WrittenFile
+from mesh.jobs.shots.facts import FrameClaim, ShotAddress, ShotRecords, Take, WrittenFile
 from mesh.jobs.shots.history import ShotHistory, history_of
 from mesh.model.kinds import Kind
 from mesh.model.status import JobStatus
@@ -112,7 +112,10 @@ class ShotLoader:
         places = {(take.folder, take.stem) for take in takes}
         ids = {take.id for take in takes}
         claims = (
-            (folder, Claim(claim.job, claim.frames, number, number if claim.rank is None else claim.rank))
+            (
+                folder,
+                FrameClaim(claim.job, claim.frames, number, number if claim.rank is None else claim.rank),
+            )
             for folder, stem in places
             for number, claim in self._claims_on(folder, stem)
         )

@@ -14,7 +14,7 @@ from mesh.model.status import MeshStatus
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class ShotFinding:
     """The answer of one comparison. `mesh/jobs/planning/checking.py` makes it."""
 
     plan: ShotPlan | None = None
@@ -32,9 +32,9 @@ class Finding:
     """These two are as the job file has them now."""
 
 
-def status_of(history: ShotHistory, finding: Finding | None = None) -> ShotStatus:
+def status_of(history: ShotHistory, finding: ShotFinding | None = None) -> ShotStatus:
     """Without a `finding`, no shot is up to date or stale."""
-    finding = finding or Finding()
+    finding = finding or ShotFinding()
     activity = activity_of(history)
     state, reason = _state(history, activity, finding)
     film, current, place = finding.film or history.film, history.current, history.newest_job or history.newest
@@ -55,7 +55,7 @@ def status_of(history: ShotHistory, finding: Finding | None = None) -> ShotStatu
     )
 
 
-def _state(history: ShotHistory, activity: Activity | None, finding: Finding) -> tuple[ShotState, str]:
+def _state(history: ShotHistory, activity: Activity | None, finding: ShotFinding) -> tuple[ShotState, str]:
     plan = finding.plan
     if plan is None:
         if activity and not finding.is_unreachable:
@@ -94,7 +94,7 @@ def _version_status(version: Version) -> VersionStatus:
     )
 
 
-def film_order(history: ShotHistory, finding: Finding | None = None) -> tuple[str, int, str, str]:
+def film_order(history: ShotHistory, finding: ShotFinding | None = None) -> tuple[str, int, str, str]:
     """The sort key of all lists: the shots of a job file in its order, and the others by their scene's folder and their name."""
     if film := (finding and finding.film) or history.film:
         return film.file, film.index, history.name, history.address.place

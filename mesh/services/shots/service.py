@@ -19,7 +19,7 @@ from mesh.api.convert import from_json
 from mesh.config.paths import Paths
 from mesh.jobs.results.recipes import Records
 from mesh.jobs.shots.loading import RecipeNames, ShotLoader
-from mesh.jobs.shots.status import Finding, film_order, other_submitters, status_of
+from mesh.jobs.shots.status import ShotFinding, film_order, other_submitters, status_of
 from mesh.model.shots import ShotStatus
 from mesh.model.status import JobStatus, MeshStatus
 from mesh.system.child import Child
@@ -72,7 +72,7 @@ class ShotService:
     async def checked(self, name: str, seconds: float, *, is_visitor: bool) -> ShotList:
         """A visitor's check that takes longer than `seconds` continues, and a later call gets its answer."""
         check = self._check_for_visitors if is_visitor else partial(check_in_child, self._paths, name)
-        finding = Finding(obstacle="the comparison has not ended yet")
+        finding = ShotFinding(obstacle="the comparison has not ended yet")
         try:
             with trio.move_on_after(seconds):
                 shots = await trio.to_thread.run_sync(check, abandon_on_cancel=True, limiter=self._checking)
@@ -80,7 +80,7 @@ class ShotService:
                     (shot for shot in shots if name in ("", shot.name)), is_visitor=is_visitor
                 )
         except CheckFailed as error:
-            finding = Finding(obstacle="the comparison has failed", details=(str(error),))
+            finding = ShotFinding(obstacle="the comparison has failed", details=(str(error),))
         return await self._unchecked(name, finding, is_visitor=is_visitor)
 
     def _check_for_visitors(self) -> Sequence[ShotStatus]:
@@ -96,11 +96,11 @@ class ShotService:
             raise CheckFailed(str(self._for_visitors))
         return self._for_visitors
 
-    async def _unchecked(self, name: str, finding: Finding | None, *, is_visitor: bool) -> ShotList:
+    async def _unchecked(self, name: str, finding: ShotFinding | None, *, is_visitor: bool) -> ShotList:
         read = partial(self._read, name, self._status().jobs, finding)
         return self._answer(await trio.to_thread.run_sync(read, limiter=self._reading), is_visitor=is_visitor)
 
-    def _read(self, name: str, jobs: Sequence[JobStatus], finding: Finding | None) -> list[ShotStatus]:
+    def _read(self, name: str, jobs: Sequence[JobStatus], finding: ShotFinding | None) -> list[ShotStatus]:
         loader = ShotLoader(Records(self._paths), jobs, self._names)
         histories = loader.named(name) if name else loader.all()
         return [status_of(history, finding) for history in sorted(histories, key=film_order)]

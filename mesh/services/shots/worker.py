@@ -14,7 +14,7 @@ from mesh.config.paths import Paths
 from mesh.engines.sandbox.launch import node_environment
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.checking import ShotCheck
-from mesh.jobs.planning.recorded_scenes import NotComparable
+from mesh.jobs.planning.recorded_scenes import ShotNotComparable
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.submission import JobWish
 from mesh.model.shots import ShotStatus
@@ -43,7 +43,7 @@ def check_shots(paths: Paths, name: str) -> list[ShotStatus]:
 
 def _require_sandbox(_spec: JobSpec, job: JobWish) -> None:
     if job.engine.runs_programs and not sandbox.confinement().whole:
-        raise NotComparable(
+        raise ShotNotComparable(
             reason="its scene must be opened, and this node has no sandbox. Run `mesh shots` on its machine"
         )
 
