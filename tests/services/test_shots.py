@@ -131,6 +131,13 @@ def test_an_update_that_renders_nothing_can_shorten_a_shot(film):
     assert [shot.frames for shot in film.client(DESK).shots().shots] == ["1"]
 
 
+def test_a_resubmission_with_more_frames_lengthens_its_version(film):
+    update(film, "hall")
+    succeed(film, "resubmit", "hall", "--frames", "1-3")
+    (hall,) = film.client(DESK).shots().shots
+    assert (hall.frames, [version.number for version in hall.versions]) == ("1-3", [1])
+
+
 def test_an_unchanged_film_is_not_scanned(film, monkeypatch, checks):
     file = update(film, "hall", "yard")
     monkeypatch.setattr("mesh.jobs.planning.inspecting.prepare", lambda _job: pytest.fail("it was scanned"))
