@@ -115,7 +115,7 @@ class CommandSession(Session):
         return Files(unit, tuple(files), "\n".join(log))
 
     def _explain(self, reason: str, error: FailedHere, lines: Sequence[str], run: ProgramRun) -> str:
-        cause = error.cause if isinstance(error, ProgramFailed) else ExitCause.ERROR
+        cause = error.exit_cause if isinstance(error, ProgramFailed) else ExitCause.ERROR
         refused = list(run.observer.refused)
         # Nearly every program is refused some settings. A shipped template has rendered its test frame without them.
         may_need_settings = cause is ExitCause.ERROR and not is_shipped(self._scene.build.name)

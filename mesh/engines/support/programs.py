@@ -43,7 +43,7 @@ class ProgramFailed(FailedHere):
     """{program} {how}{words}."""
 
     kind = "ProgramFailed"
-    cause = ExitCause.ERROR
+    exit_cause = ExitCause.ERROR
 
 
 def run(
@@ -96,7 +96,7 @@ def run(
     if status:
         words = f": {said[0].rstrip('.')}" if said[0] else ""
         failure = ProgramFailed(program=name, how=describe_exit(status), words=words)
-        failure.cause = cause_of(status)
+        failure.exit_cause = cause_of(status)
         raise failure
 
 
