@@ -26,7 +26,7 @@ files. Equal content gives equal blocks, so an edited scene transfers only what 
     whole_files, file_index            blocks that are stored inside the files of scenes
     delivered                          blocks of evicted results that can be read from the user's files
     compaction                         removes second copies of blocks
-    syncs, disk                        durability, and the file operations
+    group_sync, disk                   durability, and the file operations
     records                            the scheduler's durable records
     record_file                        a file that holds one small record of any part of the node
     database, salvage                  SQLite access, and recovery from a damaged file

@@ -12,11 +12,11 @@ from collections.abc import Iterator, Sequence
 from dataclasses import field
 from random import Random
 
-from mesh.blocks.co_fetchers import other_sites, regroup
+from mesh.blocks.co_fetchers import clear_co_fetcher_cache, other_sites
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.neighbours import NEAR, Neighbours
 from mesh.blocks.swarm import Swarm
-from mesh.blocks.wants import Blob
+from mesh.blocks.wants import BlobFetch
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, NodeId
 from mesh.wire.blocks import HELD_MAX, BlocksHeld
@@ -46,16 +46,18 @@ class BlockAnnouncer:
         self._pending: dict[tuple[NodeId, Digest], _PendingAnnouncement] = {}
         """Pending announcements, by recipient and blob."""
 
-    def begin(self, blob: Blob) -> Iterator[Send]:
+    def introduce(self, blob: BlobFetch) -> Iterator[Send]:
         """Introduce this node to others that fetch the blob, so that they announce their blocks."""
-        near = [node for node in blob.fellows if self._neighbours.distance(node) == NEAR]
+        near = [node for node in blob.co_fetchers if self._neighbours.distance(node) == NEAR]
         if len(near) > self._config.partners:
             near = self._rng.sample(near, self._config.partners)
         blob.partners |= dict.fromkeys(near)
         for node in (*near, *self._neighbours.agents(blob.root, other_sites(self._neighbours, blob))):
             yield from _messages(node, blob.root, list(blob.held))
 
-    def heard(self, swarm: Swarm, sender: NodeId, announcement: BlocksHeld, now: float) -> Iterator[Send]:
+    def on_announcement(
+        self, swarm: Swarm, sender: NodeId, announcement: BlocksHeld, now: float
+    ) -> Iterator[Send]:
         """Record which blocks `sender` has or has requested.
 
         Its first announcement for a blob also registers it as a co-fetcher, and is answered with the
@@ -66,30 +68,34 @@ class BlockAnnouncer:
             return
         if sender not in blob.met:
             blob.met.add(sender)
-            blob.fellows[sender] = None
-            regroup(blob)
+            blob.co_fetchers[sender] = None
+            clear_co_fetcher_cache(blob)
             if self._neighbours.distance(sender) == NEAR and len(blob.partners) < 2 * self._config.partners:
                 blob.partners[sender] = None
             if blob.held:
                 yield from _messages(sender, blob.root, list(blob.held))
-        swarm.hear(blob, sender, announcement.digests)
-        swarm.hear_coming(blob, sender, announcement.coming, now)
+        swarm.record_announced(blob, sender, announcement.digests)
+        swarm.record_requested(blob, sender, announcement.coming, now)
 
-    def gained(self, blob: Blob, digest: Digest, sender: NodeId, now: float) -> Iterator[SetTimer]:
+    def announce_stored(
+        self, blob: BlobFetch, digest: Digest, sender: NodeId, now: float
+    ) -> Iterator[SetTimer]:
         """Queue announcements for a block that has arrived from `sender`."""
-        known = blob.known.get(digest, {})
+        known = blob.announced_by.get(digest, {})
         for node in self._recipients(blob, digest, sender):
             if node not in known:
                 yield from self._start_batch(now)
                 self._pending.setdefault((node, blob.root), _PendingAnnouncement()).held.append(digest)
 
-    def asked(self, blob: Blob, digest: Digest, holder: NodeId, now: float) -> Iterator[SetTimer]:
+    def announce_requested(
+        self, blob: BlobFetch, digest: Digest, holder: NodeId, now: float
+    ) -> Iterator[SetTimer]:
         """Queue announcements for a block requested from `holder`, which has the whole blob."""
         for node in self._recipients(blob, digest, holder):
             yield from self._start_batch(now)
             self._pending.setdefault((node, blob.root), _PendingAnnouncement()).coming.append(digest)
 
-    def _recipients(self, blob: Blob, digest: Digest, source: NodeId) -> list[NodeId]:
+    def _recipients(self, blob: BlobFetch, digest: Digest, source: NodeId) -> list[NodeId]:
         """Return the nodes to notify about a block from `source`."""
         recipients = dict(blob.partners)
         if self._neighbours.distance(source) > NEAR:
@@ -99,9 +105,9 @@ class BlockAnnouncer:
     def _start_batch(self, now: float) -> Iterator[SetTimer]:
         """Set the timer that sends the batch, if this is its first announcement."""
         if not self._pending:
-            yield SetTimer(AnnounceTimer(), now + self._config.gather)
+            yield SetTimer(AnnounceTimer(), now + self._config.announce_delay)
 
-    def tell(self) -> Iterator[Send]:
+    def send_pending(self) -> Iterator[Send]:
         """Send the collected announcements."""
         announcements, self._pending = self._pending, {}
         for (node, root), pending in announcements.items():

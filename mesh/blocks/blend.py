@@ -31,7 +31,7 @@ import numpy as np
 from blake3 import blake3
 from numpy.typing import NDArray
 
-from mesh.blocks.blend_file import COUNTS, Dna, FileBlock, HeaderLayout, layout_of, read_blocks
+from mesh.blocks.blend_file import SESSION_FIELDS, Dna, FileBlock, HeaderLayout, layout_of, read_blocks
 from mesh.blocks.formats import Grain, Segment, is_image
 from mesh.blocks.recipe import FileRun
 from mesh.blocks.stream import Stream
@@ -39,7 +39,7 @@ from mesh.lazy.dataclasses import dataclass
 
 Words = NDArray[np.uint64]
 
-SHORT = 4096
+MAX_SHORT_DATA = 4096
 """A file block's data are part of the skeleton if they have at most this many bytes."""
 SKELETON_MAX = 128 << 20
 """The largest skeleton, in bytes, that is held in memory. A file with a larger one is chunked as plain bytes."""
@@ -59,7 +59,7 @@ chunked as plain bytes."""
 
 
 @dataclass(frozen=True, slots=True)
-class Parts:
+class BlendBlob:
     """A file in the form of a blob: the blob's bytes, and the segments in which to chunk them."""
 
     segments: tuple[Segment, ...]
@@ -68,7 +68,7 @@ class Parts:
     """Where the long data are. They are the same in the blob and in the file unless they contain addresses."""
 
 
-def take_apart(file: memoryview, release: Callable[[], None] = lambda: None) -> Parts:
+def blend_to_blob(file: memoryview, release: Callable[[], None] = lambda: None) -> BlendBlob:
     """Convert a .blend into the bytes of its blob. Raises ValueError if its format is unknown or it
     exceeds a limit.
 
@@ -91,8 +91,8 @@ def take_apart(file: memoryview, release: Callable[[], None] = lambda: None) -> 
     skeleton = _Skeleton(file, layout, _dna(file, blocks))
     for block in visit(blocks):
         skeleton.add(block)
-    long_blocks = [block for block in blocks if block.length > SHORT]
-    positions, loose = skeleton.loosen()
+    long_blocks = [block for block in blocks if block.length > MAX_SHORT_DATA]
+    positions, loose = skeleton.extract_loose_words()
     labels = np.fromiter(skeleton.labels.values(), np.uint64)
     addresses = np.fromiter(skeleton.labels, np.uint64)
     swap = _Swap(labels, addresses)
@@ -115,7 +115,7 @@ def take_apart(file: memoryview, release: Callable[[], None] = lambda: None) -> 
         runs.append(FileRun(in_blob, block.start, block.length))
         in_blob += block.length + -block.length % 8
         sizes.append((block.length + -block.length % 8, _grain_of(file, block)))
-    return Parts(tuple(_segments(sizes)), chunks(), tuple(runs))
+    return BlendBlob(tuple(_segments(sizes)), chunks(), tuple(runs))
 
 
 def _grain_of(file: memoryview, block: FileBlock) -> Grain:
@@ -205,7 +205,7 @@ class _Skeleton:
     def add(self, block: FileBlock) -> None:
         """Label a file block's address, and append its head and any short data. Raises ValueError if the
         skeleton gets too large."""
-        if len(self.data) > SKELETON_MAX - 2 * SHORT:
+        if len(self.data) > SKELETON_MAX - 2 * MAX_SHORT_DATA:
             raise ValueError("too much to be held")
         # A new data-block begins. The `DATA` blocks that follow it get consecutive labels.
         if block.code != b"DATA":
@@ -214,7 +214,7 @@ class _Skeleton:
             self.labels.setdefault(block.address, self._next_label)
         self._next_label += 1
         self.data += self._file[block.start - self._layout.head.size : block.start]
-        if block.length <= SHORT:
+        if block.length <= MAX_SHORT_DATA:
             self._starts.setdefault((block.struct, block.length), []).append(len(self.data) // 8)
             self.data += self._file[block.start : block.start + block.length]
             self._pad_to_word()
@@ -232,7 +232,7 @@ class _Skeleton:
         self._name_counts[label] += 1
         return label ^ (self._name_counts[label] - 1) * _NAMESAKE_STEP % (1 << 56)
 
-    def loosen(self) -> tuple[Words, Words]:
+    def extract_loose_words(self) -> tuple[Words, Words]:
         """Zero the session-specific words, and return their positions and their values.
 
         They are Blender's runtime counters, and pointers to memory that is not in the file. Raises
@@ -243,7 +243,7 @@ class _Skeleton:
         counters, pointers = [np.empty(0, np.intp)], [np.empty(0, np.intp)]
         for (number, length), starts in self._starts.items():
             fields = self._dna.fields(number)
-            offsets = [fields[name].offset for name in COUNTS & fields.keys()]
+            offsets = [fields[name].offset for name in SESSION_FIELDS & fields.keys()]
             counters.append(self._field_positions(starts, number, length, offsets))
             pointers.append(self._field_positions(starts, number, length, self._dna.pointers(number)))
         pointer_positions = np.concatenate(pointers)
@@ -271,10 +271,10 @@ class _Skeleton:
         return np.ravel(np.add.outer(starts, within[within < length] // 8))
 
 
-def put_together(
+def blob_to_blend(
     read: Callable[[int], Iterable[bytes]], found: Callable[[int, int, int], None] = lambda *_run: None
 ) -> Iterator[bytes]:
-    """Yield the bytes of the original file. This is the inverse of `take_apart`.
+    """Yield the bytes of the original file. This is the inverse of `blend_to_blob`.
 
     `read(offset)` yields the blob's bytes from that offset on. `found(in_blob, in_file, length)` is called
     with the offsets of each piece of long data. Only the tables and a few megabytes are held in memory.
@@ -307,7 +307,7 @@ def put_together(
         output += head
         in_file += len(head) + length
         padding = -length % 8
-        if length <= SHORT:
+        if length <= MAX_SHORT_DATA:
             output += _take_exactly(skeleton, length + padding)[:length]
             continue
         found(in_blob, in_file - length, length)
@@ -326,7 +326,7 @@ def put_together(
 
 
 def _swapped(stream: Stream, swap: _Swap, stop: int | None) -> Iterator[bytes]:
-    while data := stream.take(stream.room(_WINDOW, stop)):
+    while data := stream.take(stream.bytes_before(_WINDOW, stop)):
         yield swap(data)
 
 

@@ -96,7 +96,7 @@ def read_blocks(file: memoryview | mmap, layout: HeaderLayout) -> Iterator[FileB
         raise ValueError("data that are cut off")
 
 
-COUNTS = {
+SESSION_FIELDS = {
     b"changed_timestamp",
     b"id.tag",
     b"id.us",

@@ -14,10 +14,10 @@ from mmap import ACCESS_READ, mmap
 from pathlib import Path
 from traceback import clear_frames
 
-from mesh.blocks.blend import take_apart
+from mesh.blocks.blend import blend_to_blob
 from mesh.blocks.blend_file import ZSTD, decompress
 from mesh.blocks.chunking import cut
-from mesh.blocks.disk import fault
+from mesh.blocks.disk import disk_fault
 from mesh.blocks.disk_cache import DiskCache
 from mesh.blocks.file_index import Extent, Stored
 from mesh.blocks.recipe import (
@@ -64,14 +64,14 @@ def store_blend(
                 clear_frames(error.__traceback__)
                 raise
     except OSError as error:
-        raise fault(cache.folder, error) from error
+        raise disk_fault(cache.folder, error) from error
 
 
 def runs_of(path: Path) -> Sequence[FileRun]:
     """Return the runs of an uncompressed `.blend`, or none if it is damaged or unreadable."""
     try:
         file = _map(path)
-        return take_apart(memoryview(file), partial(files.release_pages, file)).runs
+        return blend_to_blob(memoryview(file), partial(files.release_pages, file)).runs
     except (ValueError, OSError):
         return ()
 
@@ -117,7 +117,7 @@ class _Writer:
             files.sync(copy)  # before the index and the file's mark rely on it
             cache.make_room(size)
             with self._staged.lock:
-                cache.with_room(partial(cache.files.install, copy, root, extents, whole=False), size)
+                cache.evicting_if_full(partial(cache.files.install, copy, root, extents, whole=False), size)
         else:  # a small edit should not cost another copy
             for offset, length in new:
                 self._add(files.read_at(str(copy), offset, length))
@@ -142,7 +142,7 @@ class _Writer:
         try:
             path = self._copy(_releasing(decompress(memoryview(file)), file)) if file[:4] == ZSTD else copy
             plain = _map(path)
-            parts = take_apart(memoryview(plain), partial(files.release_pages, plain))
+            parts = blend_to_blob(memoryview(plain), partial(files.release_pages, plain))
         except (ValueError, FileNotFoundError):  # there is no file if nothing was decompressed
             blocks = cut(iter(partial(file.read, BLOCK_MAX), b""))
             return copy, BlobKind.BYTES, self._leaves(blocks, copy, file, [FileRun(0, 0, len(file))])

@@ -8,7 +8,7 @@ from pathlib import Path
 from mesh.blocks.compression import from_form
 from mesh.blocks.disk import Disk
 from mesh.blocks.errors import WrongBytes
-from mesh.blocks.index import BlockIndex, Row
+from mesh.blocks.index import BlockIndex, BlockRow
 from mesh.blocks.recipe import digest_of
 from mesh.model.ids import DIGEST_SIZE, Digest
 from mesh.wire.blocks import BLOCK_DATA_MAX, BlockForm
@@ -25,7 +25,7 @@ class BlockFiles:
         name = digest.hex()
         return self.folder.joinpath(name[0], name + _EXTENSIONS[form])
 
-    def load(self, row: Row) -> tuple[bytes, bytes]:
+    def load(self, row: BlockRow) -> tuple[bytes, bytes]:
         """Return a block's stored bytes and its verified plain bytes. Raises OSError or WrongBytes."""
         stored = self._disk.read(self.path(row.digest, row.form)) if row.data is None else row.data
         plain = from_form(row.form, stored)
@@ -33,7 +33,7 @@ class BlockFiles:
             raise WrongBytes("a block that changed on disk")
         return stored, plain
 
-    def rows(self) -> Iterator[Row]:
+    def rows(self) -> Iterator[BlockRow]:
         """Yield a row for each block file, based on its name."""
         return filter(None, (self._row_for(path, size) for path, size in self._disk.files(self.folder)))
 
@@ -59,7 +59,7 @@ class BlockFiles:
             self._disk.remove(path)
         return bool(lost)
 
-    def _row_for(self, path: Path, size: int) -> Row | None:
+    def _row_for(self, path: Path, size: int) -> BlockRow | None:
         """Return the row for a block file based on its name, or None if it is not a block file."""
         name, dot, extension = path.name.partition(".")
         form = BlockForm.ZSTD if dot + extension == _EXTENSIONS[BlockForm.ZSTD] else BlockForm.PLAIN
@@ -68,9 +68,9 @@ class BlockFiles:
         except ValueError:
             return None
         is_block = path == self.path(digest, form) and len(digest) == DIGEST_SIZE and size <= BLOCK_DATA_MAX
-        return Row(digest, form, size, None) if is_block else None
+        return BlockRow(digest, form, size, None) if is_block else None
 
-    def _is_intact(self, row: Row) -> bool:
+    def _is_intact(self, row: BlockRow) -> bool:
         try:
             self.load(row)
         except (OSError, WrongBytes):

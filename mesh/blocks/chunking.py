@@ -71,7 +71,7 @@ def _plan(stream: Stream) -> tuple[Segment, ...]:
 
 def _cut_whole(stream: Stream, segment: Segment) -> Iterator[bytes]:
     """Yield a segment as blocks of the maximum size."""
-    while block := stream.take(stream.room(BLOCK_MAX, segment.stop)):
+    while block := stream.take(stream.bytes_before(BLOCK_MAX, segment.stop)):
         yield block
 
 
@@ -97,7 +97,7 @@ def _cut_by_content(stream: Stream, segment: Segment) -> Iterator[bytes]:
             start = stop
             continue
         shortest = max(scanned + 1 - start, sizes.minimum)
-        data = stream.peek(stream.room(shortest + _SCAN, segment.stop))
+        data = stream.peek(stream.bytes_before(shortest + _SCAN, segment.stop))
         scanned, has_more = start + len(data), len(data) == shortest + _SCAN
         if len(data) > shortest:
             from mesh.blocks.gear import WINDOW, find_candidates  # loads numpy, which many nodes never need

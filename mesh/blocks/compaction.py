@@ -77,7 +77,7 @@ class Compactor:
     def _find_candidates(self, check: Callable[[], None]) -> list[FileRow]:
         """Return the files that may be redundant: changed files, those that share blocks with them, and
         earlier leftovers."""
-        for file in self._files.take_fresh():
+        for file in self._files.take_changed():
             check()
             with self._files.index() as index:
                 self._candidates.update((file.root, *index.sharing(file.root)))

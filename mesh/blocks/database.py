@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from mesh.blocks import salvage
-from mesh.blocks.disk import fault, objection
+from mesh.blocks.disk import disk_fault, probe_write_error
 from mesh.blocks.errors import DiskFault, StoreTooNew, StoreTooOld
 from mesh.config.aside import set_aside
 from mesh.system.sync_guard import check_may_sync
@@ -91,13 +91,13 @@ class Database:
             self._rebuild()
             return work(self._ensure_open())
         except OSError as error:
-            raise fault(self._path.parent, error) from error
+            raise disk_fault(self._path.parent, error) from error
         except sqlite3.OperationalError as error:
             if _is_damage(error):
                 raise
             raise self._fault(error) from error
 
-    def change(self, work: Callable[[sqlite3.Connection], T]) -> T:
+    def transaction(self, work: Callable[[sqlite3.Connection], T]) -> T:
         """Like `run`, in one transaction."""
 
         def in_transaction(connection: sqlite3.Connection) -> T:
@@ -163,10 +163,10 @@ class Database:
         """Convert an SQLite error into a DiskFault. SQLite does not recognise every full disk, so a test
         write finds the cause."""
         folder = self._path.parent
-        cause = objection(folder)
+        cause = probe_write_error(folder)
         if cause is None and error.sqlite_errorcode == sqlite3.SQLITE_FULL:
             cause = OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
-        return DiskFault(folder=folder, reason=str(error)) if cause is None else fault(folder, cause)
+        return DiskFault(folder=folder, reason=str(error)) if cause is None else disk_fault(folder, cause)
 
 
 def check_format(path: Path, version: int) -> None:

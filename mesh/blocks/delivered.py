@@ -20,7 +20,7 @@ from typing import Any, NamedTuple, TypeVar
 
 from mesh.blocks.database import Database, execute_rows, select_in
 from mesh.blocks.errors import BadRecipe
-from mesh.blocks.recipe import BLOCK_MAX, Part, decode_recipe, digest_of
+from mesh.blocks.recipe import BLOCK_MAX, BlockRef, decode_recipe, digest_of
 from mesh.blocks.walk import BlockSource
 from mesh.model.ids import Digest, JobId
 from mesh.system import files
@@ -102,7 +102,7 @@ class DeliveredResult(NamedTuple):
 
 def block_ranges(source: BlockSource, root: Digest) -> list[BlockRange]:
     """Return the recipes and the leaves of a blob, in order. Raises BlockAbsent, BlockCorrupt, BadRecipe."""
-    found, stack, offset = list[BlockRange](), [Part(root)], 0
+    found, stack, offset = list[BlockRange](), [BlockRef(root)], 0
     while stack:
         part = stack.pop()
         if len(found) > _MAX_BLOCKS:
@@ -152,7 +152,7 @@ class DeliveredIndex:
 
         if results:
             with self._lock:
-                self._ensure_open().change(add)
+                self._ensure_open().transaction(add)
 
     def known(self, digests: Collection[Digest]) -> list[Digest]:
         """Return those of the digests that have a recorded location. Their files may have changed since."""
@@ -196,7 +196,7 @@ class DeliveredIndex:
 
         if self.exists:
             with self._lock:
-                self._ensure_open().change(forget)
+                self._ensure_open().transaction(forget)
 
     def close(self) -> None:
         with self._lock:

@@ -17,14 +17,14 @@ FULL = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG})
 """The error numbers for a full disk, an exhausted quota, and a file size limit (`ulimit -f`)."""
 
 
-def fault(folder: Path, error: OSError, needed: int = 1) -> DiskFault:
+def disk_fault(folder: Path, error: OSError, needed: int = 1) -> DiskFault:
     """Return the error to show the user for an OSError that occurred while `needed` bytes were being written."""
     if error.errno in FULL:
         return DiskFull(folder=folder, needed=f"{max(1, needed >> 20)} MiB")
     return DiskFault(folder=folder, reason=error.strerror)
 
 
-def objection(folder: Path) -> OSError | None:
+def probe_write_error(folder: Path) -> OSError | None:
     """Write and sync a test file of 1 MiB in `folder`. Returns the error if that fails, or else None."""
     probe = folder / ".probe"
     try:

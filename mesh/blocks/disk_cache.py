@@ -25,14 +25,14 @@ from typing import Self
 
 from mesh.blocks.block_files import BlockFiles
 from mesh.blocks.compression import compressed, to_form
-from mesh.blocks.disk import Disk, fault
+from mesh.blocks.disk import Disk, disk_fault
 from mesh.blocks.errors import BlockAbsent, BlockCorrupt, DiskFault, DiskFull, WrongBytes
 from mesh.blocks.file_index import Extent, FileIndex
-from mesh.blocks.index import BlockIndex, Row
+from mesh.blocks.group_sync import GroupSync
+from mesh.blocks.index import BlockIndex, BlockRow
 from mesh.blocks.recipe import BLOCK_MAX, digest_of
 from mesh.blocks.retention import Evictable, Pins, Retention
 from mesh.blocks.staged import StagedFile
-from mesh.blocks.syncs import Syncs
 from mesh.blocks.walk import present_blocks
 from mesh.blocks.whole_files import Placed, WholeFiles
 from mesh.config.aside import make_folder
@@ -40,7 +40,7 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest
 from mesh.wire.blocks import BlockData, BlockForm
 
-SMALL = 8192
+MAX_INDEXED_BLOCK = 8192
 """Blocks up to this stored size in bytes are kept in the index."""
 _BATCH_BYTES = 8 << 20
 """Bytes of blocks to collect before adding them to the index in one batch."""
@@ -103,16 +103,16 @@ class DiskCache:
             make_folder(self._block_files.folder)
             make_folder(self._partial)
             self._index = BlockIndex(folder / "index.sqlite", self._block_files.rows, self._report_damage)
-            self._syncs = Syncs(self._disk, self._block_files.folder, self._index.sync_path)
+            self._group_sync = GroupSync(self._disk, self._block_files.folder, self._index.sync_path)
             file_index = FileIndex(folder / "index-files.sqlite", self._report_damage)
             self._index.continue_after(file_index.last_use())
             self.files = WholeFiles(
-                folder / "files", file_index, self._disk, self._index.tick, self._syncs.placed
+                folder / "files", file_index, self._disk, self._index.tick, self._group_sync.note_written
             )
             self._retention = Retention(self, self._index, self.files)
             self._recover_from_crash()
         except OSError as error:
-            raise fault(folder, error) from error
+            raise disk_fault(folder, error) from error
 
     def __enter__(self) -> Self:
         return self
@@ -207,7 +207,7 @@ class DiskCache:
             needed = sum(len(data) for _, _, data in blocks)
             with self.guarding({place.root for place, _, _ in blocks}):
                 self.make_room(needed)
-                self.with_room(partial(self.files.write, blocks), needed)
+                self.evicting_if_full(partial(self.files.write, blocks), needed)
 
     @contextmanager
     def adding(self) -> Iterator[tuple[Callable[[bytes], Digest], Callable[[], None]]]:
@@ -250,7 +250,7 @@ class DiskCache:
         """Pass on the chunks, and write them to a temporary file. Raises DiskFault."""
         offset = 0
         for chunk in chunks:
-            self.with_room(partial(self._disk.write_at, str(path), [(offset, chunk)]), len(chunk))
+            self.evicting_if_full(partial(self._disk.write_at, str(path), [(offset, chunk)]), len(chunk))
             offset += len(chunk)
             yield chunk
 
@@ -264,9 +264,9 @@ class DiskCache:
         """Make everything stored so far durable. Threads that arrive during a flush share the next one.
         Raises DiskFull."""
         try:
-            self._syncs.flush()
+            self._group_sync.flush()
         except OSError as error:
-            raise fault(self.folder, error) from error
+            raise disk_fault(self.folder, error) from error
 
     # --- pinning and eviction -------------------------------------------------------------------------
 
@@ -281,8 +281,8 @@ class DiskCache:
         """Apply pins in order. A root of None unpins everything for that owner. A weak pin that is pinned
         again becomes strong."""
         with self._lock:
-            self.with_room(partial(self._index.pin_all, pins), 1)
-            self._retention.pinned(root for _, root in pins if root)
+            self.evicting_if_full(partial(self._index.pin_all, pins), 1)
+            self._retention.stop_awaiting(root for _, root in pins if root)
             if not self.weak_pins.isdisjoint(pins):  # a retake needs the scene again
                 self.weak_pins = self.weak_pins.difference(pins)
             self.pin_changes += 1
@@ -298,7 +298,7 @@ class DiskCache:
         """Remove one pin. If the blob `expires`, it is evicted before anything else. Raises DiskFault."""
         blocks = present_blocks(self, [root]) if expires else set()
         with self._lock:
-            self.with_room(partial(self._index.expire, owner, root, blocks), 1)
+            self.evicting_if_full(partial(self._index.expire, owner, root, blocks), 1)
             self.pin_changes += 1
             # Freeing one frame is not worth a walk over thousands that are still pinned.
             self._retry_eviction_at -= len(blocks) * BLOCK_MAX
@@ -378,7 +378,7 @@ class DiskCache:
                 freed = self.shrink(excess + slack)
                 self._retry_eviction_at = self._total + max(slack, self._total // 20) if freed < excess else 0
 
-    def with_room(self, action: Callable[[], object], needed: int) -> None:
+    def evicting_if_full(self, action: Callable[[], object], needed: int) -> None:
         """Run `action`. If the disk is full, evict blocks and retry once. Raises DiskFault."""
         for is_last in (False, True):
             try:
@@ -386,7 +386,7 @@ class DiskCache:
                     action()
                     return
                 except OSError as error:
-                    raise fault(self.folder, error, needed) from error
+                    raise disk_fault(self.folder, error, needed) from error
             except DiskFull:
                 if is_last or not self.give_back_for_write(needed + _BATCH_BYTES):
                     raise
@@ -426,7 +426,7 @@ class DiskCache:
     def _weak_victims(self) -> list[Evictable]:
         """Return the weakly pinned data that may be evicted on a full disk, largest first."""
         base = max(self.ceiling, min(self.capacity, _MIN_WEAK_BASE))
-        return self._retention.last_victims(self.weak_pins, base // _WEAK_SHARE)
+        return self._retention.weak_victims(self.weak_pins, base // _WEAK_SHARE)
 
     def _evict_from(self, candidates: Iterable[Evictable], wanted: int) -> int:
         """Evict candidates in order until `wanted` bytes are freed, and return the bytes freed. The caller
@@ -466,13 +466,13 @@ class DiskCache:
             present = self._index.present(digests)
         return [digest for digest in digests if digest not in present]
 
-    def _row(self, digest: Digest, data: bytes) -> Row:
+    def _row(self, digest: Digest, data: bytes) -> BlockRow:
         if len(data) > BLOCK_MAX:
             raise ValueError(f"a block of {len(data)} bytes")
         form, stored = to_form(data)
-        return Row(digest, form, len(stored), stored)
+        return BlockRow(digest, form, len(stored), stored)
 
-    def _add(self, rows: Sequence[Row]) -> None:
+    def _add(self, rows: Sequence[BlockRow]) -> None:
         """Store the new ones of these blocks separately, and mark the others as used. No partial file
         remains after a failure."""
         with self._lock:
@@ -486,23 +486,23 @@ class DiskCache:
         partials: dict[Digest, Path] = {}
         try:
             for row in new_rows:
-                if row.size > SMALL and row.data is not None:
+                if row.size > MAX_INDEXED_BLOCK and row.data is not None:
                     path = partials[row.digest] = self.temporary()
-                    self.with_room(partial(self._disk.write, path, row.data), needed)
-            self.with_room(partial(self._place, new_rows, partials), needed)
+                    self.evicting_if_full(partial(self._disk.write, path, row.data), needed)
+            self.evicting_if_full(partial(self._place, new_rows, partials), needed)
         finally:
             for path in partials.values():
                 with suppress(OSError):  # the next start removes it
                     self._disk.remove(path)
 
-    def _place(self, rows: Sequence[Row], partials: dict[Digest, Path]) -> None:
+    def _place(self, rows: Sequence[BlockRow], partials: dict[Digest, Path]) -> None:
         """Move the files in `partials` into place and add the rows to the index.
 
         A block that another thread stored meanwhile is left alone. Its row and file agree on a form, which
         may differ from ours.
         """
         moved: list[tuple[Path, Path]] = []
-        placed: list[Row] = []
+        placed: list[BlockRow] = []
         with self._lock:
             known = self._index.present([row.digest for row in rows])
             try:
@@ -522,11 +522,11 @@ class DiskCache:
                     with suppress(OSError):
                         self._disk.rename(target, source)
                 raise
-            self._syncs.placed(str(target) for _, target in moved)
+            self._group_sync.note_written(str(target) for _, target in moved)
         for row in placed:
             partials.pop(row.digest, None)
 
-    def _locate(self, digests: Collection[Digest]) -> dict[Digest, Row | Extent]:
+    def _locate(self, digests: Collection[Digest]) -> dict[Digest, BlockRow | Extent]:
         """Find where blocks are stored, and mark them as used."""
         with self._lock:
             rows = self._index.find(digests)
@@ -535,7 +535,7 @@ class DiskCache:
         self.files.touch(dict.fromkeys(extent.root for extent in extents.values()))
         return {**rows, **extents}
 
-    def _read(self, digest: Digest, copy: Row | Extent | None) -> tuple[BlockData, bytes]:
+    def _read(self, digest: Digest, copy: BlockRow | Extent | None) -> tuple[BlockData, bytes]:
         """Return a block's stored form and its plain bytes.
 
         A copy that cannot be read is dropped, and another one is tried: compaction may just have moved the block.
@@ -558,7 +558,7 @@ class DiskCache:
             raise BlockAbsent(digest=digest.hex()[:16]) from failure
         raise BlockCorrupt(digest=digest.hex()[:16], folder=self.folder) from failure
 
-    def _drop(self, copy: Row | Extent) -> None:
+    def _drop(self, copy: BlockRow | Extent) -> None:
         """Remove an unreadable block, as far as the disk allows. Another thread may have removed it already."""
         with self._lock, suppress(OSError, DiskFault):
             if isinstance(copy, Extent):
@@ -586,5 +586,5 @@ class DiskCache:
         """Remove temporary files, and reconcile the index with the block files after an unclean shutdown."""
         for path, _ in self._disk.files(self._partial):
             self._disk.remove(path)
-        if self._index.was_torn and self._block_files.reconcile(self._index):
+        if self._index.had_unclean_shutdown and self._block_files.reconcile(self._index):
             self._report_lost_blocks()

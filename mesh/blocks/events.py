@@ -1,15 +1,15 @@
 """The events and effects between the fetcher and this node's store. `mesh.wire.effects` has those that all
 machines share.
 
-A real node performs `AskLocal`, `SaveBlock` and `Serve` on its store, in a thread. The simulator performs
-them on a dict. `AskLocal` and `SaveBlock` are each answered by exactly one event.
+A real node performs `CheckStore`, `SaveBlock` and `ServeBlocks` on its store, in a thread. The simulator performs
+them on a dict. `CheckStore` and `SaveBlock` are each answered by exactly one event.
 """
 
 from __future__ import annotations
 
 from dataclasses import field
 
-from mesh.blocks.recipe import Part
+from mesh.blocks.recipe import BlockRef
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, NodeId
 from mesh.model.scene_parts import FileSelection, SceneParts
@@ -20,8 +20,8 @@ from mesh.wire.effects import DropBlob, Fetch, MessageReceived, Notify, Send, Se
 
 
 @dataclass(frozen=True, slots=True)
-class AskLocal:
-    """Check which parts of the blob `root` the store lacks. Answered by LocalAnswer or LocalFailed."""
+class CheckStore:
+    """Check which parts of the blob `root` the store lacks. Answered by StoreChecked or StoreCheckFailed."""
 
     root: Digest
     selection: FileSelection | None = field(default=None, compare=False)
@@ -32,14 +32,14 @@ class AskLocal:
 class SaveBlock:
     """Check a block from `sender` and store it. Answered by BlockStored, BlockRejected or BlockUnusable."""
 
-    part: Part
+    part: BlockRef
     sender: NodeId
     block: BlockData
 
 
 @dataclass(frozen=True, slots=True)
-class Serve:
-    """Send `asker` those of the blocks that are in the store. The others are reported back in NotHere."""
+class ServeBlocks:
+    """Send `asker` those of the blocks that are in the store. The others are reported back in BlocksNotFound."""
 
     asker: NodeId
     wanted: PullThrough
@@ -49,17 +49,17 @@ class Serve:
 
 
 @dataclass(frozen=True, slots=True)
-class LocalAnswer:
+class StoreChecked:
     """The parts of `root` that the store is known to lack. `missing` is empty if the blob is complete."""
 
     root: Digest
-    missing: tuple[Part, ...]
+    missing: tuple[BlockRef, ...]
     parts: SceneParts | None = None
     """As in `BlobReady`."""
 
 
 @dataclass(frozen=True, slots=True)
-class LocalFailed:
+class StoreCheckFailed:
     """The store could not be checked for `root`, or what it has is not a valid blob."""
 
     root: Digest
@@ -73,7 +73,7 @@ class BlockStored:
     """The block is on disk. If it is a recipe, `missing` lists the parts under it that the store lacks."""
 
     digest: Digest
-    missing: tuple[Part, ...] = ()
+    missing: tuple[BlockRef, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,21 +93,21 @@ class BlockUnusable:
 
 
 @dataclass(frozen=True, slots=True)
-class NotHere:
-    """The blocks of a pull-through request from `asker` that `Serve` did not find in the store."""
+class BlocksNotFound:
+    """The blocks of a pull-through request from `asker` that `ServeBlocks` did not find in the store."""
 
     asker: NodeId
     wanted: PullThrough
 
 
 @dataclass(frozen=True, slots=True)
-class PeerAt:
-    """Gossip reports that `node`, which may be this node, is alive in `site`. `dialled` is whether nodes
+class PeerLocated:
+    """Gossip reports that `node`, which may be this node, is alive in `site`. `is_dialable` is whether nodes
     of other sites can connect to it."""
 
     node: NodeId
     site: str
-    dialled: bool = True
+    is_dialable: bool = True
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,7 +118,7 @@ class PeerDown:
 
 
 @dataclass(frozen=True, slots=True)
-class BlocksLost:
+class BlockConnectionLost:
     """The connection that carries blocks from `node` has closed, as when a relay dies. The node itself may
     still be alive."""
 
@@ -128,18 +128,18 @@ class BlocksLost:
 FetcherEvent = (
     Fetch
     | DropBlob
-    | LocalAnswer
-    | LocalFailed
+    | StoreChecked
+    | StoreCheckFailed
     | BlockStored
     | BlockRejected
     | BlockUnusable
-    | NotHere
-    | PeerAt
+    | BlocksNotFound
+    | PeerLocated
     | PeerDown
-    | BlocksLost
+    | BlockConnectionLost
     | MessageReceived
     | SendFailed
     | TimerFired
 )
 
-FetcherEffect = Send | SetTimer | Notify | AskLocal | SaveBlock | Serve
+FetcherEffect = Send | SetTimer | Notify | CheckStore | SaveBlock | ServeBlocks

@@ -16,31 +16,31 @@ from itertools import chain
 from random import Random
 
 from mesh.blocks.announcements import AnnounceTimer, BlockAnnouncer
-from mesh.blocks.co_fetchers import is_only_way, regroup
+from mesh.blocks.co_fetchers import clear_co_fetcher_cache, is_only_route
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.events import (
-    AskLocal,
+    BlockConnectionLost,
     BlockRejected,
-    BlocksLost,
+    BlocksNotFound,
     BlockStored,
     BlockUnusable,
+    CheckStore,
     FetcherEffect,
     FetcherEvent,
-    LocalAnswer,
-    LocalFailed,
-    NotHere,
-    PeerAt,
     PeerDown,
+    PeerLocated,
     SaveBlock,
+    StoreChecked,
+    StoreCheckFailed,
 )
 from mesh.blocks.forecast import Forecast
 from mesh.blocks.neighbours import Neighbours
 from mesh.blocks.pull_through import ComingTimer, PullThroughServer
-from mesh.blocks.recipe import INLINE_MAX, Part
+from mesh.blocks.recipe import INLINE_MAX, BlockRef
 from mesh.blocks.requests import BlockRequester
 from mesh.blocks.swarm import Swarm
 from mesh.blocks.timeouts import PeerTimeouts, PeerTimer
-from mesh.blocks.wants import Blob, BlobState, WantState
+from mesh.blocks.wants import BlobFetch, BlobState, WantState
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, NodeId, short
 from mesh.wire.base import Message
@@ -106,8 +106,8 @@ class Fetcher:
             return effects
         return [
             *effects,
-            *self._requester.ask(now),
-            *self._pull_through.tick(now),
+            *self._requester.fill_windows(now),
+            *self._pull_through.set_timer(now),
             *self._set_grace_timer(now),
         ]
 
@@ -119,9 +119,9 @@ class Fetcher:
                 effects += self._want_blob(event)
             case DropBlob(root):
                 self._cancel_tentative(root)
-            case LocalAnswer():
+            case StoreChecked():
                 effects += self._on_local_answer(event)
-            case LocalFailed():
+            case StoreCheckFailed():
                 effects += self._on_local_failed(event)
             case BlockStored(digest, missing):
                 effects += self._on_block_stored(digest, missing, now)
@@ -129,20 +129,20 @@ class Fetcher:
                 self._on_block_rejected(digest, sender)
             case BlockUnusable(digest, reason):
                 effects += self._on_block_unusable(digest, reason)
-            case NotHere(asker, wanted):
-                effects += self._pull_through.not_here(self._swarm, asker, wanted)
+            case BlocksNotFound(asker, wanted):
+                effects += self._pull_through.on_not_found(self._swarm, asker, wanted)
             case MessageReceived(sender, message):
                 effects += self._on_message(sender, message, now)
             case SendFailed(to, message):
-                self._timeouts.unsent(to, message, now)
-            case PeerAt(node, site, dialled):
-                self._swarm.locate(node, site, dialled=dialled)
-            case BlocksLost(node):
-                self._swarm.take_all_back(node)
+                self._timeouts.on_send_failed(to, message, now)
+            case PeerLocated(node, site, is_dialable):
+                self._swarm.locate(node, site, is_dialable=is_dialable)
+            case BlockConnectionLost(node):
+                self._swarm.withdraw_all_requests(node)
             case PeerDown(node):
                 self._neighbours.remove(node)
-                self._pull_through.lose(self._swarm, node)
-                self._swarm.lose(node)
+                self._pull_through.remove_requester(self._swarm, node)
+                self._swarm.remove_node(node)
             case TimerFired(token):
                 effects += self._on_timer(token, now)
         return effects
@@ -151,14 +151,14 @@ class Fetcher:
         """Pass a timer to the part of the fetcher that has set it."""
         match token:
             case ComingTimer():
-                yield from self._pull_through.still_coming()
+                yield from self._pull_through.send_keepalives()
             case AnnounceTimer():
-                yield from self._announcer.tell()
+                yield from self._announcer.send_pending()
             case GraceTimer():
                 # `handle` refills the request windows next, which takes over any overdue blocks.
                 self._grace_timer_is_set = False
             case PeerTimer():
-                self._timeouts.time_passed(token, now)
+                self._timeouts.on_timer(token, now)
 
     def begin_anew(self, _now: float) -> list[FetcherEffect]:
         """Recover after `handle` has raised: discard the state, and restart the fetch of every wanted blob."""
@@ -169,7 +169,7 @@ class Fetcher:
             for blob in blobs
             if blob.wanted
             for effect in self._want_blob(
-                Fetch(blob.root, tuple(blob.holders), tuple(blob.fellows), blob.tentative, blob.selection)
+                Fetch(blob.root, tuple(blob.holders), tuple(blob.co_fetchers), blob.tentative, blob.selection)
             )
         ]
 
@@ -185,22 +185,22 @@ class Fetcher:
         root = fetch.root
         holders = [holder for holder in fetch.holders if holder != self._me]
         # Prefer live holders. A dead one has no known site, so it would count as near and be waited for first.
-        holders = list(filter(self._neighbours.is_there, holders)) or holders
+        holders = list(filter(self._neighbours.is_alive, holders)) or holders
         blob = self._swarm.blobs.get(root)
         if blob is None:
-            blob = self._swarm.blobs[root] = Blob(root, {}, selection=fetch.selection)
-            yield AskLocal(root, blob.selection)
+            blob = self._swarm.blobs[root] = BlobFetch(root, {}, selection=fetch.selection)
+            yield CheckStore(root, blob.selection)
         elif not blob.wanted:
             # So far, this node has only pulled blocks of the blob through for other nodes.
-            blob.move(BlobState.LOOKING)
+            blob.move(BlobState.CHECKING)
             blob.tentative, blob.forecast, blob.received = True, Forecast(), 0
             blob.selection = fetch.selection
-            yield AskLocal(root, blob.selection)
+            yield CheckStore(root, blob.selection)
         elif fetch.selection is None:
             blob.selection = None
         blob.tentative &= fetch.tentative
-        blob.fellows |= dict.fromkeys(node for node in fetch.fellows if node != self._me)
-        regroup(blob)
+        blob.co_fetchers |= dict.fromkeys(node for node in fetch.co_fetchers if node != self._me)
+        clear_co_fetcher_cache(blob)
         self._swarm.add_holders(blob, holders)
 
     def _cancel_tentative(self, root: Digest) -> None:
@@ -209,36 +209,36 @@ class Fetcher:
         if blob is not None and blob.wanted and blob.tentative:
             self._swarm.forget(root)
 
-    def _on_local_failed(self, failure: LocalFailed) -> Iterator[FetcherEffect]:
+    def _on_local_failed(self, failure: StoreCheckFailed) -> Iterator[FetcherEffect]:
         """Fail a blob that the store could not check, or whose fetch the store has postponed."""
         blob = self._swarm.blobs.get(failure.root)
         if failure.is_postponed and blob is not None and blob.selection is None:
-            yield AskLocal(failure.root)  # a client has asked for the whole scene meanwhile
+            yield CheckStore(failure.root)  # a client has asked for the whole scene meanwhile
         else:
             yield from self._fail([failure.root], failure.reason, is_postponed=failure.is_postponed)
 
-    def _on_local_answer(self, answer: LocalAnswer) -> Iterator[FetcherEffect]:
+    def _on_local_answer(self, answer: StoreChecked) -> Iterator[FetcherEffect]:
         """Act on the store's list of missing parts: report the blob as ready, fetch those parts, or give up."""
         root, missing, parts = answer.root, answer.missing, answer.parts
         blob = self._swarm.blobs.get(root)
-        if blob is None or blob.state is not BlobState.LOOKING:
+        if blob is None or blob.state is not BlobState.CHECKING:
             return
         if not missing and (parts is None or parts.is_complete or blob.selection is not None):
             self._swarm.forget(root)
             yield Notify(BlobReady(root, parts))
-        elif blob.looks > self._config.looks_most:
+        elif blob.store_checks > self._config.max_store_checks:
             yield from self._fail([root], "blocks disappear from this node's disk as soon as they are stored")
         elif not missing:  # the whole scene was requested while the disk checked its common files
-            blob.looks += 1
-            yield AskLocal(root)
+            blob.store_checks += 1
+            yield CheckStore(root)
         else:
-            if blob.looks == 1:
-                yield from self._announcer.begin(blob)
+            if blob.store_checks == 1:
+                yield from self._announcer.introduce(blob)
             blob.move(BlobState.FETCHING)
             blob.backlog.clear()
             self._add_wants(blob, missing)
 
-    def _add_wants(self, blob: Blob, parts: Iterable[Part]) -> None:
+    def _add_wants(self, blob: BlobFetch, parts: Iterable[BlockRef]) -> None:
         """Add missing parts, in the same order on every node, and open as many as the limit allows."""
         for part in sorted(parts, key=_file_order, reverse=True):
             blob.held.pop(part.digest, None)  # this disk has lost it
@@ -292,25 +292,25 @@ class Fetcher:
 
     def _on_message(self, sender: NodeId, message: Message, now: float) -> Iterator[FetcherEffect]:
         """Handle a message from a peer. Any message makes an unresponsive agent eligible again."""
-        self._swarm.mute.pop(sender, None)
+        self._swarm.unresponsive_agents.pop(sender, None)
         peer = self._swarm.peers.get(sender)
         match message:
             case PullThrough():
-                yield from self._pull_through.asked(self._swarm, sender, message)
+                yield from self._pull_through.on_request(self._swarm, sender, message)
             case BlocksHeld():
-                yield from self._announcer.heard(self._swarm, sender, message, now)
+                yield from self._announcer.on_announcement(self._swarm, sender, message, now)
             case BlocksComing() if peer is not None:
-                peer.heard = now
+                peer.heard_at = now
             case BlockData(digest):
                 yield from self._on_block_data(sender, digest, message, now)
             case BlockMissing(digests) if peer is not None:
-                peer.heard = now
+                peer.heard_at = now
                 for digest in digests:
                     if digest in peer.asked or digest in peer.pulled:
                         want = self._swarm.wants[digest]
                         want.lacking.add(sender)
                         want.refusals += digest in peer.pulled
-                        self._swarm.take_back(sender, digest)
+                        self._swarm.withdraw_request(sender, digest)
 
     def _on_block_data(
         self, sender: NodeId, digest: Digest, block: BlockData, now: float
@@ -326,25 +326,27 @@ class Fetcher:
         if sender not in want.asked and sender not in want.tried:
             return
         peer = self._swarm.peer(sender)
-        peer.heard = now
+        peer.heard_at = now
         peer.strikes = 0
-        peer.rest_until = 0.0
+        peer.backoff_until = 0.0
         if digest in peer.asked:
-            only_way = all(
-                is_only_way(self._neighbours, self._swarm.blobs[root], sender) for root in want.blobs
+            only_route = all(
+                is_only_route(self._neighbours, self._swarm.blobs[root], sender) for root in want.blobs
             )
             waited, small = now - peer.asked[digest], want.is_small(self._config)
-            peer.answered(waited, self._config, only_way=only_way, small=small, size=want.part.size)
-        self._swarm.unask(want)
+            peer.record_delivery(
+                waited, self._config, only_route=only_route, small=small, size=want.part.size
+            )
+        self._swarm.clear_requests(want)
         if want.state is WantState.WAITING:
-            self._swarm.lift(want)
+            self._swarm.dequeue(want)
         want.move(WantState.SAVING)
         self._swarm.saving[digest] = sender, block
         peer.saving += 1
         yield SaveBlock(want.part, sender, block)
 
     def _on_block_stored(
-        self, digest: Digest, missing: tuple[Part, ...], now: float
+        self, digest: Digest, missing: tuple[BlockRef, ...], now: float
     ) -> Iterator[FetcherEffect]:
         """Update every blob that wanted a block which is now on disk.
 
@@ -353,9 +355,9 @@ class Fetcher:
         is checked again.
         """
         sender, block = self._swarm.saving.get(digest, (self._me, None))
-        self._swarm.saved(digest)
+        self._swarm.finish_saving(digest)
         want = self._swarm.wants.pop(digest, None)
-        yield from self._pull_through.stored(want, digest, block)
+        yield from self._pull_through.on_stored(want, digest, block)
         for blob in self._swarm.blobs.values():
             # A recipe stays, because only saving it reports what is missing under it.
             if digest in blob.backlog and not blob.backlog[digest].is_recipe:
@@ -364,24 +366,24 @@ class Fetcher:
             return
         for root in want.blobs:
             blob = self._swarm.blobs[root]
-            yield from self._announcer.gained(blob, digest, sender, now)
+            yield from self._announcer.announce_stored(blob, digest, sender, now)
             del blob.open[digest]
             blob.for_others.discard(digest)
             blob.held[digest] = None
-            blob.known.pop(digest, None)
+            blob.announced_by.pop(digest, None)
             blob.coming.pop(digest, None)
             if blob.wanted:
                 blob.received += want.part.size if _has_content(want.part) else 0
                 self._add_wants(blob, missing)
                 yield from self._forecast(blob, want.part, now)
             if len(blob.open) == len(blob.for_others) and blob.state is BlobState.FETCHING:
-                blob.move(BlobState.LOOKING)
-                blob.looks += 1
-                yield AskLocal(root, blob.selection)
+                blob.move(BlobState.CHECKING)
+                blob.store_checks += 1
+                yield CheckStore(root, blob.selection)
             elif not blob.open and not blob.wanted:
                 self._swarm.forget(root)
 
-    def _forecast(self, blob: Blob, arrived: Part, now: float) -> Iterator[Notify]:
+    def _forecast(self, blob: BlobFetch, arrived: BlockRef, now: float) -> Iterator[Notify]:
         """Count an arrived block, and now and then report the blob's estimated time to completion.
 
         Open recipes do not count as work left, because most of the blocks that they list may already be
@@ -396,7 +398,7 @@ class Fetcher:
 
     def _on_block_rejected(self, digest: Digest, sender: NodeId) -> None:
         """Queue a corrupt block again, and ban its sender for every blob that wants it."""
-        self._swarm.saved(digest)
+        self._swarm.finish_saving(digest)
         want = self._swarm.wants.get(digest)
         if want is None:
             return
@@ -406,7 +408,7 @@ class Fetcher:
 
     def _on_block_unusable(self, digest: Digest, reason: str) -> Iterator[FetcherEffect]:
         """Fail every blob that wants a block which cannot be stored or is invalid."""
-        self._swarm.saved(digest)
+        self._swarm.finish_saving(digest)
         want = self._swarm.wants.get(digest)
         if want is not None:
             yield from self._fail(want.blobs, reason)
@@ -438,17 +440,17 @@ class Fetcher:
         self._swarm.check()
         self._pull_through.check(self._swarm)
         max_outstanding = (
-            max(self._config.window_for(self._config.way_most), self._config.window_small)
-            + self._config.window_first
+            max(self._config.window_for(self._config.max_round_trip), self._config.max_window_small_blocks)
+            + self._config.initial_window
         )
         assert all(len(peer.asked) + peer.saving <= max_outstanding for peer in self._swarm.peers.values())
 
 
-def _file_order(part: Part) -> tuple[Digest, int]:
+def _file_order(part: BlockRef) -> tuple[Digest, int]:
     """Sort key for parts. Writing a file from front to back is cheapest for the file system."""
     return (part.place.root, part.place.offset) if part.place else (part.digest, 0)
 
 
-def _has_content(part: Part) -> bool:
+def _has_content(part: BlockRef) -> bool:
     """Return whether a block holds bytes of a file: it is a leaf, or the root of a very small file."""
     return not part.is_recipe or (part.level is None and part.size <= INLINE_MAX)

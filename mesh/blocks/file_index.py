@@ -119,14 +119,14 @@ class FileIndex:
             execute_rows(database, "INSERT OR REPLACE INTO extent VALUES {}", extents)
             return sum(file.size for file in files) - sum(int(row[1]) for row in before)
 
-        growth = self._database.change(add)
+        growth = self._database.transaction(add)
         self.total += growth
 
     def touch(self, uses: Sequence[tuple[Digest, int]]) -> None:
         statement = (
             "UPDATE file SET used = fresh.column2 FROM (VALUES {}) AS fresh WHERE root = fresh.column1"
         )
-        self._database.change(lambda database: execute_rows(database, statement, uses))
+        self._database.transaction(lambda database: execute_rows(database, statement, uses))
 
     def remove(self, roots: Collection[Digest]) -> None:
         """Remove files with their extents."""
@@ -138,7 +138,7 @@ class FileIndex:
                 execute_rows(database, statement, [(root,) for root in roots])
             return sum(row[1] for row in before)
 
-        freed = self._database.change(remove)
+        freed = self._database.transaction(remove)
         self.total -= freed
 
     def remove_extent(self, extent: Extent) -> bool:
@@ -150,7 +150,7 @@ class FileIndex:
                 database.execute("DELETE FROM extent WHERE digest = ? AND root = ?", extent[:2]).rowcount > 0
             )
 
-        return self._database.change(remove)
+        return self._database.transaction(remove)
 
     # --- marks ----------------------------------------------------------------------------------------
 
@@ -164,11 +164,11 @@ class FileIndex:
                 "DELETE FROM mark WHERE rowid <= (SELECT max(rowid) FROM mark) - ?", (MAX_MARKS,)
             )
 
-        self._database.change(remember)
+        self._database.transaction(remember)
 
     def forget_marks(self, marks: Collection[bytes]) -> None:
         statement, rows = "DELETE FROM mark WHERE mark IN (VALUES {})", [(mark,) for mark in marks]
-        self._database.change(lambda database: execute_rows(database, statement, rows))
+        self._database.transaction(lambda database: execute_rows(database, statement, rows))
 
     def recall(self, marks: Collection[bytes]) -> dict[bytes, Stored]:
         """Return the blob that is recorded for each mark. Rows with a wrong checksum are ignored."""

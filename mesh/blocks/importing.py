@@ -48,7 +48,7 @@ class SourceFile(NamedTuple):
     size: int
 
 
-class Offers(NamedTuple):
+class EarlyOffers(NamedTuple):
     """What other nodes may fetch before the whole scene is stored."""
 
     paths: Container[str]
@@ -69,7 +69,7 @@ class Importer:
         store: BlockStore,
         held: set[Digest],
         progress: Callable[[int], None],
-        offers: Offers | None = None,
+        offers: EarlyOffers | None = None,
     ) -> None:
         """The roots of stored files are added to `held`, which the caller protects from eviction. `progress(size)` is
         called with each amount of bytes that was read, and may raise to stop the work."""
@@ -77,7 +77,7 @@ class Importer:
         self._files = store.files
         self._held = held
         self._progress = progress
-        self._offers = offers or Offers((), deque())
+        self._offers = offers or EarlyOffers((), deque())
         self._to_offer: list[Stored] = []
         self._recipes: dict[Digest, bytes] = {}
         self._blocks: list[Placed] = []
@@ -219,7 +219,7 @@ class Importer:
                 ]
                 with self._store.guarding([root]):
                     self._store.make_room(size)
-                    self._store.with_room(partial(self._files.install, copy, root, extents), size)
+                    self._store.evicting_if_full(partial(self._files.install, copy, root, extents), size)
                     self._held.add(root)
         finally:
             with suppress(OSError):

@@ -57,7 +57,7 @@ AND (data IS NULL OR typeof(data) = 'blob' AND length(data) = size)
 
 
 @dataclass(frozen=True, slots=True)
-class Row:
+class BlockRow:
     """`size` is in bytes as stored; `data` is None for blocks that have a file of their own."""
 
     digest: Digest
@@ -73,7 +73,7 @@ class Row:
 
 class BlockIndex:
     def __init__(
-        self, path: Path, in_files: Callable[[], Iterable[Row]], report_damage: Callable[[str], None]
+        self, path: Path, in_files: Callable[[], Iterable[BlockRow]], report_damage: Callable[[str], None]
     ) -> None:
         """Open or create the index. Like every method, this raises DiskFault.
 
@@ -91,7 +91,9 @@ class BlockIndex:
         self._database = Database(path, _SCHEMA, FORMAT, "NORMAL", self._refill, report_damage)
         self._database.run(self._measure)
         query = "SELECT coalesce(max(open), 1) FROM state"
-        self.was_torn = bool(self._database.run(lambda database: database.execute(query).fetchone()[0]))
+        self.had_unclean_shutdown = bool(
+            self._database.run(lambda database: database.execute(query).fetchone()[0])
+        )
         """True if the previous process did not close the index, or if the index is new."""
         self._database.run(lambda database: database.execute("UPDATE state SET open = 1"))
 
@@ -111,15 +113,17 @@ class BlockIndex:
         """Make `tick` return numbers above `used`."""
         self._clock = count(max(self.tick(), _valid_use(used) + 1))
 
-    def find(self, digests: Collection[Digest]) -> dict[Digest, Row]:
+    def find(self, digests: Collection[Digest]) -> dict[Digest, BlockRow]:
         """Return the rows of those blocks that are in the index. An invalid row causes a rebuild."""
         query = f"SELECT digest, form, size, data, {_IS_VALID} FROM block WHERE digest"
 
-        def find(database: sqlite3.Connection) -> dict[Digest, Row]:
+        def find(database: sqlite3.Connection) -> dict[Digest, BlockRow]:
             found = select_in(database, query, digests)
             if not all(row[-1] for row in found):
                 raise Corrupt
-            return {digest: Row(digest, BlockForm(form), size, data) for digest, form, size, data, _ in found}
+            return {
+                digest: BlockRow(digest, BlockForm(form), size, data) for digest, form, size, data, _ in found
+            }
 
         return self._database.run(find)
 
@@ -127,10 +131,12 @@ class BlockIndex:
         query = "SELECT digest FROM block WHERE digest"
         return {row[0] for row in self._database.run(lambda database: select_in(database, query, digests))}
 
-    def add(self, rows: Collection[Row]) -> None:
+    def add(self, rows: Collection[BlockRow]) -> None:
         """Add blocks as the most recently used. They must not be in the index yet."""
         values = [(row.digest, row.form, row.size, next(self._clock), row.data) for row in rows]
-        self._database.change(lambda database: execute_rows(database, "INSERT INTO block VALUES {}", values))
+        self._database.transaction(
+            lambda database: execute_rows(database, "INSERT INTO block VALUES {}", values)
+        )
         self.total += sum(row.size for row in rows)
         self.count += len(rows)
 
@@ -149,12 +155,12 @@ class BlockIndex:
             "UPDATE block SET used = fresh.column2 FROM (VALUES {}) AS fresh WHERE digest = fresh.column1"
         )
         with suppress(DiskFault):  # only the order of eviction depends on it
-            self._database.change(lambda database: execute_rows(database, statement, rows))
+            self._database.transaction(lambda database: execute_rows(database, statement, rows))
 
     def remove(self, rows: Sequence[tuple[Digest, int]]) -> None:
         """Remove blocks, each given as (digest, size)."""
         statement, digests = "DELETE FROM block WHERE digest IN (VALUES {})", [row[:1] for row in rows]
-        self._database.change(lambda database: execute_rows(database, statement, digests))
+        self._database.transaction(lambda database: execute_rows(database, statement, digests))
         self.total -= sum(size for _, size in rows)
         self.count -= len(rows)
 
@@ -184,7 +190,7 @@ class BlockIndex:
                 else:
                     execute_rows(database, "INSERT OR IGNORE INTO pin VALUES {}", list(group))
 
-        self._database.change(pin)
+        self._database.transaction(pin)
 
     def expire(self, owner: bytes, root: Digest, blocks: Collection[Digest]) -> None:
         """Remove one pin, and mark its `blocks` as the least recently used."""
@@ -196,7 +202,7 @@ class BlockIndex:
             )
 
         self._write_touches()
-        self._database.change(expire)
+        self._database.transaction(expire)
 
     def pinned(self, ignored: Container[tuple[bytes, Digest]] = ()) -> tuple[Digest, ...]:
         """Return the roots that have a pin other than those `ignored`."""

@@ -34,15 +34,15 @@ class Neighbours:
         self._members: dict[str, dict[NodeId, None]] = {}
         """The nodes of each site, without this node."""
 
-    def is_at(self, node: NodeId, site: str, *, dialled: bool) -> bool:
-        """Return whether `place` with these arguments would change nothing."""
+    def is_at(self, node: NodeId, site: str, *, is_dialable: bool) -> bool:
+        """Return whether `set_site` with these arguments would change nothing."""
         known = self._site if node == self._me else self._sites.get(node)
-        return site == known and dialled == (node not in self._undialable)
+        return site == known and is_dialable == (node not in self._undialable)
 
-    def place(self, node: NodeId, site: str, *, dialled: bool = True) -> None:
+    def set_site(self, node: NodeId, site: str, *, is_dialable: bool = True) -> None:
         """Record that `node`, which may be this node, is alive in `site`, and whether other sites can dial it."""
         self._undialable.discard(node)
-        if not dialled:
+        if not is_dialable:
             self._undialable.add(node)
         if node == self._me:
             self._site = site
@@ -63,11 +63,11 @@ class Neighbours:
             if not self._members[site]:
                 del self._members[site]
 
-    def is_there(self, node: NodeId) -> bool:
+    def is_alive(self, node: NodeId) -> bool:
         return node in self._sites
 
     @property
-    def has_mates(self) -> bool:
+    def has_site_peers(self) -> bool:
         """Whether this node's site has other nodes."""
         return self._site in self._members
 

@@ -14,7 +14,7 @@ from itertools import chain, islice
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.neighbours import NEAR
 from mesh.blocks.swarm import Swarm
-from mesh.blocks.wants import Blob, WantedBlock, WantState
+from mesh.blocks.wants import BlobFetch, WantedBlock, WantState
 from mesh.model.ids import Digest, NodeId
 
 _RAREST_SAMPLE = 32
@@ -52,7 +52,7 @@ class Picker:
 
     def _mark_requested(self, want: WantedBlock, node: NodeId) -> None:
         if want.state is WantState.WAITING:
-            self._swarm.lift(want)
+            self._swarm.dequeue(want)
             want.move(WantState.ASKED)
         want.asked[node] = None
 
@@ -65,29 +65,33 @@ class Picker:
         because until then it has more useful blocks to send.
         """
         distance = self._swarm.neighbours.distance(node)
-        blobs = [blob for blob in self._swarm.blobs.values() if distance in blob.lots and blob.serves(node)]
-        queues = [blob.lots[distance] for blob in blobs]
+        blobs = [
+            blob
+            for blob in self._swarm.blobs.values()
+            if distance in blob.queues and blob.is_usable_holder(node)
+        ]
+        queues = [blob.queues[distance] for blob in blobs]
         seen = set()
         for digest in chain(
             chain.from_iterable(queue.recipes for queue in queues),
             self._rarest(node),
-            chain.from_iterable(queue.fresh() for queue in queues),
+            chain.from_iterable(queue.in_turn_order() for queue in queues),
             chain.from_iterable(self._to_take_over(node, blob, now) for blob in blobs),
-            chain.from_iterable(queue.spread for queue in queues if not queue.has_more),
+            chain.from_iterable(queue.announced for queue in queues if not queue.has_unshared),
         ):
             want = self._swarm.wants[digest]
             if node not in want.lacking and node not in want.asked and digest not in seen:
                 seen.add(digest)
                 yield digest
 
-    def _to_take_over(self, node: NodeId, blob: Blob, now: float) -> Iterator[Digest]:
+    def _to_take_over(self, node: NodeId, blob: BlobFetch, now: float) -> Iterator[Digest]:
         """Yield the blocks that a co-fetcher requested so long ago that this node should take them over.
 
         Each node waits one more grace period for each rival that ranks before it, so that they do not all
         step in at once.
         """
-        grace = self._config.grace + 2 * self._swarm.peers[node].wait
-        for digest in blob.lots[self._swarm.neighbours.distance(node)].coming:
+        grace = self._config.grace + 2 * self._swarm.peers[node].mean_delay
+        for digest in blob.queues[self._swarm.neighbours.distance(node)].coming:
             age = now - blob.coming[digest]
             if age <= grace:
                 continue  # the usual case, which saves computing the turn
@@ -100,7 +104,7 @@ class Picker:
         return nsmallest(
             _RAREST_SAMPLE,
             islice(offers, _RAREST_SAMPLE),
-            key=lambda digest: len(self._swarm.known(self._swarm.wants[digest])),
+            key=lambda digest: len(self._swarm.announcers(self._swarm.wants[digest])),
         )
 
     def _endgame_blocks(self, node: NodeId, now: float) -> Iterator[Digest]:
@@ -108,8 +112,8 @@ class Picker:
         neighbours = self._swarm.neighbours
         is_remote = neighbours.distance(node) > NEAR
         threshold = (
-            _MIN_SAVING_ON_SHARED_LINK if is_remote and neighbours.has_mates else _MIN_SAVING
-        ) + 2 * self._swarm.peers[node].wait
+            _MIN_SAVING_ON_SHARED_LINK if is_remote and neighbours.has_site_peers else _MIN_SAVING
+        ) + 2 * self._swarm.peers[node].mean_delay
         for other, peer in self._swarm.peers.items():
             if other == node or (is_remote and neighbours.site(other) == neighbours.site(node)):
                 continue  # both peers are behind the same link, so the block would arrive no sooner
@@ -118,7 +122,7 @@ class Picker:
                 want = self._swarm.wants[digest]
                 # Estimate the time left as the rest of the peer's usual delay, but at least half of the wait
                 # so far.
-                if max(peer.wait - age, age / 2) <= threshold or len(want.asked) > 1:
+                if max(peer.mean_delay - age, age / 2) <= threshold or len(want.asked) > 1:
                     continue
-                if self._swarm.may_give(node, want) and node in self._swarm.sources(want):
+                if self._swarm.can_supply(node, want) and node in self._swarm.sources(want):
                     yield digest

@@ -95,7 +95,7 @@ def offset_in_file(runs: Sequence[FileRun], offset: int, length: int) -> int | N
 
 
 @dataclass(frozen=True, slots=True)
-class Part:
+class BlockRef:
     """A reference to a block of a blob, with the level and length that the block must turn out to have.
 
     `level` is 0 for a leaf and higher for a recipe. It is None for a root, which declares its own level.
@@ -129,11 +129,11 @@ class Recipe:
     inline: bytes = b""
 
     @property
-    def parts(self) -> tuple[Part, ...]:
+    def parts(self) -> tuple[BlockRef, ...]:
         """The recipe's children, in the order of the blob's bytes."""
-        return tuple(Part(entry.digest, self.level - 1, entry.length) for entry in self.entries)
+        return tuple(BlockRef(entry.digest, self.level - 1, entry.length) for entry in self.entries)
 
-    def parts_of(self, part: Part) -> tuple[Part, ...]:
+    def parts_of(self, part: BlockRef) -> tuple[BlockRef, ...]:
         """Return `parts` with their places, given the `part` that this recipe is.
 
         They have none if the file's listed size is wrong. A `.blend` differs from its blob, so its leaves cannot go into
@@ -142,7 +142,7 @@ class Recipe:
         place = part.place
         if self.level > 1 and (part.in_blend or (place is not None and self.kind is BlobKind.BLEND)):
             return tuple(
-                Part(entry.digest, self.level - 1, entry.length, in_blend=True) for entry in self.entries
+                BlockRef(entry.digest, self.level - 1, entry.length, in_blend=True) for entry in self.entries
             )
         if part.in_blend and self.size >= MIN_PACK:
             place = FilePosition(part.digest, self.size)
@@ -151,7 +151,7 @@ class Recipe:
         root, size, start = place
         offsets = accumulate((entry.length for entry in self.entries), initial=start)
         return tuple(
-            Part(entry.digest, self.level - 1, entry.length, FilePosition(root, size, offset))
+            BlockRef(entry.digest, self.level - 1, entry.length, FilePosition(root, size, offset))
             for entry, offset in zip(self.entries, offsets, strict=False)
         )
 
@@ -165,7 +165,7 @@ def encode_recipe(recipe: Recipe) -> bytes:
     return b"".join([header, *(_ENTRY.pack(e.digest, e.length) for e in recipe.entries), recipe.inline])
 
 
-def decode_recipe(data: bytes, part: Part) -> Recipe:
+def decode_recipe(data: bytes, part: BlockRef) -> Recipe:
     """Decode the recipe in `data`, and check it against `part`, the reference that led to it.
 
     Raises BadRecipe if it is malformed, has another level or length than `part`, lists impossible entries,

@@ -82,7 +82,7 @@ class RecordStore:
             execute_rows(database, "INSERT OR REPLACE INTO record VALUES {}", rows)
 
         with self._lock:
-            self._database.change(write)
+            self._database.transaction(write)
 
     def jobs(self) -> tuple[JobId, ...]:
         """Return the jobs that have records, sorted by id."""

@@ -31,7 +31,7 @@ class BlockRequester:
         self._config = config
         self._rng = rng
 
-    def ask(self, now: float) -> Iterator[Send | SetTimer]:
+    def fill_windows(self, now: float) -> Iterator[Send | SetTimer]:
         """Request more blocks from peers that have capacity, and keep their timers running."""
         nodes = dict.fromkeys(holder for blob in self._swarm.blobs.values() for holder in blob.holders)
         nodes |= dict.fromkeys(node for node, peer in self._swarm.peers.items() if not peer.idle)
@@ -52,7 +52,9 @@ class BlockRequester:
         """Assign batches to the peers in turn, so that even a few blocks are spread over several peers."""
         requests: dict[NodeId, list[Digest]] = {}
         peers = [(node, self._swarm.peer(node)) for node in nodes]
-        with_capacity = [(node, peer.room) for node, peer in peers if peer.rest_until <= now and peer.room]
+        with_capacity = [
+            (node, peer.free_slots) for node, peer in peers if peer.backoff_until <= now and peer.free_slots
+        ]
         while with_capacity:
             still_with_capacity = []
             for node, free_slots in with_capacity:
@@ -71,8 +73,8 @@ class BlockRequester:
         """Announce the requested blocks, so that other nodes fetching the blob do not request them too."""
         for digest in digests:
             for blob in map(self._swarm.blobs.__getitem__, self._swarm.wants[digest].blobs):
-                if blob.fellows and blob.serves(holder):
-                    yield from self._announcer.asked(blob, digest, holder, now)
+                if blob.co_fetchers and blob.is_usable_holder(holder):
+                    yield from self._announcer.announce_requested(blob, digest, holder, now)
 
     def _request_pulls(self, agent: NodeId, now: float) -> Iterator[Send]:
         """Ask `agent` to pull through the blocks queued for it, with one message for each blob.
@@ -80,7 +82,7 @@ class BlockRequester:
         To save messages, nothing is sent until half of the agent's limit is free.
         """
         peer = self._swarm.peers[agent]
-        limit = self._config.pulled_most
+        limit = self._config.max_pulled
         if not peer.to_pull or len(peer.pulled) > limit // 2:
             return
         by_blob: dict[Digest, list[Digest]] = {}
@@ -96,4 +98,4 @@ class BlockRequester:
         """Start measuring a peer's silence at the first request after an idle period."""
         peer = self._swarm.peers[node]
         if count and len(peer.asked) + len(peer.pulled) == count:
-            peer.heard = now
+            peer.heard_at = now

@@ -52,10 +52,10 @@ class Retention:
         protections that have expired."""
         now = time.monotonic()
         expired = list(takewhile(lambda old: self._awaiting_pin[old] <= now, self._awaiting_pin))
-        self.pinned((*expired, root))
+        self.stop_awaiting((*expired, root))
         self._awaiting_pin[root] = now + seconds
 
-    def pinned(self, roots: Iterable[Digest]) -> None:
+    def stop_awaiting(self, roots: Iterable[Digest]) -> None:
         """End the temporary protection that `await_pin` gave these blobs."""
         for root in roots:
             self._awaiting_pin.pop(root, None)
@@ -83,7 +83,7 @@ class Retention:
                 older.append(victim)
         return older[::-1]
 
-    def last_victims(self, weak_pins: Pins, allowance: int) -> list[Evictable]:
+    def weak_victims(self, weak_pins: Pins, allowance: int) -> list[Evictable]:
         """Return what only `weak_pins` keep, largest first, apart from the smallest `allowance` bytes.
 
         A scene's table and generated files stay, because the user's files cannot restore them.

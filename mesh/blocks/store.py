@@ -16,17 +16,17 @@ from mesh.blocks.blend_file import ZSTD
 from mesh.blocks.chunking import cut
 from mesh.blocks.compaction import Compactor
 from mesh.blocks.delivered import DeliveredIndex
-from mesh.blocks.disk import Disk, fault
+from mesh.blocks.disk import Disk, disk_fault
 from mesh.blocks.disk_cache import DiskCache
 from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, DiskFault, WrongBytes
 from mesh.blocks.file_index import Stored
 from mesh.blocks.formats import REST
-from mesh.blocks.index import Row
+from mesh.blocks.index import BlockRow
 from mesh.blocks.recipe import (
     INLINE_MAX,
     BlobKind,
+    BlockRef,
     FileRun,
-    Part,
     RecipeEntry,
     build_recipes,
     digest_of,
@@ -54,7 +54,7 @@ VERIFIED_SECONDS = 3600.0
 _RECALLED_AT_ONCE = 1024
 _SPLIT_SCENES = 4
 
-Saved = tuple[Part, ...] | WrongBytes | BadRecipe
+Saved = tuple[BlockRef, ...] | WrongBytes | BadRecipe
 """The outcome of saving a block: the missing parts under it, WrongBytes if the peer is at fault, or
 BadRecipe if the blob is."""
 
@@ -84,10 +84,10 @@ class BlockStore(DiskCache):
         """The latest scenes that are split. Each of their frames needs this."""
         self._aged = time.monotonic()
         try:
-            for root, size in self.files.mend().items():
+            for root, size in self.files.reconcile().items():
                 self._recover(root, size)
         except OSError as error:
-            raise fault(folder, error) from error
+            raise disk_fault(folder, error) from error
 
     def close(self) -> None:
         super().close()
@@ -97,7 +97,7 @@ class BlockStore(DiskCache):
         """Index a whole file that has lost its rows, or delete it if none of it is usable."""
         with suppress(BlockAbsent, BlockCorrupt, BadRecipe):
             runs: Sequence[FileRun] = [FileRun(0, 0, size)]
-            if open_recipe(self, Part(root)).kind is BlobKind.BLEND:
+            if open_recipe(self, BlockRef(root)).kind is BlobKind.BLEND:
                 from mesh.blocks.blend_storing import runs_of  # loads numpy
 
                 runs = runs_of(Path(self.files.path(root)))
@@ -172,7 +172,7 @@ class BlockStore(DiskCache):
         root = self.put_tree(entries)
         with self._lock:
             self._retention.await_pin(root, seconds)
-            self._retention.pinned(entry.root for entry in entries)
+            self._retention.stop_awaiting(entry.root for entry in entries)
         return root
 
     def put_pinned(self, blocks: Mapping[Digest, bytes], pins: Sequence[tuple[bytes, Digest | None]]) -> None:
@@ -183,7 +183,7 @@ class BlockStore(DiskCache):
             self.add_blocks(blocks)
             self.flush()
 
-    def save(self, blocks: Sequence[tuple[Part, BlockData]]) -> list[Saved]:
+    def save(self, blocks: Sequence[tuple[BlockRef, BlockData]]) -> list[Saved]:
         """Verify blocks from peers, store the good ones, and return an outcome for each. Raises DiskFault.
 
         A leaf with a place goes into its file. Other blocks are stored in the form that they came in. They are not
@@ -191,7 +191,7 @@ class BlockStore(DiskCache):
         """
         complete = self.complete
         outcomes: list[Saved] = []
-        rows: dict[Digest, Row] = {}
+        rows: dict[Digest, BlockRow] = {}
         placed: list[Placed] = []
         inline = []
         for part, block in blocks:
@@ -204,7 +204,7 @@ class BlockStore(DiskCache):
             if recipe is None and part.place is not None:
                 placed.append((part.place, part.digest, data))
             else:
-                rows[part.digest] = Row(part.digest, block.form, len(block.data), block.data)
+                rows[part.digest] = BlockRow(part.digest, block.form, len(block.data), block.data)
             if (
                 recipe is not None
                 and part.place is not None
@@ -222,7 +222,7 @@ class BlockStore(DiskCache):
             for outcome in outcomes
         ]
 
-    def _missing_under(self, parts: tuple[Part, ...], absent: set[Digest]) -> Saved:
+    def _missing_under(self, parts: tuple[BlockRef, ...], absent: set[Digest]) -> Saved:
         """Return what is missing at and under the children of a recipe, or the BadRecipe that the walk has found."""
         if not any(part.is_recipe for part in parts):
             return tuple(dict.fromkeys(part for part in parts if part.digest in absent))
@@ -231,7 +231,7 @@ class BlockStore(DiskCache):
         except BadRecipe as error:
             return error
 
-    def missing(self, root: Digest) -> tuple[Part, ...]:
+    def missing(self, root: Digest) -> tuple[BlockRef, ...]:
         """Return the missing parts of a blob, or of a scene and its files, as far as the stored recipes show them.
 
         If there are none, the blob is durable. Raises BadRecipe, BadTree.
@@ -241,7 +241,7 @@ class BlockStore(DiskCache):
             self.flush()
         return missing
 
-    def take_up(self, root: Digest) -> bool:
+    def reuse_if_complete(self, root: Digest) -> bool:
         """Return whether a blob is complete, and if so mark it as just stored. Raises BadRecipe."""
         if self.missing(root):
             return False
@@ -257,7 +257,7 @@ class BlockStore(DiskCache):
                 index.remember({_key(mark): stored for mark, stored in marks.items()})
 
         if marks:
-            self.with_room(remember, 1)
+            self.evicting_if_full(remember, 1)
 
     def remember_after_flush(self, marks: Mapping[str, Stored]) -> None:
         """Like `remember`, for blobs that are not durable yet. After a power cut, their files are read again."""
@@ -293,7 +293,7 @@ class BlockStore(DiskCache):
     def known_files(self, marks: Sequence[str]) -> tuple[Stored | None, ...]:
         """Like `recall`, but return only blobs that are complete, and mark those as just stored."""
         return tuple(
-            stored if stored and self.has_file(stored[0]) and self.take_up(stored[0]) else None
+            stored if stored and self.has_file(stored[0]) and self.reuse_if_complete(stored[0]) else None
             for stored in self.recall(marks)
         )
 
@@ -377,11 +377,11 @@ class BlockStore(DiskCache):
             self._aged = time.monotonic()
             self._last_tree = None
             self._splits = {}
-            self.files.age()
+            self.files.expire_verifications()
         try:
             self._compactor.run(check)
         except OSError as error:
-            raise fault(self.folder, error) from error
+            raise disk_fault(self.folder, error) from error
 
 
 def _key(mark: str) -> bytes:

@@ -24,7 +24,7 @@ class Stream:
         self._unread = memoryview(b"")
         self._offset = 0
 
-    def room(self, limit: int, stop: int | None) -> int:
+    def bytes_before(self, limit: int, stop: int | None) -> int:
         """Return `limit`, or the distance to offset `stop` of the stream if that is less."""
         return limit if stop is None else max(0, min(limit, stop - self._offset))
 

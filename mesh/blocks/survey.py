@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from mesh.blocks.recipe import Part
+from mesh.blocks.recipe import BlockRef
 from mesh.blocks.split import FRAMES_FILE, VOLUMES_FILE, find_entry
 from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
@@ -15,7 +15,7 @@ from mesh.model.scene_parts import FileSelection, SceneParts
 
 
 class Survey(NamedTuple):
-    missing: tuple[Part, ...]
+    missing: tuple[BlockRef, ...]
     files: Sequence[TreeEntry] = ()
     """The selected files of a scene. They are known once its table and its lists of files have arrived."""
     parts: SceneParts | None = None

@@ -10,11 +10,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from itertools import chain
 
-from mesh.blocks.co_fetchers import regroup, rivals
+from mesh.blocks.co_fetchers import clear_co_fetcher_cache, rivals
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.neighbours import NEAR, Neighbours
-from mesh.blocks.recipe import Part
-from mesh.blocks.wants import Blob, BlobState, BlockQueue, PeerState, WantedBlock, WantState
+from mesh.blocks.recipe import BlockRef
+from mesh.blocks.wants import BlobFetch, BlobState, BlockQueue, PeerState, WantedBlock, WantState
 from mesh.model.ids import Digest, NodeId
 from mesh.wire.blocks import BlockData
 
@@ -28,12 +28,12 @@ class Swarm:
     def __init__(self, neighbours: Neighbours, config: FetchConfig) -> None:
         self.neighbours = neighbours
         self._config = config
-        self.blobs: dict[Digest, Blob] = {}
+        self.blobs: dict[Digest, BlobFetch] = {}
         self.wants: dict[Digest, WantedBlock] = {}
         self.peers: dict[NodeId, PeerState] = {}
         self.saving: dict[Digest, tuple[NodeId, BlockData]] = {}
         """The blocks that are being written to disk, with their senders. They may no longer be wanted."""
-        self.mute: dict[NodeId, None] = {}
+        self.unresponsive_agents: dict[NodeId, None] = {}
         """Nodes that did not answer a pull-through request. They are not chosen as agents until they send a message."""
         self.waiting = 0
         """The number of blocks in the state WAITING."""
@@ -44,12 +44,12 @@ class Swarm:
 
     def peer(self, node: NodeId) -> PeerState:
         if node not in self.peers:
-            self.peers[node] = PeerState(self._config.window_first)
+            self.peers[node] = PeerState(self._config.initial_window)
         return self.peers[node]
 
     # --- where a block waits ------------------------------------------------------------------------
 
-    def add(self, blob: Blob, part: Part) -> WantedBlock:
+    def add(self, blob: BlobFetch, part: BlockRef) -> WantedBlock:
         """Record that `blob` needs `part`, and queue the block. Blobs that need the same block share one want."""
         want = self.wants.get(part.digest)
         if want is None:
@@ -57,21 +57,21 @@ class Swarm:
             if part.digest in self.saving:
                 want.move(WantState.SAVING)
             else:
-                self.place(want)
+                self.enqueue(want)
         elif blob.root not in want.blobs:
             if want.state is WantState.WAITING:
-                self.lift(want)
+                self.dequeue(want)
             want.blobs[blob.root] = None
             if want.state is WantState.WAITING:
-                self.place(want)
+                self.enqueue(want)
         if want.part.length is None:
             want.part = part  # a pull-through request does not state the block's level or length
         blob.open[part.digest] = None
         blob.for_others.discard(part.digest)
         return want
 
-    def place(self, want: WantedBlock) -> None:
-        """Queue a waiting block for its agent, or else for its nearest sources. `lift` undoes this.
+    def enqueue(self, want: WantedBlock) -> None:
+        """Queue a waiting block for its agent, or else for its nearest sources. `dequeue` undoes this.
 
         An agent is used only if other nodes want the blob too, and not too many agents have failed to get
         the block. A block without any source or outstanding request is marked as stuck.
@@ -85,30 +85,30 @@ class Swarm:
             return
         want.distance = min(map(self.neighbours.distance, sources))
         shared = any(self.blobs[root].shared for root in want.blobs)
-        if shared and want.refusals < self._config.refusals_most:
-            excluded = want.lacking | self.mute.keys()
+        if shared and want.refusals < self._config.max_refusals:
+            excluded = want.lacking | self.unresponsive_agents.keys()
             want.agent = self.neighbours.agent(digest, want.distance, excluded)
         if want.agent is not None:
             self.peer(want.agent).to_pull[digest] = None
             return
-        announcers = [node for node in self.known(want) if self.may_give(node, want)]
+        announcers = [node for node in self.announcers(want) if self.can_supply(node, want)]
         for node in announcers:
             self.peer(node).offers[digest] = None
         for root in want.blobs:
             blob = self.blobs[root]
-            queue = blob.lots.setdefault(want.distance, BlockQueue())
+            queue = blob.queues.setdefault(want.distance, BlockQueue())
             if want.part.is_recipe:
                 queue.recipes[digest] = None
             elif announcers:
-                queue.spread[digest] = None
+                queue.announced[digest] = None
             elif digest in blob.coming:
                 queue.coming[digest] = None
                 self.coming[digest] = None
             else:
                 queue.turns.setdefault(self.turn(want, blob), {})[digest] = None
 
-    def lift(self, want: WantedBlock) -> None:
-        """Remove a waiting block from every queue that `place` has put it in."""
+    def dequeue(self, want: WantedBlock) -> None:
+        """Remove a waiting block from every queue that `enqueue` has put it in."""
         self.waiting -= 1
         digest = want.part.digest
         self.stuck.pop(digest, None)
@@ -116,32 +116,32 @@ class Swarm:
         if want.agent is not None:
             self.peers[want.agent].to_pull.pop(digest, None)
             want.agent = None
-        for node in self.known(want):
+        for node in self.announcers(want):
             if node in self.peers:
                 self.peers[node].offers.pop(digest, None)
         for root in want.blobs:
-            queue = self.blobs[root].lots.get(want.distance)
+            queue = self.blobs[root].queues.get(want.distance)
             if queue is not None:
                 queue.drop(digest)
 
-    def place_again(self, digests: Iterable[Digest]) -> None:
+    def refresh_queues(self, digests: Iterable[Digest]) -> None:
         """Requeue those of the blocks that are waiting, because their sources have changed."""
         for digest in list(digests):
             want = self.wants[digest]
             if want.state is WantState.WAITING:
-                self.lift(want)
-                self.place(want)
+                self.dequeue(want)
+                self.enqueue(want)
 
-    def locate(self, node: NodeId, site: str, *, dialled: bool) -> None:
+    def locate(self, node: NodeId, site: str, *, is_dialable: bool) -> None:
         """Record a node's site. If that changes the site or distance of any peer or holder, requeue all
         waiting blocks.
 
         They would otherwise stay queued for a distance at which there is no source.
         """
-        if self.neighbours.is_at(node, site, dialled=dialled):
+        if self.neighbours.is_at(node, site, is_dialable=is_dialable):
             return
         before = self._source_locations()
-        self.neighbours.place(node, site, dialled=dialled)
+        self.neighbours.set_site(node, site, is_dialable=is_dialable)
         if self._source_locations() != before:
             self._requeue_all()
 
@@ -152,8 +152,8 @@ class Swarm:
 
     def _requeue_all(self) -> None:
         for blob in self.blobs.values():
-            regroup(blob)
-        self.place_again(self.wants)
+            clear_co_fetcher_cache(blob)
+        self.refresh_queues(self.wants)
 
     def sources(self, want: WantedBlock) -> list[NodeId]:
         """Return the nodes that should have a block: holders that are not banned, and nodes that have
@@ -167,12 +167,12 @@ class Swarm:
             for node in blob.holders
             if node not in blob.banned
         )
-        return [node for node in chain(holders, self.known(want)) if node not in want.lacking]
+        return [node for node in chain(holders, self.announcers(want)) if node not in want.lacking]
 
-    def known(self, want: WantedBlock) -> list[NodeId]:
+    def announcers(self, want: WantedBlock) -> list[NodeId]:
         """Return the nodes that have announced a block, or that `_guess_sources` expects to have it."""
         digest = want.part.digest
-        return [node for root in want.blobs for node in self.blobs[root].known.get(digest, ())]
+        return [node for root in want.blobs for node in self.blobs[root].announced_by.get(digest, ())]
 
     def _guess_sources(self, want: WantedBlock) -> list[NodeId]:
         """Find sources for a block that has none, as when the only holder has died.
@@ -181,31 +181,31 @@ class Swarm:
         are recorded as if they had announced it.
         """
         for blob in map(self.blobs.__getitem__, want.blobs):
-            sites = dict.fromkeys(map(self.neighbours.site, blob.fellows))
+            sites = dict.fromkeys(map(self.neighbours.site, blob.co_fetchers))
             for node in self.neighbours.agents(want.part.digest, sites):
                 if node not in want.lacking and node not in blob.banned:
-                    blob.known.setdefault(want.part.digest, {})[node] = None
+                    blob.announced_by.setdefault(want.part.digest, {})[node] = None
         return self.sources(want)
 
-    def turn(self, want: WantedBlock, blob: Blob) -> int:
+    def turn(self, want: WantedBlock, blob: BlobFetch) -> int:
         """Return how many co-fetchers rank before this node for requesting the block from the blob's holders."""
         return self.neighbours.turn(want.part.digest, rivals(self.neighbours, blob, want.distance))
 
-    def may_give(self, node: NodeId, want: WantedBlock) -> bool:
+    def can_supply(self, node: NodeId, want: WantedBlock) -> bool:
         """Return whether `node` is at the distance of the block's nearest source, and has not reported
         that it lacks it."""
         return node not in want.lacking and self.neighbours.distance(node) == want.distance
 
     # --- what is asked for --------------------------------------------------------------------------
 
-    def unask(self, want: WantedBlock) -> None:
+    def clear_requests(self, want: WantedBlock) -> None:
         """Forget all outstanding requests for a block."""
         for node in want.asked:
             self.peers[node].asked.pop(want.part.digest, None)
             self.peers[node].pulled.pop(want.part.digest, None)
         want.asked.clear()
 
-    def take_back(self, node: NodeId, digest: Digest) -> None:
+    def withdraw_request(self, node: NodeId, digest: Digest) -> None:
         """Withdraw the request for a block from `node`, if there is one. A late answer is still accepted.
 
         The block is queued again unless another peer has an outstanding request for it.
@@ -220,28 +220,28 @@ class Swarm:
         if want.state is WantState.ASKED and not want.asked:
             self.requeue(want)
         elif want.state is WantState.WAITING:
-            self.place_again((digest,))
+            self.refresh_queues((digest,))
 
-    def take_all_back(self, node: NodeId) -> None:
+    def withdraw_all_requests(self, node: NodeId) -> None:
         """Withdraw all outstanding requests from `node`."""
         peer = self.peers.get(node)
         for digest in [*peer.asked, *peer.pulled] if peer else ():
-            self.take_back(node, digest)
+            self.withdraw_request(node, digest)
 
     def requeue(self, want: WantedBlock) -> None:
         want.move(WantState.WAITING)
-        self.place(want)
+        self.enqueue(want)
 
     # --- what comes and goes ------------------------------------------------------------------------
 
-    def add_holders(self, blob: Blob, holders: Iterable[NodeId]) -> None:
+    def add_holders(self, blob: BlobFetch, holders: Iterable[NodeId]) -> None:
         fresh = [node for node in holders if node not in blob.holders]
         blob.holders |= dict.fromkeys(fresh)
         if fresh:
-            regroup(blob)
-            self.place_again(blob.open)
+            clear_co_fetcher_cache(blob)
+            self.refresh_queues(blob.open)
 
-    def turn_to_mates_of(self, node: NodeId) -> None:
+    def fall_back_to_site_of(self, node: NodeId) -> None:
         """When a remote holder stops answering, treat the co-fetchers in its site as holders too.
 
         They had a fast link to it, so they probably have the blocks. Waiting for gossip is too slow,
@@ -252,9 +252,9 @@ class Swarm:
         site = self.neighbours.site
         for blob in self.blobs.values():
             if node in blob.holders:
-                self.add_holders(blob, [mate for mate in blob.fellows if site(mate) == site(node)])
+                self.add_holders(blob, [mate for mate in blob.co_fetchers if site(mate) == site(node)])
 
-    def saved(self, digest: Digest) -> None:
+    def finish_saving(self, digest: Digest) -> None:
         """Record that the store has finished with a block, whether or not it was kept. That frees a slot
         of its sender's window."""
         sender, _ = self.saving.pop(digest, (None, None))
@@ -262,22 +262,22 @@ class Swarm:
         if peer is not None:
             peer.saving -= 1
 
-    def hear(self, blob: Blob, node: NodeId, digests: Iterable[Digest]) -> None:
+    def record_announced(self, blob: BlobFetch, node: NodeId, digests: Iterable[Digest]) -> None:
         """Record that `node` has announced these blocks of `blob`, and requeue those that are waiting."""
         for digest in digests:
-            if digest in blob.held or len(blob.known) >= _MAX_ANNOUNCED:
+            if digest in blob.held or len(blob.announced_by) >= _MAX_ANNOUNCED:
                 continue
-            blob.known.setdefault(digest, {})[node] = None
+            blob.announced_by.setdefault(digest, {})[node] = None
             want = self.wants.get(digest)
             if want is None or want.state is not WantState.WAITING:
                 continue
-            queue = blob.lots.get(want.distance)
-            if queue is not None and digest in queue.spread and self.may_give(node, want):
+            queue = blob.queues.get(want.distance)
+            if queue is not None and digest in queue.announced and self.can_supply(node, want):
                 self.peer(node).offers[digest] = None  # the usual case: only one more source
             else:
-                self.place_again((digest,))
+                self.refresh_queues((digest,))
 
-    def hear_coming(self, blob: Blob, node: NodeId, digests: Iterable[Digest], now: float) -> None:
+    def record_requested(self, blob: BlobFetch, node: NodeId, digests: Iterable[Digest], now: float) -> None:
         """Record that `node` has requested these blocks, so that this node leaves them to it for a while.
 
         A block is ignored if this node has a source for it that is nearer than `node`.
@@ -287,20 +287,20 @@ class Swarm:
             if want is not None and digest in blob.open and self.neighbours.distance(node) <= want.distance:
                 blob.coming[digest] = now
                 if want.state is WantState.WAITING and digest not in self.coming:
-                    self.place_again((digest,))
+                    self.refresh_queues((digest,))
 
-    def lose(self, node: NodeId) -> None:
+    def remove_node(self, node: NodeId) -> None:
         """Remove a dead or unresponsive node: withdraw its requests, and stop using it as a source or a co-fetcher."""
         peer = self.peers.get(node)
         if peer is not None:
-            self.take_all_back(node)
-            self.place_again(peer.to_pull)
+            self.withdraw_all_requests(node)
+            self.refresh_queues(peer.to_pull)
         for blob in self.blobs.values():
-            blob.fellows.pop(node, None)
+            blob.co_fetchers.pop(node, None)
             blob.partners.pop(node, None)
             self._remove_source(blob, node)
 
-    def ban(self, blob: Blob, node: NodeId) -> None:
+    def ban(self, blob: BlobFetch, node: NodeId) -> None:
         """Stop using `node` as a source for `blob`, because it has sent corrupt data.
 
         A request to it stays only if it is a holder, and not banned, for some blob that wants that block.
@@ -309,45 +309,45 @@ class Swarm:
         self._remove_source(blob, node)
         peer = self.peers.get(node)
         for digest in [*peer.asked, *peer.pulled] if peer else ():
-            if not any(self.blobs[root].serves(node) for root in self.wants[digest].blobs):
-                self.take_back(node, digest)
+            if not any(self.blobs[root].is_usable_holder(node) for root in self.wants[digest].blobs):
+                self.withdraw_request(node, digest)
 
-    def _remove_source(self, blob: Blob, node: NodeId) -> None:
+    def _remove_source(self, blob: BlobFetch, node: NodeId) -> None:
         """Forget what `node` has of `blob`, and requeue the waiting blocks for which it was a source.
 
-        A banned node stays in `holders`, but `Blob.serves` and `sources` skip it.
+        A banned node stays in `holders`, but `BlobFetch.is_usable_holder` and `sources` skip it.
         """
-        regroup(blob)
+        clear_co_fetcher_cache(blob)
         was_holder = node in blob.holders
-        announced = [digest for digest, nodes in blob.known.items() if node in nodes]
+        announced = [digest for digest, nodes in blob.announced_by.items() if node in nodes]
         if not (was_holder or announced):
             return
         waiting = [digest for digest in blob.open if self.wants[digest].state is WantState.WAITING]
         affected = waiting if was_holder else [digest for digest in announced if digest in blob.open]
-        # Dequeue first, because `lift` finds a block's queues through the sources that are about to change.
+        # Dequeue first, because `dequeue` finds a block's queues through the sources that are about to change.
         for digest in affected:
             if self.wants[digest].state is WantState.WAITING:
-                self.lift(self.wants[digest])
+                self.dequeue(self.wants[digest])
         if node not in blob.banned:
             blob.holders.pop(node, None)
         for digest in announced:
-            del blob.known[digest][node]
+            del blob.announced_by[digest][node]
         for digest in affected:
             if self.wants[digest].state is WantState.WAITING:
-                self.place(self.wants[digest])
+                self.enqueue(self.wants[digest])
 
-    def drop(self, blob: Blob, want: WantedBlock) -> None:
+    def drop(self, blob: BlobFetch, want: WantedBlock) -> None:
         """Record that `blob` no longer needs a block. The want is deleted unless another blob needs it."""
         digest = want.part.digest
         if want.state is WantState.WAITING:
-            self.lift(want)
+            self.dequeue(want)
         del want.blobs[blob.root], blob.open[digest]
         blob.for_others.discard(digest)
         if not want.blobs:
-            self.unask(want)
+            self.clear_requests(want)
             del self.wants[digest]
         elif want.state is WantState.WAITING:
-            self.place(want)
+            self.enqueue(want)
 
     def forget(self, root: Digest) -> None:
         """Stop fetching a blob for this node. Blocks that other nodes wait for by pull-through are still
@@ -358,7 +358,7 @@ class Swarm:
         blob = self.blobs[root]
         blob.backlog.clear()
         for digest in list(blob.open):
-            if not self.wants[digest].askers:
+            if not self.wants[digest].requesters:
                 self.drop(blob, self.wants[digest])
         if blob.open:
             if blob.wanted:
@@ -373,7 +373,7 @@ class Swarm:
         """Check the invariants. Raises AssertionError."""
         waiting = 0
         for root, blob in self.blobs.items():
-            queued = set().union(*(queue.all() for queue in blob.lots.values()))
+            queued = set().union(*(queue.all() for queue in blob.queues.values()))
             for digest in blob.open:
                 want = self.wants[digest]
                 assert root in want.blobs
@@ -382,7 +382,7 @@ class Swarm:
                 assert (digest in queued) == direct, "what is queued waits, and for no agent"
             assert blob.for_others <= blob.open.keys()
             assert queued <= blob.open.keys(), "what is queued is wanted"
-            assert blob.open or blob.state is BlobState.LOOKING, "a blob fetches what is open"
+            assert blob.open or blob.state is BlobState.CHECKING, "a blob fetches what is open"
         for digest, want in self.wants.items():
             assert want.blobs, "nothing is wanted for nobody"
             waiting += want.state is WantState.WAITING

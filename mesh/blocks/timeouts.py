@@ -38,7 +38,7 @@ class PeerTimeouts:
         self._config = config
         self._serial = 0
 
-    def unsent(self, to: NodeId, message: Message, now: float) -> None:
+    def on_send_failed(self, to: NodeId, message: Message, now: float) -> None:
         """Handle a request that could not be sent to `to`: pass over an agent, or requeue the blocks and
         back the peer off."""
         if to not in self._swarm.peers:
@@ -47,11 +47,11 @@ class PeerTimeouts:
             self._pass_over(to)
         elif isinstance(message, BlockRequest):
             for digest in message.digests:
-                self._swarm.take_back(to, digest)
-            if self._swarm.peers[to].rest_until <= now:  # one broken connection fails several requests
+                self._swarm.withdraw_request(to, digest)
+            if self._swarm.peers[to].backoff_until <= now:  # one broken connection fails several requests
                 self._strike(to, now)
 
-    def time_passed(self, token: PeerTimer, now: float) -> None:
+    def on_timer(self, token: PeerTimer, now: float) -> None:
         """Handle a peer's timer, according to how long the peer has been silent.
 
         After a short silence, its blocks are queued for other peers too, but its requests stay open. After
@@ -61,32 +61,32 @@ class PeerTimeouts:
         if peer is None or peer.timer != token.serial:
             return
         peer.timer = 0
-        silence = now - peer.heard
+        silence = now - peer.heard_at
         allowed = self._allowed_silence(token.peer)
         if peer.pulled and silence >= self._config.timeout:
             self._pass_over(token.peer)
         if peer.asked and silence >= self._allowed_silence(token.peer, _USUAL_BLOCK) + self._config.timeout:
             for digest in list(peer.asked):
-                self._swarm.take_back(token.peer, digest)
+                self._swarm.withdraw_request(token.peer, digest)
             self._strike(token.peer, now)
         elif peer.asked and silence >= allowed:
-            peer.rest_until = max(peer.rest_until, peer.heard + allowed + self._config.timeout)
+            peer.backoff_until = max(peer.backoff_until, peer.heard_at + allowed + self._config.timeout)
             for digest in peer.asked:
                 if self._swarm.wants[digest].state is WantState.ASKED:
                     self._swarm.requeue(self._swarm.wants[digest])
-            self._swarm.turn_to_mates_of(token.peer)
+            self._swarm.fall_back_to_site_of(token.peer)
 
     def set_timer(self, node: NodeId, now: float) -> SetTimer | None:
         """Keep a peer's timer running while it has pending requests or is backed off."""
         peer = self._swarm.peers[node]
-        if peer.timer or not (peer.busy or peer.rest_until > now):
+        if peer.timer or not (peer.busy or peer.backoff_until > now):
             return None
         self._serial += 1
         peer.timer = self._serial
         if not peer.busy:
-            return SetTimer(PeerTimer(node, self._serial), peer.rest_until)
+            return SetTimer(PeerTimer(node, self._serial), peer.backoff_until)
         allowed = self._allowed_silence(node) if peer.asked else self._config.timeout
-        deadline = peer.heard + allowed
+        deadline = peer.heard_at + allowed
         return SetTimer(
             PeerTimer(node, self._serial), deadline if deadline > now else now + self._config.timeout
         )
@@ -95,11 +95,11 @@ class PeerTimeouts:
         """Return how long a peer may be silent. Blocks of unknown length count as `assumed_size` bytes."""
         peer = self._swarm.peers[node]
         # Count only the initial window. A peer with a larger one has proven to be fast.
-        first = islice(peer.asked, self._config.window_first)
+        first = islice(peer.asked, self._config.initial_window)
         size = sum(self._swarm.wants[digest].part.length or assumed_size for digest in first)
         near = self._swarm.neighbours.distance(node) == NEAR
-        slowest = self._config.slowest_near if near else self._config.slowest_far
-        return self._config.patience + 2 * peer.wait + size / slowest
+        slowest = self._config.min_rate_near if near else self._config.min_rate_far
+        return self._config.soft_timeout + 2 * peer.mean_delay + size / slowest
 
     def _strike(self, node: NodeId, now: float) -> None:
         """Count a failure of a peer: halve its window, and back it off exponentially. Too many in a row
@@ -107,15 +107,15 @@ class PeerTimeouts:
         peer = self._swarm.peers[node]
         peer.strikes += 1
         peer.window = max(1, peer.window // 2)
-        peer.rest_until = now + self._config.rest_first * 2.0 ** (peer.strikes - 1)
-        self._swarm.turn_to_mates_of(node)
-        if peer.strikes >= self._config.strikes_most:
-            self._swarm.lose(node)
+        peer.backoff_until = now + self._config.initial_backoff * 2.0 ** (peer.strikes - 1)
+        self._swarm.fall_back_to_site_of(node)
+        if peer.strikes >= self._config.max_strikes:
+            self._swarm.remove_node(node)
 
     def _pass_over(self, agent: NodeId) -> None:
         """Reassign the pull-through requests of an unresponsive agent to the next one in order."""
-        self._swarm.mute[agent] = None
+        self._swarm.unresponsive_agents[agent] = None
         peer = self._swarm.peers[agent]
         for digest in list(peer.pulled):
-            self._swarm.take_back(agent, digest)
-        self._swarm.place_again(peer.to_pull)
+            self._swarm.withdraw_request(agent, digest)
+        self._swarm.refresh_queues(peer.to_pull)

@@ -12,7 +12,7 @@ from contextlib import closing, contextmanager, nullcontext, suppress
 from functools import partial
 from pathlib import Path
 
-from mesh.blocks.disk import FULL, fault
+from mesh.blocks.disk import FULL, disk_fault
 from mesh.blocks.disk_cache import DiskCache
 from mesh.blocks.errors import BadTree, BlockAbsent, BlockCorrupt, NameRefused, NoRoomToUnpack
 from mesh.blocks.recipe import INLINE_MAX, FileRun
@@ -105,14 +105,16 @@ class Unpacker:
             with staging_folder(folder.parent, ".") as temporary:
                 yield temporary
         except OSError as error:
-            raise fault(folder.parent, error) from error
+            raise disk_fault(folder.parent, error) from error
         except (BlockAbsent, BlockCorrupt):
             self._cache.forget_complete()
             raise
 
     def unpack_file(self, entry: TreeEntry, path: str, *, link: bool) -> None:
         """Create the file `path`, whose folder exists."""
-        self._cache.with_room(partial(self._link_or_copy if link else self._copy, entry, path), entry.size)
+        self._cache.evicting_if_full(
+            partial(self._link_or_copy if link else self._copy, entry, path), entry.size
+        )
 
     def _link_or_copy(self, entry: TreeEntry, path: str) -> None:
         """Hard-link a file from the store, after assembling or verifying it if necessary. Copy it if it is

@@ -8,7 +8,7 @@ from typing import Protocol
 
 from mesh.blocks.compression import from_form
 from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, BlockCorrupt, WrongBytes
-from mesh.blocks.recipe import BlobKind, FilePosition, FileRun, Part, Recipe, decode_recipe, digest_of
+from mesh.blocks.recipe import BlobKind, BlockRef, FilePosition, FileRun, Recipe, decode_recipe, digest_of
 from mesh.blocks.tree import TABLE_MAX, TreeEntry, decode_tree
 from mesh.model.ids import Digest
 from mesh.wire.blocks import BlockData
@@ -31,7 +31,7 @@ class BlockSource(Protocol):
         ...
 
 
-def open_recipe(source: BlockSource, part: Part) -> Recipe:
+def open_recipe(source: BlockSource, part: BlockRef) -> Recipe:
     """Read and decode the recipe that `part` refers to. Raises BlockAbsent, BlockCorrupt, BadRecipe."""
     return decode_recipe(source.get(part.digest), part)
 
@@ -41,24 +41,24 @@ def missing_parts(
     root: Digest,
     complete: set[Digest] | None = None,
     tree: Callable[[Digest], Sequence[TreeEntry]] | None = None,
-) -> tuple[Part, ...]:
+) -> tuple[BlockRef, ...]:
     """Return the missing parts of a blob, as far as the stored recipes show them. Raises BadRecipe, BadTree.
 
     For a scene, that includes its files. Files in `complete` are skipped, and those found complete are added to it. `tree`
     replaces `read_tree`.
     """
-    missing: dict[Part, None] = {}
-    if _descend(source, Part(root), missing, set()) is not BlobKind.TREE or missing:
+    missing: dict[BlockRef, None] = {}
+    if _descend(source, BlockRef(root), missing, set()) is not BlobKind.TREE or missing:
         return tuple(missing)
     files = read_tree(source, root) if tree is None else tree(root)
     complete = set() if complete is None else complete
     unknown = [entry for entry in files if entry.root not in complete]
     absent = source.absent([entry.root for entry in unknown])
-    seen: set[Part] = set()
+    seen: set[BlockRef] = set()
     for entry in unknown:
-        file_root = Part(entry.root, place=FilePosition(entry.root, entry.size))
-        missing_of_file: dict[Part, None] = {}
-        skipped: list[Part] = []
+        file_root = BlockRef(entry.root, place=FilePosition(entry.root, entry.size))
+        missing_of_file: dict[BlockRef, None] = {}
+        skipped: list[BlockRef] = []
         if entry.root in absent:
             missing_of_file[file_root] = None
         elif _descend(source, file_root, missing_of_file, seen, skipped.append) is BlobKind.TREE:
@@ -71,11 +71,11 @@ def missing_parts(
     return tuple(missing)
 
 
-def missing_under(source: BlockSource, parts: Collection[Part]) -> tuple[Part, ...]:
+def missing_under(source: BlockSource, parts: Collection[BlockRef]) -> tuple[BlockRef, ...]:
     """Return what is missing at and under the parts of a recipe. Raises BadRecipe."""
-    missing: dict[Part, None] = {}
+    missing: dict[BlockRef, None] = {}
     absent = source.absent([part.digest for part in parts]) if parts else set()
-    seen: set[Part] = set()
+    seen: set[BlockRef] = set()
     for part in parts:
         if part.digest in absent:
             missing[part] = None
@@ -85,8 +85,8 @@ def missing_under(source: BlockSource, parts: Collection[Part]) -> tuple[Part, .
 
 
 def _each_once(
-    stack: list[Part], seen: set[Part], skip: Callable[[Part], None] = lambda _part: None
-) -> Iterator[Part]:
+    stack: list[BlockRef], seen: set[BlockRef], skip: Callable[[BlockRef], None] = lambda _part: None
+) -> Iterator[BlockRef]:
     """Pop parts from `stack` while the caller adds to it, and pass those that were seen before to `skip`.
 
     A hostile recipe could list one child a hundred times at every level, and a table one recipe for all of its files.
@@ -102,10 +102,10 @@ def _each_once(
 
 def _descend(
     source: BlockSource,
-    top: Part,
-    missing: dict[Part, None],
-    seen: set[Part],
-    skip: Callable[[Part], None] = lambda _part: None,
+    top: BlockRef,
+    missing: dict[BlockRef, None],
+    seen: set[BlockRef],
+    skip: Callable[[BlockRef], None] = lambda _part: None,
 ) -> BlobKind | None:
     """Add to `missing` what the source lacks at and under the recipe `top`. Returns the blob's kind if
     `top` is a stored root."""
@@ -138,12 +138,12 @@ def present_blocks(
     `includes` selects a scene's files by their paths.
     """
     found: set[Digest] = set()
-    seen: dict[bool, set[Part]] = {False: set(), True: set()}
+    seen: dict[bool, set[BlockRef]] = {False: set(), True: set()}
 
     def collect(root: Digest) -> bool:
         """Returns whether the blob is a scene that has not been walked yet."""
         with_leaves, is_tree = root not in without_leaves, False
-        stack = [Part(root)]
+        stack = [BlockRef(root)]
         for part in _each_once(stack, seen[with_leaves]):
             found.add(part.digest)
             try:
@@ -170,7 +170,7 @@ def present_blocks(
 
 def read_plain_blob(source: BlockSource, root: Digest, start: int) -> Iterator[bytes]:
     """Like `read_blob`, from an offset on. A Blender file cannot be read like this, because it is stored rearranged."""
-    recipe = open_recipe(source, Part(root))
+    recipe = open_recipe(source, BlockRef(root))
     if recipe.kind is BlobKind.BLEND:
         raise BadRecipe(digest=root.hex()[:16], reason="it is a Blender file")
     yield from _read_from(source, root, recipe, start)
@@ -186,27 +186,27 @@ def read_blob(
 
     `found` is called with the runs of the file, in order. `get_all` replaces `source.get` for leaves.
     """
-    recipe = open_recipe(source, Part(root))
+    recipe = open_recipe(source, BlockRef(root))
     if recipe.kind is not BlobKind.BLEND:
         found(FileRun(0, 0, recipe.size))
         yield from _read_from(source, root, recipe, 0, get_all)
         return
-    from mesh.blocks.blend import put_together  # loads numpy, which many nodes never need
+    from mesh.blocks.blend import blob_to_blend  # loads numpy, which many nodes never need
 
     try:
-        yield from put_together(
+        yield from blob_to_blend(
             lambda start: _read_from(source, root, recipe, start, get_all), lambda *run: found(FileRun(*run))
         )
     except ValueError as error:
         raise BadRecipe(digest=root.hex()[:16], reason="it is not a valid Blender file") from error
 
 
-def leaves(source: BlockSource, root: Digest) -> Iterator[tuple[int, Part]]:
+def leaves(source: BlockSource, root: Digest) -> Iterator[tuple[int, BlockRef]]:
     """Yield the leaves of a blob with their offsets. Raises BlockAbsent, BlockCorrupt, BadRecipe."""
-    return _leaves(source, open_recipe(source, Part(root)), 0)
+    return _leaves(source, open_recipe(source, BlockRef(root)), 0)
 
 
-def _leaves(source: BlockSource, recipe: Recipe, start: int) -> Iterator[tuple[int, Part]]:
+def _leaves(source: BlockSource, recipe: Recipe, start: int) -> Iterator[tuple[int, BlockRef]]:
     """Yield the leaves under `recipe` that end after offset `start`, with their offsets."""
     stack, offset = list(reversed(recipe.parts)), 0
     while stack:
@@ -238,13 +238,13 @@ def _read_from(
 
 def read_tree(source: BlockSource, root: Digest) -> tuple[TreeEntry, ...]:
     """Return the files of the scene `root`. Raises BadTree, BadRecipe, BlockAbsent, BlockCorrupt."""
-    recipe = open_recipe(source, Part(root))
+    recipe = open_recipe(source, BlockRef(root))
     if recipe.kind is not BlobKind.TREE or recipe.size > TABLE_MAX:
         raise BadTree(reason="it is malformed or too long")
     return decode_tree(b"".join(islice(read_blob(source, root), _TABLE_BLOCKS)))
 
 
-def unpack_block(part: Part, block: BlockData) -> tuple[bytes, Recipe | None]:
+def unpack_block(part: BlockRef, block: BlockData) -> tuple[bytes, Recipe | None]:
     """Decompress and verify a block from a peer. Returns its plain bytes, and the decoded recipe if `part`
     is one.
 

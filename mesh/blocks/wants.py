@@ -9,15 +9,15 @@ from enum import Enum
 
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.forecast import Forecast
-from mesh.blocks.recipe import Part
+from mesh.blocks.recipe import BlockRef
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, NodeId
 from mesh.model.scene_parts import FileSelection
 
 
 class BlobState(Enum):
-    LOOKING = "looking"
-    """The fetcher waits for the store's answer to `AskLocal`."""
+    CHECKING = "looking"
+    """The fetcher waits for the store's answer to `CheckStore`."""
     FETCHING = "fetching"
     SERVING = "serving"
     """This node does not want the blob itself. It only pulls blocks through for other nodes."""
@@ -32,10 +32,10 @@ class WantState(Enum):
 
 BLOB_MOVES = frozenset(
     {
-        (BlobState.LOOKING, BlobState.FETCHING),
-        (BlobState.FETCHING, BlobState.LOOKING),
-        (BlobState.SERVING, BlobState.LOOKING),  # now wanted here as well
-        (BlobState.LOOKING, BlobState.SERVING),  # no longer wanted here
+        (BlobState.CHECKING, BlobState.FETCHING),
+        (BlobState.FETCHING, BlobState.CHECKING),
+        (BlobState.SERVING, BlobState.CHECKING),  # now wanted here as well
+        (BlobState.CHECKING, BlobState.SERVING),  # no longer wanted here
         (BlobState.FETCHING, BlobState.SERVING),
     }
 )
@@ -67,22 +67,22 @@ class BlockQueue:
     earlier turn is left."""
     coming: dict[Digest, None] = field(default_factory=dict)
     """Blocks that a co-fetcher has requested."""
-    spread: dict[Digest, None] = field(default_factory=dict)
+    announced: dict[Digest, None] = field(default_factory=dict)
     """Blocks that co-fetchers already have."""
 
     def drop(self, digest: Digest) -> None:
-        for queue in (self.recipes, self.coming, self.spread, *self.turns.values()):
+        for queue in (self.recipes, self.coming, self.announced, *self.turns.values()):
             queue.pop(digest, None)
 
     def all(self) -> set[Digest]:
-        return {*self.recipes, *self.coming, *self.spread}.union(*self.turns.values())
+        return {*self.recipes, *self.coming, *self.announced}.union(*self.turns.values())
 
     @property
-    def has_more(self) -> bool:
+    def has_unshared(self) -> bool:
         """Whether any block other than a recipe is still available only from holders."""
         return bool(self.coming) or any(self.turns.values())
 
-    def fresh(self) -> Iterator[Digest]:
+    def in_turn_order(self) -> Iterator[Digest]:
         """Yield the blocks of `turns`: this node's share in order, then the others' shares from the end,
         which they reach last."""
         for turn in sorted(self.turns):
@@ -90,31 +90,31 @@ class BlockQueue:
 
 
 @dataclass(slots=True)
-class Blob:
+class BlobFetch:
     """The state of one blob that is being fetched."""
 
     root: Digest
     holders: dict[NodeId, None]
     """Nodes that are believed to have the whole blob, like BitTorrent's seeds."""
-    fellows: dict[NodeId, None] = field(default_factory=dict)
+    co_fetchers: dict[NodeId, None] = field(default_factory=dict)
     """The co-fetchers: other nodes that want the blob too."""
-    state: BlobState = BlobState.LOOKING
-    looks: int = 1
+    state: BlobState = BlobState.CHECKING
+    store_checks: int = 1
     """How many times the store has been checked for the blob."""
     open: dict[Digest, None] = field(default_factory=dict)
     """The blocks that are being fetched for it. Each has a `WantedBlock`."""
-    backlog: dict[Digest, Part] = field(default_factory=dict)
+    backlog: dict[Digest, BlockRef] = field(default_factory=dict)
     """Missing parts that are not open yet. The last one is next."""
     received: int = 0
     """The bytes of its content that have arrived."""
     for_others: set[Digest] = field(default_factory=set)
     """The open blocks that belong to the blob only according to a pull-through request. This node's
     own fetch neither waits for them nor fails with them."""
-    lots: dict[int, BlockQueue] = field(default_factory=dict)
+    queues: dict[int, BlockQueue] = field(default_factory=dict)
     """The queues of waiting blocks, by the distance of their nearest source."""
     held: dict[Digest, None] = field(default_factory=dict)
     """The blocks that have arrived."""
-    known: dict[Digest, dict[NodeId, None]] = field(default_factory=dict)
+    announced_by: dict[Digest, dict[NodeId, None]] = field(default_factory=dict)
     """For each block that has not arrived, the nodes that have announced it."""
     coming: dict[Digest, float] = field(default_factory=dict)
     """For each block, when a co-fetcher last announced that it had requested it."""
@@ -145,9 +145,9 @@ class Blob:
     @property
     def shared(self) -> bool:
         """Whether other nodes want the blob too, so that its remote blocks should go through agents."""
-        return bool(self.fellows) or not self.wanted
+        return bool(self.co_fetchers) or not self.wanted
 
-    def serves(self, peer: NodeId) -> bool:
+    def is_usable_holder(self, peer: NodeId) -> bool:
         """Return whether `peer` is a holder that is not banned."""
         return peer in self.holders and peer not in self.banned
 
@@ -156,7 +156,7 @@ class Blob:
 class WantedBlock:
     """A block that is being fetched. All blobs that need it share this record."""
 
-    part: Part
+    part: BlockRef
     blobs: dict[Digest, None]
     state: WantState = WantState.WAITING
     asked: dict[NodeId, None] = field(default_factory=dict)
@@ -167,7 +167,7 @@ class WantedBlock:
     """Peers that have answered that they do not have it."""
     refusals: int = 0
     """How many of those were asked as agents."""
-    askers: dict[NodeId, None] = field(default_factory=dict)
+    requesters: dict[NodeId, None] = field(default_factory=dict)
     """Nodes that wait for this node to pull the block through."""
     distance: int = 0
     """The distance of its nearest source."""
@@ -201,11 +201,11 @@ class PeerState:
     throttles the requests."""
     strikes: int = 0
     """Its timeouts and broken connections in a row."""
-    rest_until: float = 0.0
+    backoff_until: float = 0.0
     """The end of its back-off."""
-    heard: float = 0.0
+    heard_at: float = 0.0
     """When it last answered, or got its first request after an idle period."""
-    wait: float = 0.0
+    mean_delay: float = 0.0
     """The moving average of the time from a request until the block arrives."""
     round_trip: float = math.inf
     """The shortest such time, which is taken to include no queueing."""
@@ -223,7 +223,7 @@ class PeerState:
         return not (self.busy or self.offers or self.to_pull or self.saving)
 
     @property
-    def room(self) -> int:
+    def free_slots(self) -> int:
         """How many blocks may be requested from it now. To save messages, that is 0 until half of the window is free."""
         busy = len(self.asked) + self.saving
         return self.window - busy if busy <= self.window // 2 else 0
@@ -236,14 +236,14 @@ class PeerState:
 
     def _path_delay(self, config: FetchConfig) -> float:
         """Return the round-trip time, capped and rounded down to a whole step."""
-        return min(self.round_trip, config.way_most) // config.way_step * config.way_step
+        return min(self.round_trip, config.max_round_trip) // config.round_trip_step * config.round_trip_step
 
-    def answered(
+    def record_delivery(
         self,
         waited: float,
         config: FetchConfig,
         *,
-        only_way: bool = False,
+        only_route: bool = False,
         small: bool = False,
         size: int = 0,
     ) -> None:
@@ -252,17 +252,20 @@ class PeerState:
 
         The window grows while blocks spend little time in queues, and shrinks when they spend long there.
         It settles at about the number of blocks that the peer sends in a second. Its limit is lower for
-        large blocks, which wait in memory, and higher after a `small` one. `only_way` is true for a remote
+        large blocks, which wait in memory, and higher after a `small` one. `only_route` is true for a remote
         peer whose blocks no other site passes on.
         """
-        self.wait = 0.7 * self.wait + 0.3 * waited if self.wait else waited
+        self.mean_delay = 0.7 * self.mean_delay + 0.3 * waited if self.mean_delay else waited
         self.round_trip = min(self.round_trip, waited)
         self.block_size += (size - self.block_size) / 16
         path_delay = self._path_delay(config)
-        factor = config.only_way_factor if only_way else 1
-        if waited - path_delay < factor * config.wait_short:
+        factor = config.only_route_factor if only_route else 1
+        if waited - path_delay < factor * config.grow_below_delay:
             share = config.usual_block / max(config.usual_block, self.block_size)
-            limit = max(math.ceil(share * config.window_for(path_delay)), config.window_small if small else 0)
+            limit = max(
+                math.ceil(share * config.window_for(path_delay)),
+                config.max_window_small_blocks if small else 0,
+            )
             self.window = min(self.window + factor, limit)
-        elif waited - path_delay > factor * config.wait_long:
-            self.window = max(self.window - 1, config.window_least)
+        elif waited - path_delay > factor * config.shrink_above_delay:
+            self.window = max(self.window - 1, config.min_window)

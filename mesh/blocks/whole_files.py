@@ -165,7 +165,7 @@ class WholeFiles:
     def sync(self, root: Digest) -> None:
         self._disk.sync(Path(self.path(root)))
 
-    def take_fresh(self) -> list[FileRow]:
+    def take_changed(self) -> list[FileRow]:
         """Return the files of several blocks that have changed since the previous call."""
         with self._lock:
             changed, self._changed = self._changed, set()
@@ -203,7 +203,7 @@ class WholeFiles:
         except FileNotFoundError:
             return False
 
-    def age(self) -> None:
+    def expire_verifications(self) -> None:
         """Expire the verifications from before the previous call. A disk can alter a file without changing its stamp."""
         self._verified_earlier, self._verified = self._verified, {}
 
@@ -263,7 +263,7 @@ class WholeFiles:
         with self._lock:
             self._index.close()
 
-    def mend(self) -> Mapping[Digest, int]:
+    def reconcile(self) -> Mapping[Digest, int]:
         """Drop the rows of files that no longer exist. Returns the files without a row, with their sizes."""
         unknown = {}
         for name in self._drop_vanished():

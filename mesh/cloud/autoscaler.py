@@ -26,7 +26,7 @@ FIRST_BACKOFF, MAX_BACKOFF = 300.0, 6 * 3600.0
 """The pause after a machine fails to start or to join. It doubles with each failure in a row."""
 
 
-class Sighting(Enum):
+class MachinePresence(Enum):
     """What gossip says about the node with a machine's name."""
 
     IDLE = "idle"
@@ -42,7 +42,7 @@ class PoolSurvey:
     demands: tuple[JobDemand, ...] = ()
     local: int = 0
     """How many machines outside the pool are rendering."""
-    seen: Mapping[str, Sighting] = field(default_factory=dict)
+    seen: Mapping[str, MachinePresence] = field(default_factory=dict)
     productive: frozenset[str] = frozenset()
     """The machines that have finished some work."""
     believed_running: frozenset[str] = frozenset()
@@ -190,25 +190,27 @@ class Autoscaler:
                 return self._check_allocation(name, allocation, survey, now)
             if slot.state in (SlotState.UNKNOWN, SlotState.QUEUED) and not slot.not_before:
                 slot.become(SlotState.BOOTING, now)
-            if seen is Sighting.LEFT:  # the end of the allocation will show why
+            if seen is MachinePresence.LEFT:  # the end of the allocation will show why
                 seen = None
-        if seen in (Sighting.IDLE, Sighting.WORKING):
+        if seen in (MachinePresence.IDLE, MachinePresence.WORKING):
             return self._check_present(name, seen, survey, now)
         return self._check_absent(name, seen, survey, now)
 
-    def _check_absent(self, name: str, seen: Sighting | None, survey: PoolSurvey, now: float) -> list[object]:
+    def _check_absent(
+        self, name: str, seen: MachinePresence | None, survey: PoolSurvey, now: float
+    ) -> list[object]:
         """Handle a machine whose node is not online: stop it if it has left, or has had enough time to appear."""
         slot = self._slots[name]
         match slot.state:
             case SlotState.UNKNOWN:
-                may_boot = name in survey.believed_running and seen is not Sighting.LEFT
+                may_boot = name in survey.believed_running and seen is not MachinePresence.LEFT
                 wait = self._patience if may_boot else SETTLE_SECONDS
                 if now >= (slot.not_before or slot.since + wait):
                     return self._stop(name, now)
             case SlotState.BOOTING if now - slot.since >= self._patience:
                 self._back_off(now)
                 return self._stop(name, now, "it did not join in time")
-            case SlotState.UP if seen is Sighting.LEFT:
+            case SlotState.UP if seen is MachinePresence.LEFT:
                 return self._pass_over(name, survey) + self._stop(name, now)
             case SlotState.UP if now - slot.seen_at >= self._patience:
                 return self._stop(name, now, "it is unreachable")
@@ -256,7 +258,9 @@ class Autoscaler:
         problem = "its allocation has ended" if allocation is Allocation.FAILED else ""
         return self._pass_over(name, survey) + self._stop(name, now, problem)
 
-    def _check_present(self, name: str, seen: Sighting, survey: PoolSurvey, now: float) -> list[object]:
+    def _check_present(
+        self, name: str, seen: MachinePresence, survey: PoolSurvey, now: float
+    ) -> list[object]:
         """Handle a machine whose node is online: mark it as up, and stop it if it stays idle well beyond a
         billing period."""
         slot = self._slots[name]
@@ -270,7 +274,7 @@ class Autoscaler:
         slot.seen_at = now
         if name in survey.productive:
             slot.started_for = ()
-        if seen is Sighting.WORKING:
+        if seen is MachinePresence.WORKING:
             slot.worked_at = now
         elif now - slot.worked_at >= self._period + self._patience:
             return self._pass_over(name, survey) + self._stop(
@@ -318,7 +322,7 @@ class Autoscaler:
         free = [
             name
             for name, slot in self._slots.items()
-            if slot.state is SlotState.OFF and survey.seen.get(name) in (None, Sighting.LEFT)
+            if slot.state is SlotState.OFF and survey.seen.get(name) in (None, MachinePresence.LEFT)
         ]
         for name in free[:count]:
             self._slots[name].become(SlotState.STARTING, now)

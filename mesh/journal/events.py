@@ -33,7 +33,7 @@ class JournalTimer(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Start:
+class StartJournal:
     unix_ms: int
     expects_peers: bool
     """Whether this node has had peers before. If so, it waits for them before it sends notifications."""
@@ -67,7 +67,7 @@ class SendingEnded:
 
 
 @dataclass(frozen=True, slots=True)
-class Leave:
+class StopJournal:
     """The node is stopping. It completes a notification that it has begun, and begins no other."""
 
 

@@ -10,9 +10,9 @@ from mesh.journal.events import (
     JournalPeer,
     JournalPeers,
     JournalTimer,
-    Leave,
     SendingEnded,
-    Start,
+    StartJournal,
+    StopJournal,
     TimeOfDay,
     WriteEntry,
 )
@@ -63,7 +63,7 @@ class Journal:
         context = self._context
         context.now = now
         match event:
-            case Start(unix_ms=unix_ms, expects_peers=expects_peers):
+            case StartJournal(unix_ms=unix_ms, expects_peers=expects_peers):
                 context.unix_offset_ms = unix_ms - round(now * 1000)
                 self._replica.start()
                 self.notifier.start(expects_peers=expects_peers)
@@ -82,7 +82,7 @@ class Journal:
                     self._replica.on_timer(timer)
             case SendingEnded(accepted=accepted):
                 self.notifier.on_ended(accepted=accepted)
-            case Leave():
+            case StopJournal():
                 self.notifier.leaving = True
         self.notifier.decide()
         effects, context.effects = context.effects, []

@@ -133,9 +133,9 @@ class Live:
         """Ask the role that would receive a picture whether it wants it: the worker, the relay or the viewer."""
         viewer = label.session.viewer
         if label.role is PictureRole.NOISY:
-            return self._worker.judge(label) if sender == viewer else BandVerdict.UNWANTED
+            return self._worker.verdict_for(label) if sender == viewer else BandVerdict.UNWANTED
         if viewer != self._context.me and label.role is PictureRole.SUMS:
-            return self._relay.judge(sender, label)
+            return self._relay.verdict_for(sender, label)
         session = self._own_session(label.session)
         return BandVerdict.TAKEN if session and session.wants(sender, label) else BandVerdict.UNWANTED
 

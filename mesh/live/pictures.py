@@ -45,7 +45,7 @@ def shape_of(label: PictureLabel) -> tuple[int, int, int]:
     return len(RGBA) + label.guides * len(_GUIDES), label.height, label.width
 
 
-def is_sound(label: PictureLabel) -> bool:
+def is_valid_label(label: PictureLabel) -> bool:
     """Check what the bounds of a label's fields cannot express."""
     samples = label.samples
     has_samples = samples.valid and samples.count > 0 and samples.runs[-1][1] <= MAX_VIEW_SAMPLES

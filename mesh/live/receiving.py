@@ -8,7 +8,7 @@ import numpy as np
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.live.context import SILENCE_SECONDS, LiveContext
-from mesh.live.pictures import LivePicture, Values, decode_band, is_sound, live_sums, shape_of
+from mesh.live.pictures import LivePicture, Values, decode_band, is_valid_label, live_sums, shape_of
 from mesh.model.ids import NodeId
 from mesh.wire.live import BandVerdict, LiveBand, LiveId, LiveReceipt, PictureLabel, PictureRole
 
@@ -41,7 +41,7 @@ class PictureReceiver:
         """
         label = band.label
         key = sender, label.session, label.role
-        verdict = self._judge(sender, label) if is_sound(label) else BandVerdict.UNWANTED
+        verdict = self._judge(sender, label) if is_valid_label(label) else BandVerdict.UNWANTED
         partial = self._partial.pop(key, None)
         if verdict is BandVerdict.TAKEN and band.offset == 0 and self._has_room(label):
             partial = _Partial(band.transfer, label, np.empty(shape_of(label), np.float32), self._context.now)

@@ -40,7 +40,7 @@ class SumsRelay:
         self._merges[session] = merge, self._context.now
         self._sender.drop(session, (PictureRole.SUMS,), merge.epoch)
 
-    def judge(self, sender: NodeId, label: PictureLabel) -> BandVerdict:
+    def verdict_for(self, sender: NodeId, label: PictureLabel) -> BandVerdict:
         """Decide whether to accept a worker's sums. They must match the viewer's latest request."""
         if label.session not in self._merges:
             return BandVerdict.LATER

@@ -133,7 +133,7 @@ class LiveWorker:
             self._sender.drop(session, _SENT_ROLES, math.inf)
             self._context.out.append(ev.CloseLiveScene(session))
 
-    def judge(self, label: PictureLabel) -> BandVerdict:
+    def verdict_for(self, label: PictureLabel) -> BandVerdict:
         """Decide about a picture that the viewer sends to be denoised."""
         scene = self._scenes.get(label.session)
         if scene is None or scene.target is None or label.epoch > scene.target.epoch:
@@ -144,7 +144,7 @@ class LiveWorker:
         return BandVerdict.TAKEN if len(scene.running) < MAX_QUEUED else BandVerdict.LATER
 
     def on_picture(self, picture: LivePicture) -> None:
-        """Start denoising a picture that `judge` has accepted."""
+        """Start denoising a picture that `verdict_for` has accepted."""
         scene = self._scenes[picture.session]
         assert scene.target is not None
         attempt = self._new_attempt(scene, PictureRole.DENOISED)

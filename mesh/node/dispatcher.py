@@ -87,11 +87,11 @@ class EffectDispatcher:
                 self._disk.blob_writer.pin(job, root)
             case Unpin():
                 self._disk.unpin(effect)
-            case blocks.AskLocal():
+            case blocks.CheckStore():
                 self._disk.ask_local(effect)
             case blocks.SaveBlock():
                 self._disk.exchange.save(effect)
-            case blocks.Serve():
+            case blocks.ServeBlocks():
                 self._transport.serve(effect)
             case sites.AskToDial():
                 self._prober.ask(effect)

@@ -293,13 +293,13 @@ class Notify:
 class Fetch:
     """Fetch every block under `root`. Answered by BlobReady or BlobFailed, even if the blob is already here.
 
-    `holders` are the nodes that are believed to have it, best first. `fellows` are nodes that are fetching
+    `holders` are the nodes that are believed to have it, best first. `co_fetchers` are nodes that are fetching
     it too.
     """
 
     root: Digest
     holders: tuple[NodeId, ...]
-    fellows: tuple[NodeId, ...] = ()
+    co_fetchers: tuple[NodeId, ...] = ()
     tentative: bool = False
     """The caller may cancel the request with DropBlob."""
     selection: FileSelection | None = field(default=None, compare=False)

@@ -11,11 +11,11 @@ import zstandard
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from mesh.blocks.blend import SHORT, put_together, take_apart
+from mesh.blocks.blend import MAX_SHORT_DATA, blend_to_blob, blob_to_blend
 from mesh.blocks.blend_storing import store_blend
 from mesh.blocks.chunking import cut
 from mesh.blocks.errors import BadRecipe
-from mesh.blocks.recipe import BlobKind, Part
+from mesh.blocks.recipe import BlobKind, BlockRef
 from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
 from mesh.blocks.walk import open_recipe
@@ -28,18 +28,18 @@ LAYOUTS = pytest.mark.parametrize("header", [OLD_LAYOUT, NEW_LAYOUT], ids=["old 
 
 
 def apart(file: bytes) -> bytes:
-    return b"".join(take_apart(memoryview(file)).chunks)
+    return b"".join(blend_to_blob(memoryview(file)).chunks)
 
 
 def together(blob: bytes) -> bytes:
-    return b"".join(put_together(lambda start: [blob[start:]]))
+    return b"".join(blob_to_blend(lambda start: [blob[start:]]))
 
 
 def sent(before: bytes, after: bytes) -> int:
     """Bytes of the blocks that `after` has and `before` has not."""
     known, wanted = (
         set(cut(parts.chunks, parts.segments))
-        for parts in (take_apart(memoryview(f)) for f in (before, after))
+        for parts in (blend_to_blob(memoryview(f)) for f in (before, after))
     )
     return sum(map(len, wanted - known))
 
@@ -52,7 +52,7 @@ datas = st.lists(
 blocks = st.builds(
     Written,
     st.sampled_from([b"DATA", b"OB", b"ME"]),
-    st.one_of(datas, datas.map(lambda data: data + bytes(SHORT))),
+    st.one_of(datas, datas.map(lambda data: data + bytes(MAX_SHORT_DATA))),
     addresses,
     st.sampled_from([0, OBJECT, MESH, 99]),
 )
@@ -96,7 +96,7 @@ def test_the_store_gives_back_the_file(tmp_path: Path, header: bytes) -> None:
     file = scene(1, header=header)
     with BlockStore(tmp_path / "store", ROOMY) as store:
         root, size = store.put_blob([file[:5000], file[5000:]])
-        assert open_recipe(store, Part(root)).kind is BlobKind.BLEND
+        assert open_recipe(store, BlockRef(root)).kind is BlobKind.BLEND
         assert size == len(file)
         assert b"".join(store.read_blob(root)) == file
         store.materialise(store.put_tree([TreeEntry("scene.blend", root, size)]), tmp_path / "scene")
@@ -154,7 +154,7 @@ def test_a_compressed_file_is_kept_as_the_one_in_it(tmp_path: Path) -> None:
 def test_what_cannot_be_parsed_is_kept_like_any_other_bytes(tmp_path: Path, file: bytes) -> None:
     with BlockStore(tmp_path, ROOMY) as store:
         root, size = store.put_blob([file])
-        assert open_recipe(store, Part(root)).kind is BlobKind.BYTES
+        assert open_recipe(store, BlockRef(root)).kind is BlobKind.BYTES
         assert size == len(file)
         assert b"".join(store.read_blob(root)) == file
 
@@ -187,7 +187,7 @@ def test_data_blocks_of_one_name_each_get_a_label() -> None:
 
 def test_a_file_of_heads_alone_is_put_together_a_little_at_a_time() -> None:
     blob = apart(blend([Written(b"DATA", b"")] * 100_000))
-    assert max(map(len, put_together(lambda start: [blob[start:]]))) < MIB + 100
+    assert max(map(len, blob_to_blend(lambda start: [blob[start:]]))) < MIB + 100
 
 
 def test_an_unpacked_file_takes_the_place_of_its_long_data(tmp_path: Path) -> None:
@@ -196,7 +196,7 @@ def test_an_unpacked_file_takes_the_place_of_its_long_data(tmp_path: Path) -> No
     )
     with BlockStore(tmp_path / "store", ROOMY) as store:
         root, size = store.put_blob([file])
-        assert open_recipe(store, Part(root)).kind is BlobKind.BLEND
+        assert open_recipe(store, BlockRef(root)).kind is BlobKind.BLEND
         store.materialise(store.put_tree([TreeEntry("a.blend", root, size)]), tmp_path / "scene", link=True)
         store.tidy()
         assert size < store.usage().bytes < 1.2 * size
@@ -206,7 +206,7 @@ def test_an_unpacked_file_takes_the_place_of_its_long_data(tmp_path: Path) -> No
 def test_pages_are_released_in_every_pass_over_the_structure_of_a_large_file() -> None:
     file = blend([Written(b"DATA", bytes(17 * MIB), 0, 0), Written(b"DATA", bytes(MIB), 0, 0)])
     releases = []
-    take_apart(memoryview(file), lambda: releases.append(True))
+    blend_to_blob(memoryview(file), lambda: releases.append(True))
     assert len(releases) == 3
 
 

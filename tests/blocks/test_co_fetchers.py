@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from mesh.blocks.co_fetchers import is_only_way, other_sites
+from mesh.blocks.co_fetchers import is_only_route, other_sites
 from mesh.blocks.neighbours import Neighbours
-from mesh.blocks.wants import Blob
+from mesh.blocks.wants import BlobFetch
 from mesh.model.ids import Digest
 from tests.support.swarm_lab import ME, node
 
@@ -25,9 +25,9 @@ SITES = {node(1): "paris", node(2): "paris", node(3): "rome", node(4): "home", n
 def test_whom_a_node_behind_a_router_trades_with(holders: list[int], sites: tuple[str, ...]) -> None:
     neighbours = Neighbours(ME)
     for each, site in {ME: "berlin", **SITES}.items():
-        neighbours.place(each, site, dialled=site in ("paris", "rome"))
-    blob = Blob(Digest(bytes(32)), dict.fromkeys(map(node, holders)), dict.fromkeys(SITES))
+        neighbours.set_site(each, site, is_dialable=site in ("paris", "rome"))
+    blob = BlobFetch(Digest(bytes(32)), dict.fromkeys(map(node, holders)), dict.fromkeys(SITES))
 
     assert other_sites(neighbours, blob) == sites
-    assert is_only_way(neighbours, blob, node(1)) == (not sites)
-    assert not is_only_way(neighbours, blob, node(5))
+    assert is_only_route(neighbours, blob, node(1)) == (not sites)
+    assert not is_only_route(neighbours, blob, node(5))

@@ -11,7 +11,7 @@ import pytest
 
 from mesh.blocks.database import execute_rows
 from mesh.blocks.errors import StoreTooNew, StoreTooOld
-from mesh.blocks.index import BlockIndex, Row
+from mesh.blocks.index import BlockIndex, BlockRow
 from mesh.blocks.records import RecordStore
 from mesh.model.ids import Digest, JobId
 from mesh.wire.blocks import BlockForm
@@ -57,7 +57,7 @@ def test_a_large_batch_of_records_writes_and_deletes_of_several_jobs(tmp_path: P
 def test_an_index_told_of_many_blocks_at_once_keeps_their_order_of_use(tmp_path: Path) -> None:
     digests = [Digest(number.to_bytes(32, "big")) for number in range(700)]
     index = BlockIndex(tmp_path / "index.sqlite", list, pytest.fail)
-    index.add([Row(digest, BlockForm.PLAIN, 3, b"abc") for digest in digests])
+    index.add([BlockRow(digest, BlockForm.PLAIN, 3, b"abc") for digest in digests])
     assert [digest for digest, _, _ in index.by_use()] == digests
     # when all are used in the opposite order, and some removed
     index.touch(reversed(digests))

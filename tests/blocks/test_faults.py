@@ -16,8 +16,8 @@ from mesh.blocks.errors import (
     BlockCorrupt,
     DiskFull,
 )
-from mesh.blocks.index import Row
-from mesh.blocks.recipe import Part, digest_of
+from mesh.blocks.index import BlockRow
+from mesh.blocks.recipe import BlockRef, digest_of
 from mesh.blocks.store import BlockStore
 from mesh.wire.blocks import BlockData, BlockForm
 from tests.support.counting_disk import CountingDisk
@@ -103,7 +103,7 @@ def test_after_an_unclean_end_rows_and_files_that_do_not_match_are_dropped(tmp_p
 
 def test_a_block_that_arrives_twice_at_once_in_two_forms_is_stored_in_one(tmp_path: Path) -> None:
     data = noise(20_000) + bytes(20_000)
-    part = Part(digest_of(data), 0, len(data))
+    part = BlockRef(digest_of(data), 0, len(data))
     form, packed = to_form(data)
     assert form is BlockForm.ZSTD
     assert len(packed) > 8192
@@ -113,7 +113,7 @@ def test_a_block_that_arrives_twice_at_once_in_two_forms_is_stored_in_one(tmp_pa
             super().write(path, data)
             if not nested:
                 nested.append(path)
-                store._add([Row(part.digest, BlockForm.PLAIN, len(plain), plain)])
+                store._add([BlockRow(part.digest, BlockForm.PLAIN, len(plain), plain)])
 
     nested: list[Path] = []
     plain = data

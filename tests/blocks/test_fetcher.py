@@ -10,18 +10,18 @@ import pytest
 from mesh.blocks.compression import to_form
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.events import (
+    BlockConnectionLost,
     BlockRejected,
-    BlocksLost,
     BlockStored,
     BlockUnusable,
-    LocalAnswer,
-    PeerAt,
     PeerDown,
+    PeerLocated,
+    StoreChecked,
 )
-from mesh.blocks.recipe import BlobKind, Part, RecipeEntry, build_recipes, digest_of
+from mesh.blocks.recipe import BlobKind, BlockRef, RecipeEntry, build_recipes, digest_of
 from mesh.blocks.tree import TreeEntry, encode_tree
 from mesh.blocks.walk import open_recipe
-from mesh.blocks.wants import Blob, BlobState, IllegalMove, PeerState, WantedBlock, WantState
+from mesh.blocks.wants import BlobFetch, BlobState, IllegalMove, PeerState, WantedBlock, WantState
 from mesh.model.ids import Digest
 from mesh.wire.blocks import BlockData, BlockForm, BlockMissing, BlockRequest
 from mesh.wire.effects import (
@@ -150,7 +150,7 @@ def test_a_liar_is_banned_and_the_others_serve() -> None:
     world = World({node(1): Holder(full, lies=1.0), node(2): Holder(full, delay=0.05)})
     world.fetch(root)
     assert world.run() == [BlobReady(root)]
-    assert world.holders[node(1)].served.total() <= FetchConfig().window_first
+    assert world.holders[node(1)].served.total() <= FetchConfig().initial_window
 
 
 def test_only_a_liar_is_a_failure() -> None:
@@ -171,7 +171,7 @@ def test_a_silent_holder_costs_little_where_another_answers() -> None:
         world.run(world.now + 0.5)
         world.now += 0.5
     assert world.ended == [BlobReady(root)]
-    assert world.now < 3 * FetchConfig().patience
+    assert world.now < 3 * FetchConfig().soft_timeout
 
 
 def test_the_last_blocks_of_a_slow_holder_are_asked_of_a_quick_one() -> None:
@@ -210,7 +210,7 @@ def test_a_dead_holder_is_left_at_once() -> None:
     world = World({node(1): Holder(full, dies_at=0.2), node(2): Holder(full)})
     world.fetch(root)
     world.later(0.3, PeerDown(node(1)))
-    world.run(FetchConfig().patience - 0.01)
+    world.run(FetchConfig().soft_timeout - 0.01)
     assert world.ended == [BlobReady(root)]
 
 
@@ -258,7 +258,7 @@ def test_a_holder_that_is_gone_is_not_waited_for_while_a_far_one_is_there() -> N
     full = Shelf()
     root = blob_of(full, 5)
     world = World({node(1): Holder(full, unreachable=1.0), node(2): Holder(full)})
-    world.give(PeerAt(node(2), "berlin"))
+    world.give(PeerLocated(node(2), "berlin"))
     world.fetch(root)
     assert world.run(until=0.5) == [BlobReady(root)]
 
@@ -268,7 +268,7 @@ def test_a_blob_goes_on_coming_from_a_holder_that_turns_out_to_be_elsewhere() ->
     root = blob_of(full, 300)
     world = World({node(1): Holder(full)})
     world.fetch(root)
-    world.later(0.05, PeerAt(node(1), "berlin"))
+    world.later(0.05, PeerLocated(node(1), "berlin"))
     assert world.run() == [BlobReady(root)]
 
 
@@ -279,16 +279,16 @@ def test_what_was_lost_with_a_connection_is_asked_for_again_at_once() -> None:
     world.fetch(root)
     assert not world.run(until=0.1)
     world.holders[node(1)].silence = 0.0
-    world.give(BlocksLost(node(1)))
+    world.give(BlockConnectionLost(node(1)))
     assert world.run(until=0.5) == [BlobReady(root)]
 
 
 @pytest.mark.parametrize(("round_trip", "window"), [(0.04, 64), (0.4, 256)])
 def test_more_is_asked_for_at_once_over_a_long_line(round_trip: float, window: int) -> None:
     config = FetchConfig()
-    peer = PeerState(config.window_first)
+    peer = PeerState(config.initial_window)
     for queued in [0.0, *[0.2] * 500]:
-        peer.answered(round_trip + queued, config)
+        peer.record_delivery(round_trip + queued, config)
     assert peer.window == window
 
 
@@ -296,18 +296,18 @@ def test_more_is_asked_for_at_once_over_a_long_line(round_trip: float, window: i
 @pytest.mark.parametrize("size", [256 << 10, 1 << 20])
 def test_a_window_of_large_blocks_holds_no_more_bytes(round_trip: float, mebibytes: int, size: int) -> None:
     config = FetchConfig()
-    peer = PeerState(config.window_first)
+    peer = PeerState(config.initial_window)
     for _ in range(1000):
-        peer.answered(round_trip, config, size=size)
+        peer.record_delivery(round_trip, config, size=size)
     assert peer.window - (mebibytes << 20) // size in (0, 1)  # it is rounded up
 
 
-@pytest.mark.parametrize(("only_way", "window"), [(False, 2), (True, 64)])
-def test_a_busy_peer_is_asked_for_little_unless_it_is_the_only_way(only_way: bool, window: int) -> None:
+@pytest.mark.parametrize(("only_route", "window"), [(False, 2), (True, 64)])
+def test_a_busy_peer_is_asked_for_little_unless_it_is_the_only_way(only_route: bool, window: int) -> None:
     config = FetchConfig()
-    peer = PeerState(config.window_first)
+    peer = PeerState(config.initial_window)
     for waited in [0.04, *[1.2] * 20]:
-        peer.answered(waited, config, only_way=only_way)
+        peer.record_delivery(waited, config, only_route=only_route)
     assert peer.window == window
 
 
@@ -328,7 +328,7 @@ def test_a_recipe_that_lies_fails_its_blob_but_bans_nobody() -> None:
 def test_a_disk_that_loses_what_it_stores_is_given_up() -> None:
     full = Shelf()
     root = blob_of(full, 3)
-    world = World({node(1): Holder(full)}, config=FetchConfig(looks_most=5))
+    world = World({node(1): Holder(full)}, config=FetchConfig(max_store_checks=5))
     lost = min(digest for digest in full if digest != root)
     world.fetch(root)
     while world.heap:
@@ -349,7 +349,7 @@ def test_answers_and_timers_that_nobody_expects_change_nothing() -> None:
         MessageReceived(node(1), BlockMissing((root,))),
         SendFailed(node(1), BlockRequest((root,))),
         TimerFired("somebody else's"),
-        LocalAnswer(root, ()),
+        StoreChecked(root, ()),
         BlockStored(root),
         BlockRejected(root, node(1)),
         BlockUnusable(root, "?"),
@@ -364,9 +364,9 @@ def test_answers_and_timers_that_nobody_expects_change_nothing() -> None:
 
 def test_an_illegal_move_raises() -> None:
     with pytest.raises(IllegalMove):
-        Blob(digest_of(b""), {}).move(BlobState.LOOKING)
+        BlobFetch(digest_of(b""), {}).move(BlobState.CHECKING)
     with pytest.raises(IllegalMove):
-        WantedBlock(Part(digest_of(b"")), {}, WantState.SAVING).move(WantState.ASKED)
+        WantedBlock(BlockRef(digest_of(b"")), {}, WantState.SAVING).move(WantState.ASKED)
 
 
 # --- by seed ------------------------------------------------------------------------------------------
@@ -419,7 +419,9 @@ def test_the_same_seed_gives_the_same_run() -> None:
 def test_a_small_window_grows_with_every_block_and_is_never_passed(small_block: int, limit: int) -> None:
     full = Shelf()
     root = blob_of(full, 300)
-    config = replace(FetchConfig(), window_first=2, window_most=10, window_small=30, small_block=small_block)
+    config = replace(
+        FetchConfig(), initial_window=2, max_window=10, max_window_small_blocks=30, small_block=small_block
+    )
     world = World({node(1): Holder(full)}, config=config)
     world.fetch(root)
     most = []
@@ -434,7 +436,7 @@ def test_a_small_window_grows_with_every_block_and_is_never_passed(small_block: 
 def test_a_window_that_grew_on_recipes_is_not_filled_with_large_blocks() -> None:
     full = Shelf()
     root = blob_of(full, 300)
-    config = replace(FetchConfig(), window_first=2, window_most=2, batch=1, small_block=1000)
+    config = replace(FetchConfig(), initial_window=2, max_window=2, batch=1, small_block=1000)
     world = World({node(1): Holder(full)}, config=config)
     world.fetch(root)
     swarm, windows, large = world.fetcher._swarm, [], []
@@ -444,7 +446,7 @@ def test_a_window_that_grew_on_recipes_is_not_filled_with_large_blocks() -> None
             windows.append(peer.window)
             large.append(sum(not swarm.wants[digest].part.is_recipe for digest in peer.asked))
     assert max(windows) > 6
-    assert max(large) <= config.window_most + config.batch
+    assert max(large) <= config.max_window + config.batch
 
 
 # --- large scenes -------------------------------------------------------------------------------------
@@ -454,7 +456,8 @@ def test_a_large_scene_is_scheduled_a_few_blocks_at_a_time_and_reports_its_progr
     full = Shelf()
     roots = [blob_of(full, 6, seed) for seed in range(20)]
     files = [
-        TreeEntry(str(number), root, open_recipe(full, Part(root)).size) for number, root in enumerate(roots)
+        TreeEntry(str(number), root, open_recipe(full, BlockRef(root)).size)
+        for number, root in enumerate(roots)
     ]
     root, size = full.put_blob([encode_tree(files)], BlobKind.TREE), sum(file.size for file in files)
     world = World({node(1): Holder(full)}, config=FetchConfig(max_open=5))

@@ -22,7 +22,7 @@ BLOCKS = [digest_of(bytes([number])) for number in range(200)]
 def neighbours_of(me: NodeId) -> Neighbours:
     made = Neighbours(me)
     for node, site in SITES.items():
-        made.place(node, site)
+        made.set_site(node, site)
     return made
 
 
@@ -30,7 +30,7 @@ def top(digest: Digest, path: str) -> NodeId:
     """Whom nodes of other sites take for the agent of all that is under `path`."""
     outsider = Neighbours(NodeId(b"o" * 32))
     for node, site in SITES.items():
-        outsider.place(node, "there" if site.startswith(path) else "elsewhere")
+        outsider.set_site(node, "there" if site.startswith(path) else "elsewhere")
     (agent,) = outsider.agents(digest, ["there"])
     return agent
 
@@ -51,8 +51,8 @@ def top(digest: Digest, path: str) -> NodeId:
 def test_distance_is_the_lowest_group_that_both_are_in(mine: str, theirs: str, distance: int) -> None:
     me, other = SITES.keys() - [min(SITES)], max(SITES)
     neighbours = Neighbours(min(me))
-    neighbours.place(min(me), mine)
-    neighbours.place(other, theirs)
+    neighbours.set_site(min(me), mine)
+    neighbours.set_site(other, theirs)
     assert neighbours.distance(other) == distance
 
 

@@ -7,8 +7,8 @@ import random
 from mesh.blocks import events as blocks
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.fetcher import Fetcher
-from mesh.blocks.pull_through import EACH, SECONDS, ComingTimer
-from mesh.blocks.recipe import Part, digest_of
+from mesh.blocks.pull_through import KEEPALIVE_SECONDS, MAX_PENDING_PER_REQUESTER, ComingTimer
+from mesh.blocks.recipe import BlockRef, digest_of
 from mesh.model.ids import Digest, NodeId
 from mesh.model.weights import mixed
 from mesh.wire.base import Message
@@ -41,7 +41,7 @@ class Agent:
         self.fetcher = Fetcher(ME, FetchConfig(), random.Random(0))
         self.now = 0.0
         for node, site in ((ME, "berlin"), (MATE, "berlin"), (OTHER, "berlin"), (FAR, "paris")):
-            self.give(blocks.PeerAt(node, site))
+            self.give(blocks.PeerLocated(node, site))
 
     def give(self, event: blocks.FetcherEvent) -> list[object]:
         effects: list[object] = [*self.fetcher.handle(event, self.now)]
@@ -55,9 +55,9 @@ class Agent:
         """`asker` wants these, and none is here."""
         wanted = PullThrough(BLOB, digests, (FAR,))
         effects = self.hear(asker, wanted)
-        if blocks.Serve(asker, wanted) not in effects:
+        if blocks.ServeBlocks(asker, wanted) not in effects:
             return effects
-        return self.give(blocks.NotHere(asker, wanted))
+        return self.give(blocks.BlocksNotFound(asker, wanted))
 
     def get(self, digest: Digest) -> list[object]:
         """The block comes from afar and is stored."""
@@ -75,7 +75,7 @@ def sent(effects: list[object], kind: type[Message]) -> list[tuple[NodeId, Messa
 def test_what_is_here_is_for_the_disk_to_send() -> None:
     agent = Agent()
     wanted = PullThrough(BLOB, (BLOCK,), (FAR,))
-    assert agent.hear(MATE, wanted) == [blocks.Serve(MATE, wanted)]
+    assert agent.hear(MATE, wanted) == [blocks.ServeBlocks(MATE, wanted)]
 
 
 def test_what_two_want_is_fetched_once_and_given_to_both() -> None:
@@ -91,16 +91,16 @@ def test_what_was_stored_while_the_disk_was_looking_is_not_fetched_again() -> No
     agent.pull(MATE, BLOCK)
     wanted = PullThrough(BLOB, (BLOCK,), (FAR,))
     agent.get(BLOCK)
-    assert agent.give(blocks.NotHere(OTHER, wanted)) == [blocks.Serve(OTHER, wanted)]
+    assert agent.give(blocks.BlocksNotFound(OTHER, wanted)) == [blocks.ServeBlocks(OTHER, wanted)]
 
 
 def test_who_waits_hears_every_second_that_it_is_coming() -> None:
     agent = Agent()
     agent.pull(MATE, BLOCK)
-    agent.now = SECONDS
+    agent.now = KEEPALIVE_SECONDS
     assert sent(agent.give(TimerFired(ComingTimer())), BlocksComing) == [(MATE, BlocksComing())]
     agent.get(BLOCK)
-    agent.now = 2 * SECONDS
+    agent.now = 2 * KEEPALIVE_SECONDS
     assert agent.give(TimerFired(ComingTimer())) == []
 
 
@@ -115,25 +115,25 @@ def test_what_cannot_be_had_is_said_at_once() -> None:
 
 def test_nobody_can_have_any_number_of_blocks_pulled_through() -> None:
     agent = Agent()
-    digests = [digest_of(number.to_bytes(4, "big")) for number in range(EACH + 10)]
+    digests = [digest_of(number.to_bytes(4, "big")) for number in range(MAX_PENDING_PER_REQUESTER + 10)]
     refused = []
     for start in range(0, len(digests), 64):
         refused += sent(agent.pull(MATE, *digests[start : start + 64]), BlockMissing)
-    assert refused == [(MATE, BlockMissing(tuple(digests[EACH:])))]
+    assert refused == [(MATE, BlockMissing(tuple(digests[MAX_PENDING_PER_REQUESTER:])))]
 
 
 def test_who_wants_a_blob_that_it_serves_gets_all_of_it() -> None:
     agent = Agent()
     agent.pull(MATE, BLOCK)
-    assert blocks.AskLocal(BLOB) in agent.give(Fetch(BLOB, (FAR,)))
-    agent.give(blocks.LocalAnswer(BLOB, (Part(BLOCK, 0, 5),)))
-    assert blocks.AskLocal(BLOB) in agent.get(BLOCK), "is that all of it?"
+    assert blocks.CheckStore(BLOB) in agent.give(Fetch(BLOB, (FAR,)))
+    agent.give(blocks.StoreChecked(BLOB, (BlockRef(BLOCK, 0, 5),)))
+    assert blocks.CheckStore(BLOB) in agent.get(BLOCK), "is that all of it?"
 
 
 def test_what_others_wait_for_is_fetched_though_nobody_here_wants_it_any_more() -> None:
     agent = Agent()
     agent.give(Fetch(BLOB, (FAR,), tentative=True))
-    agent.give(blocks.LocalAnswer(BLOB, (Part(BLOCK, 0, 5), Part(digest_of(b"another"), 0, 5))))
+    agent.give(blocks.StoreChecked(BLOB, (BlockRef(BLOCK, 0, 5), BlockRef(digest_of(b"another"), 0, 5))))
     agent.pull(MATE, BLOCK)
     agent.give(DropBlob(BLOB))
     block = BlockData(BLOCK, BlockForm.PLAIN, b"")
@@ -151,7 +151,7 @@ def test_an_agent_that_cannot_be_reached_is_passed_over() -> None:
     )
     wanted = PullThrough(digest, (digest,), (FAR,))
     agent.give(Fetch(digest, (FAR,), (MATE,)))
-    assert sent(agent.give(blocks.LocalAnswer(digest, (Part(digest),))), PullThrough) == [(MATE, wanted)]
+    assert sent(agent.give(blocks.StoreChecked(digest, (BlockRef(digest),))), PullThrough) == [(MATE, wanted)]
     assert sent(agent.give(SendFailed(MATE, wanted)), PullThrough) == [(OTHER, wanted)]
     assert sent(agent.give(SendFailed(OTHER, wanted)), BlockRequest) == [(FAR, BlockRequest((digest,)))]
 
@@ -159,17 +159,17 @@ def test_an_agent_that_cannot_be_reached_is_passed_over() -> None:
 def test_a_made_up_block_neither_fails_a_blob_nor_holds_it_up() -> None:
     agent, refused, silent = Agent(), digest_of(b"refused"), digest_of(b"silent")
     agent.give(Fetch(BLOB, (FAR,)))
-    agent.give(blocks.LocalAnswer(BLOB, (Part(BLOCK, 0, 1),)))
+    agent.give(blocks.StoreChecked(BLOB, (BlockRef(BLOCK, 0, 1),)))
     agent.pull(MATE, refused, silent)
 
     answer = agent.hear(FAR, BlockMissing((refused,)))
 
     assert sent(answer, BlockMissing) == [(MATE, BlockMissing((refused,)))]
-    assert blocks.AskLocal(BLOB) in agent.get(BLOCK)
-    assert Notify(BlobReady(BLOB)) in agent.give(blocks.LocalAnswer(BLOB, ()))
+    assert blocks.CheckStore(BLOB) in agent.get(BLOCK)
+    assert Notify(BlobReady(BLOB)) in agent.give(blocks.StoreChecked(BLOB, ()))
 
 
 def test_made_up_sources_are_not_asked() -> None:
     wanted = PullThrough(BLOB, (BLOCK,), (NodeId(b"?" * 32),))
 
-    assert Agent().give(blocks.NotHere(MATE, wanted)) == [Send(MATE, BlockMissing((BLOCK,)))]
+    assert Agent().give(blocks.BlocksNotFound(MATE, wanted)) == [Send(MATE, BlockMissing((BLOCK,)))]

@@ -13,7 +13,7 @@ from mesh.blocks.errors import BadRecipe, BadTree
 from mesh.blocks.recipe import (
     BLOCK_MAX,
     BlobKind,
-    Part,
+    BlockRef,
     Recipe,
     RecipeEntry,
     build_recipes,
@@ -39,13 +39,13 @@ def read_back(blocks: list[bytes]) -> list[RecipeEntry]:
     """The leaves under the last of `blocks`, every part checked against the recipe above it."""
     by_digest = {digest_of(block): block for block in blocks}
 
-    def walk(part: Part) -> list[RecipeEntry]:
+    def walk(part: BlockRef) -> list[RecipeEntry]:
         recipe = decode_recipe(by_digest[part.digest], part)
         if recipe.level == 1:
             return list(recipe.entries)
         return [leaf for child in recipe.parts for leaf in walk(child)]
 
-    return walk(Part(digest_of(blocks[-1])))
+    return walk(BlockRef(digest_of(blocks[-1])))
 
 
 @given(leaves)
@@ -56,7 +56,7 @@ def test_a_blob_of_few_blocks_is_read_back(entries: list[RecipeEntry]) -> None:
 def test_a_blob_of_many_blocks_has_several_levels_and_is_read_back() -> None:
     entries = many_leaves(20_000)
     blocks = list(build_recipes(entries))
-    assert decode_recipe(blocks[-1], Part(digest_of(blocks[-1]))).level == 3
+    assert decode_recipe(blocks[-1], BlockRef(digest_of(blocks[-1]))).level == 3
     assert all(len(block) <= BLOCK_MAX for block in blocks)
     assert read_back(blocks) == entries
 
@@ -72,13 +72,13 @@ def test_an_edit_in_the_middle_changes_one_recipe_at_each_level() -> None:
 @given(st.binary(max_size=4096), st.sampled_from(BlobKind))
 def test_a_small_blob_is_held_by_its_root(data: bytes, kind: BlobKind) -> None:
     root = inline_recipe(data, kind)
-    assert decode_recipe(root, Part(digest_of(root))) == Recipe(kind, 0, len(data), (), data)
+    assert decode_recipe(root, BlockRef(digest_of(root))) == Recipe(kind, 0, len(data), (), data)
 
 
 @given(st.binary(max_size=200))
 def test_arbitrary_bytes_are_refused_with_a_sentence(data: bytes) -> None:
     with pytest.raises(BadRecipe, match="cannot be put together"):
-        decode_recipe(data, Part(digest_of(data)))
+        decode_recipe(data, BlockRef(digest_of(data)))
 
 
 @given(leaves, st.data())
@@ -89,7 +89,7 @@ def test_a_damaged_recipe_is_refused_or_lists_other_digests(
     size = sum(entry.length for entry in entries)
     block[data.draw(st.integers(0, len(block) - 1))] ^= data.draw(st.integers(1, 255))
     try:
-        recipe = decode_recipe(bytes(block), Part(digest_of(b""), 1, size))
+        recipe = decode_recipe(bytes(block), BlockRef(digest_of(b""), 1, size))
     except BadRecipe:
         return
     assert [entry.length for entry in recipe.entries] == [entry.length for entry in entries]
@@ -99,18 +99,30 @@ def test_a_damaged_recipe_is_refused_or_lists_other_digests(
 @pytest.mark.parametrize(
     ("recipe", "part"),
     [
-        (Recipe(BlobKind.BYTES, 1, 9, (RecipeEntry(Digest(bytes(32)), 10),)), Part(Digest(bytes(32)))),
-        (Recipe(BlobKind.BYTES, 1, 0, ()), Part(Digest(bytes(32)))),
-        (Recipe(BlobKind.BYTES, 1, 2**21, (RecipeEntry(Digest(bytes(32)), 2**21),)), Part(Digest(bytes(32)))),
-        (Recipe(BlobKind.BYTES, 2, 9, (RecipeEntry(Digest(bytes(32)), 9),)), Part(Digest(bytes(32)), 1, 9)),
-        (Recipe(BlobKind.BYTES, 1, 9, (RecipeEntry(Digest(bytes(32)), 9),)), Part(Digest(bytes(32)), 1, 8)),
-        (Recipe(BlobKind.TREE, 1, 9, (RecipeEntry(Digest(bytes(32)), 9),)), Part(Digest(bytes(32)), 1, 9)),
-        (Recipe(BlobKind.BYTES, 7, 9, (RecipeEntry(Digest(bytes(32)), 9),)), Part(Digest(bytes(32)))),
-        (Recipe(BlobKind.BYTES, 0, 1, (), b"x"), Part(Digest(bytes(32)), 1, 1)),
+        (Recipe(BlobKind.BYTES, 1, 9, (RecipeEntry(Digest(bytes(32)), 10),)), BlockRef(Digest(bytes(32)))),
+        (Recipe(BlobKind.BYTES, 1, 0, ()), BlockRef(Digest(bytes(32)))),
+        (
+            Recipe(BlobKind.BYTES, 1, 2**21, (RecipeEntry(Digest(bytes(32)), 2**21),)),
+            BlockRef(Digest(bytes(32))),
+        ),
+        (
+            Recipe(BlobKind.BYTES, 2, 9, (RecipeEntry(Digest(bytes(32)), 9),)),
+            BlockRef(Digest(bytes(32)), 1, 9),
+        ),
+        (
+            Recipe(BlobKind.BYTES, 1, 9, (RecipeEntry(Digest(bytes(32)), 9),)),
+            BlockRef(Digest(bytes(32)), 1, 8),
+        ),
+        (
+            Recipe(BlobKind.TREE, 1, 9, (RecipeEntry(Digest(bytes(32)), 9),)),
+            BlockRef(Digest(bytes(32)), 1, 9),
+        ),
+        (Recipe(BlobKind.BYTES, 7, 9, (RecipeEntry(Digest(bytes(32)), 9),)), BlockRef(Digest(bytes(32)))),
+        (Recipe(BlobKind.BYTES, 0, 1, (), b"x"), BlockRef(Digest(bytes(32)), 1, 1)),
     ],
     ids=["sum", "empty", "long block", "level", "length", "kind", "depth", "inline inside"],
 )
-def test_a_recipe_that_is_not_what_was_promised_is_refused(recipe: Recipe, part: Part) -> None:
+def test_a_recipe_that_is_not_what_was_promised_is_refused(recipe: Recipe, part: BlockRef) -> None:
     with pytest.raises(BadRecipe):
         decode_recipe(encode_recipe(recipe), part)
 
@@ -136,7 +148,7 @@ def test_a_recipe_that_lists_one_child_a_hundred_times_at_every_level_is_walked_
         def absent(self, digests: Collection[Digest]) -> set[Digest]:
             return set(digests) - set(blocks)
 
-    assert missing_parts(Counting(), entry.digest) == (Part(leaf.digest, 0, 1),)
+    assert missing_parts(Counting(), entry.digest) == (BlockRef(leaf.digest, 0, 1),)
     assert present_blocks(Counting(), [entry.digest]) == {leaf.digest, *blocks}
 
 

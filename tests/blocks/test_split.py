@@ -10,7 +10,7 @@ import pytest
 
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.errors import NoRoomToUnpack
-from mesh.blocks.events import AskLocal, LocalAnswer, LocalFailed
+from mesh.blocks.events import CheckStore, StoreChecked, StoreCheckFailed
 from mesh.blocks.fetcher import Fetcher
 from mesh.blocks.split import FRAMES_FILE, encode_frame_list, is_placeholder, split_scene
 from mesh.blocks.store import BlockStore
@@ -91,12 +91,12 @@ def test_a_caller_that_wants_the_whole_scene_is_not_answered_with_its_common_fil
     fetcher.handle(Fetch(root, (), selection=FileSelection(root, ADA)), 0.0)
     fetcher.handle(Fetch(root, ()), 0.0)
 
-    assert fetcher.handle(LocalFailed(root, "no room", is_postponed=True), 0.0) == [AskLocal(root)]
-    (again,) = fetcher.handle(LocalAnswer(root, (), SceneParts(((1, 1),), here=0)), 0.0)
+    assert fetcher.handle(StoreCheckFailed(root, "no room", is_postponed=True), 0.0) == [CheckStore(root)]
+    (again,) = fetcher.handle(StoreChecked(root, (), SceneParts(((1, 1),), here=0)), 0.0)
 
-    assert (again, again.selection) == (AskLocal(root), None)
+    assert (again, again.selection) == (CheckStore(root), None)
     whole = SceneParts(((1, 1),), here=1)
-    assert fetcher.handle(LocalAnswer(root, (), whole), 0.0) == [Notify(BlobReady(root, whole))]
+    assert fetcher.handle(StoreChecked(root, (), whole), 0.0) == [Notify(BlobReady(root, whole))]
 
 
 def test_a_part_that_does_not_fit_keeps_its_placeholder(tmp_path: Path, monkeypatch) -> None:

@@ -18,7 +18,7 @@ from mesh.blocks.errors import (
     NoRoomToUnpack,
     WrongBytes,
 )
-from mesh.blocks.recipe import Part, digest_of, inline_recipe
+from mesh.blocks.recipe import BlockRef, digest_of, inline_recipe
 from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
 from mesh.blocks.unpacking import Unpacker
@@ -57,9 +57,9 @@ def test_the_same_bytes_are_stored_once(store: BlockStore) -> None:
 def test_what_is_taken_up_again_gives_way_last(tmp_path: Path) -> None:
     with BlockStore(tmp_path, 3_000_000) as store:
         old, middle = (store.put_blob([noise(1_000_000, seed)])[0] for seed in (1, 2))
-        assert store.take_up(old)
+        assert store.reuse_if_complete(old)
         store.put_blob([noise(1_500_000, 3)])
-        assert (store.take_up(old), store.take_up(middle)) == (True, False)
+        assert (store.reuse_if_complete(old), store.reuse_if_complete(middle)) == (True, False)
 
 
 def test_bytes_that_shrink_are_kept_compressed(store: BlockStore) -> None:
@@ -70,7 +70,7 @@ def test_bytes_that_shrink_are_kept_compressed(store: BlockStore) -> None:
 def test_what_is_not_here_is_absent(store: BlockStore) -> None:
     with pytest.raises(BlockAbsent):
         store.get(Digest(bytes(32)))
-    assert store.missing(Digest(bytes(32))) == (Part(Digest(bytes(32))),)
+    assert store.missing(Digest(bytes(32))) == (BlockRef(Digest(bytes(32))),)
 
 
 def test_a_blob_travels_block_by_block(store: BlockStore, tmp_path: Path) -> None:
@@ -90,15 +90,15 @@ def test_a_blob_travels_block_by_block(store: BlockStore, tmp_path: Path) -> Non
 
 def test_bytes_that_are_not_what_was_asked_for_are_refused_and_spoil_no_others(store: BlockStore) -> None:
     data = noise(1000)
-    part = Part(digest_of(data), 0, 1000)
+    part = BlockRef(digest_of(data), 0, 1000)
     good = digest_of(b"good")
     saved = store.save(
         [
             (part, BlockData(part.digest, BlockForm.PLAIN, data[:-1] + b"!")),
             (part, BlockData(part.digest, BlockForm.ZSTD, data)),
-            (Part(good, 0, 4), BlockData(good, BlockForm.PLAIN, b"good")),
-            (Part(part.digest, 0, 999), BlockData(part.digest, BlockForm.PLAIN, data)),
-            (Part(part.digest), BlockData(part.digest, BlockForm.PLAIN, data)),
+            (BlockRef(good, 0, 4), BlockData(good, BlockForm.PLAIN, b"good")),
+            (BlockRef(part.digest, 0, 999), BlockData(part.digest, BlockForm.PLAIN, data)),
+            (BlockRef(part.digest), BlockData(part.digest, BlockForm.PLAIN, data)),
         ]
     )
     assert list(map(type, saved)) == [WrongBytes, WrongBytes, tuple, BadRecipe, BadRecipe]
@@ -109,7 +109,7 @@ def test_what_is_pulled_through_for_others_may_be_any_block(store: BlockStore) -
     """They say which one they want, and not what it is."""
     for data in (noise(1000), inline_recipe(b"notes")):
         digest = digest_of(data)
-        assert store.save([(Part(digest, 0), BlockData(digest, BlockForm.PLAIN, data))]) == [()]
+        assert store.save([(BlockRef(digest, 0), BlockData(digest, BlockForm.PLAIN, data))]) == [()]
         assert store.get(digest) == data
 
 

@@ -6,9 +6,9 @@ from mesh.cloud.allocations import Allocation
 from mesh.cloud.autoscaler import (
     Autoscaler,
     JobsPassedOver,
+    MachinePresence,
     PoolCommandEnded,
     PoolSurvey,
-    Sighting,
     StartMachine,
     StopMachine,
 )
@@ -68,7 +68,7 @@ def test_a_restarted_node_adopts_its_allocations(allocation):
 
 def test_a_suspended_worker_is_not_unreachable():
     pool = Pool()
-    pool.survey(Allocation.RUNNING, Sighting.WORKING)
+    pool.survey(Allocation.RUNNING, MachinePresence.WORKING)
 
     assert pool.survey(Allocation.QUEUED, after=DAY) == pool.survey(Allocation.RUNNING) == []
 
@@ -79,11 +79,11 @@ def test_a_suspended_worker_is_not_unreachable():
 )
 def test_a_worker_that_rendered_nothing_is_replaced_only_if_it_was_interrupted(end, is_replaced):
     pool = Pool()
-    pool.survey(Allocation.RUNNING, Sighting.WORKING)
+    pool.survey(Allocation.RUNNING, MachinePresence.WORKING)
 
-    assert pool.survey(Allocation.RUNNING, Sighting.LEFT) == []
-    assert (JobsPassedOver(NAME, (JOB,)) in pool.survey(end, Sighting.LEFT)) is not is_replaced
-    assert pool.survey(end, Sighting.LEFT) == [StartMachine(NAME)] * is_replaced
+    assert pool.survey(Allocation.RUNNING, MachinePresence.LEFT) == []
+    assert (JobsPassedOver(NAME, (JOB,)) in pool.survey(end, MachinePresence.LEFT)) is not is_replaced
+    assert pool.survey(end, MachinePresence.LEFT) == [StartMachine(NAME)] * is_replaced
 
 
 def test_a_worker_that_cannot_start_is_noticed_at_once_and_tried_again_later():
@@ -97,7 +97,7 @@ def test_a_worker_that_cannot_start_is_noticed_at_once_and_tried_again_later():
 @pytest.mark.parametrize("is_stranded", [True, False])
 def test_the_last_frames_get_a_worker_if_no_other_machine_can_render_them(is_stranded):
     pool, rest = Pool(), (JobDemand(JOB, 2, 20.0, is_stranded),)
-    pool.survey(Allocation.RUNNING, Sighting.WORKING)
+    pool.survey(Allocation.RUNNING, MachinePresence.WORKING)
     pool.survey(Allocation.INTERRUPTED, work=rest)
 
     assert pool.survey(None, work=rest) == [StartMachine(NAME)] * is_stranded
@@ -108,7 +108,7 @@ def test_a_spare_worker_does_not_keep_a_productive_one_from_being_replaced(end):
     scaler = Autoscaler(("busy", "spare"), period=300.0, patience=PATIENCE)
 
     def survey(now, **allocations):
-        seen = {name: Sighting.WORKING for name, one in allocations.items() if one.is_active}
+        seen = {name: MachinePresence.WORKING for name, one in allocations.items() if one.is_active}
         found = PoolSurvey(True, WORK, seen=seen, productive=frozenset({"busy"}), allocations=allocations)
         effects = scaler.handle(found, now)
         for one in effects:
@@ -127,4 +127,8 @@ def test_an_allocation_that_could_not_be_cancelled_is_used_when_work_returns():
     pool = Pool()
     pool.survey(Allocation.QUEUED, work=(), succeeds=False)
 
-    assert pool.survey(Allocation.QUEUED, after=60) == pool.survey(Allocation.RUNNING, Sighting.WORKING) == []
+    assert (
+        pool.survey(Allocation.QUEUED, after=60)
+        == pool.survey(Allocation.RUNNING, MachinePresence.WORKING)
+        == []
+    )

@@ -9,9 +9,9 @@ from mesh.cloud.autoscaler import (
     FIRST_BACKOFF,
     Autoscaler,
     JobsPassedOver,
+    MachinePresence,
     PoolCommandEnded,
     PoolSurvey,
-    Sighting,
     StartMachine,
     StopMachine,
 )
@@ -69,7 +69,7 @@ class Provider:
     def run(self, hours):
         for _ in range(int(hours * HOUR / STEP)):
             self.now += STEP
-            seen = dict.fromkeys(self.gone, Sighting.LEFT)
+            seen = dict.fromkeys(self.gone, MachinePresence.LEFT)
             for name, started in self.started.items():
                 if self.joins and self.now - started >= BOOT and name not in self.gone:
                     seen[name] = self.step(name, started)
@@ -81,10 +81,10 @@ class Provider:
         if self.left > 0 and self.renders:
             self.left -= STEP
             self.worked[name] = self.now
-            return Sighting.WORKING
+            return MachinePresence.WORKING
         if self.leaves and billing.should_stop(self.now - started, self.now - self.worked[name], HOUR):
             self.gone.add(name)
-        return Sighting.IDLE
+        return MachinePresence.IDLE
 
     def feed(self, event):
         for effect in self.scaler.handle(event, self.now):

@@ -46,7 +46,7 @@ class Desk:
         self.journal = Journal(
             events.JournalPeer(self.me, 100, 0, 0), JournalTable(), NotifierConfig("desk"), random.Random(1)
         )
-        self.journal.handle(events.Start(unix_ms(), False), 0.0)
+        self.journal.handle(events.StartJournal(unix_ms(), False), 0.0)
         self.writer = JournalWriter(self.journal, self.write)
         self.restart()
 

@@ -9,9 +9,9 @@ from pathlib import Path
 import trio
 from trio.testing import MockClock, wait_all_tasks_blocked
 
-from mesh.blocks.events import SaveBlock, Serve
+from mesh.blocks.events import SaveBlock, ServeBlocks
 from mesh.blocks.memory_cache import MemoryCache
-from mesh.blocks.recipe import FilePosition, Part, digest_of
+from mesh.blocks.recipe import BlockRef, FilePosition, digest_of
 from mesh.blocks.store import BlockStore
 from mesh.node.storage.block_exchange import SERVING, BlockExchange
 from mesh.wire.blocks import BlockData, BlockForm, BlockMissing, BlockRequest, PullThrough
@@ -39,7 +39,7 @@ def test_true_blocks_are_handed_on_from_memory_for_a_while(tmp_path: Path) -> No
         async with trio.open_nursery() as nursery:
             nursery.start_soon(exchange.run)
             for each in (true, false):
-                exchange.save(SaveBlock(Part(each.digest, 0), node(1), each))
+                exchange.save(SaveBlock(BlockRef(each.digest, 0), node(1), each))
             await saved.wait()
             shutil.rmtree(tmp_path / "blocks")
             await exchange.serve(node(2), request, send)
@@ -99,7 +99,9 @@ def test_who_asks_and_never_reads_has_nothing_fetched_for_it(tmp_path: Path) -> 
         exchange, digest = BlockExchange(store, trio.CapacityLimiter(1), tell, print), store.put(b"here")
         async with trio.open_nursery() as nursery:
             for _ in range(SERVING + 1):
-                nursery.start_soon(exchange.pull, Serve(node(1), PullThrough(digest, (digest,), ())), send)
+                nursery.start_soon(
+                    exchange.pull, ServeBlocks(node(1), PullThrough(digest, (digest,), ())), send
+                )
             await refused.wait()
             nursery.cancel_scope.cancel()
 

@@ -10,7 +10,7 @@ import pytest
 import trio
 
 from mesh.blocks.errors import DiskFault, DiskFull
-from mesh.blocks.events import AskLocal, LocalFailed
+from mesh.blocks.events import CheckStore, StoreCheckFailed
 from mesh.blocks.recipe import BlobKind, Recipe, RecipeEntry, encode_recipe
 from mesh.blocks.records import RecordStore
 from mesh.blocks.store import BlockStore
@@ -136,10 +136,10 @@ def test_an_internal_error_in_a_survey_is_reported_and_fails_only_that_scene(
             disk.survived = InternalErrors(log, str).survived
             async with trio.open_nursery() as nursery:
                 await nursery.start(disk.run)
-                disk.ask_local(AskLocal(bytes(32)))
+                disk.ask_local(CheckStore(bytes(32)))
                 answer = await told.receive()
                 nursery.cancel_scope.cancel()
         return answer
 
-    assert isinstance(trio.run(main), LocalFailed)
+    assert isinstance(trio.run(main), StoreCheckFailed)
     assert [event.kind for event in log.newest(9)] == ["mistake"]

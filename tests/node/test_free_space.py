@@ -182,7 +182,7 @@ def test_what_a_disk_refuses_though_it_has_room_is_said_as_the_system_says_it(
 ) -> None:
     monkeypatch.setattr("mesh.node.storage.free_space.objection", refuse(code))
     assert said in str(bench.look(50 * GB))
-    monkeypatch.setattr("mesh.node.storage.free_space.objection", disk.objection)
+    monkeypatch.setattr("mesh.node.storage.free_space.objection", disk.probe_write_error)
     assert bench.look(50 * GB) is None
 
 

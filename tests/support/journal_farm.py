@@ -83,13 +83,13 @@ class JournalFarm:
             config = NotifierConfig(machine.name, machine.since_ms, machine.delays)
             table = JournalTable(machine.disk.values())
             machine.journal = Journal(machine.peer, table, config, random.Random(self.rng.random()))
-            self.feed(machine, events.Start(self.unix_ms, expects_peers))
+            self.feed(machine, events.StartJournal(self.unix_ms, expects_peers))
             self._announce(machine, 0, 2)
 
     def stop(self, machine):
         """Stop in order: complete the notification under way, say goodbye, and linger for a second."""
         machine.leaving = True
-        self.feed(machine, events.Leave())
+        self.feed(machine, events.StopJournal())
 
         def go():
             if machine.journal.notifier.state is not NotifierState.IDLE:

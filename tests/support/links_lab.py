@@ -18,7 +18,7 @@ from mesh.blocks import events as blocks
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.errors import BlockAbsent
 from mesh.blocks.fetcher import Fetcher
-from mesh.blocks.recipe import Part, RecipeEntry, build_recipes, decode_recipe, digest_of
+from mesh.blocks.recipe import BlockRef, RecipeEntry, build_recipes, decode_recipe, digest_of
 from mesh.blocks.walk import missing_parts, missing_under
 from mesh.model.ids import Digest, NodeId
 from mesh.model.sites import groups_of
@@ -145,7 +145,7 @@ class World:
 
     def under(self, root: Digest) -> set[Digest]:
         """All blocks of a blob."""
-        found, stack = set(), [Part(root)]
+        found, stack = set(), [BlockRef(root)]
         while stack:
             part = stack.pop()
             found.add(part.digest)
@@ -171,11 +171,11 @@ class World:
         fetcher = Fetcher(node, self._config, random.Random(f"{self._seed}/{number}"))
         made = Machine(node, site, Pipe(self, rate), Pipe(self, rate), fetcher, hidden)
         self.machines[node] = made
-        self.feed(made, blocks.PeerAt(node, site, not hidden))
+        self.feed(made, blocks.PeerLocated(node, site, not hidden))
         for other in self.machines.values():
             if other is not made and other.alive:
-                self.feed(other, blocks.PeerAt(node, site, not hidden))
-                self.feed(made, blocks.PeerAt(other.node, other.site, not other.hidden))
+                self.feed(other, blocks.PeerLocated(node, site, not hidden))
+                self.feed(made, blocks.PeerLocated(other.node, other.site, not other.hidden))
         return made
 
     # --- what happens -------------------------------------------------------------------------------
@@ -216,12 +216,12 @@ class World:
 
     def _carry_out(self, machine: Machine, effect: blocks.FetcherEffect) -> None:
         match effect:
-            case blocks.AskLocal(root):
+            case blocks.CheckStore(root):
                 missing = missing_parts(Shelf(self, machine), root)
-                self.later(DISK, partial(self.feed, machine, blocks.LocalAnswer(root, missing)))
+                self.later(DISK, partial(self.feed, machine, blocks.StoreChecked(root, missing)))
             case blocks.SaveBlock(part):
                 self.later(DISK, partial(self._save, machine, part))
-            case blocks.Serve(asker, wanted):
+            case blocks.ServeBlocks(asker, wanted):
                 self.later(DISK, partial(self._serve, machine, asker, wanted))
             case SetTimer(token, at):
                 self.later(max(0.0, at - self.now), partial(self.feed, machine, TimerFired(token)))
@@ -232,9 +232,9 @@ class World:
             case Send(to, message):
                 self._send(machine, self.machines[to], message)
 
-    def _save(self, machine: Machine, part: Part) -> None:
+    def _save(self, machine: Machine, part: BlockRef) -> None:
         machine.blocks.add(part.digest)
-        missing: tuple[Part, ...] = ()
+        missing: tuple[BlockRef, ...] = ()
         if part.is_recipe:
             recipe = decode_recipe(self.recipes[part.digest], part)
             missing = missing_under(Shelf(self, machine), recipe.parts)
@@ -247,7 +247,7 @@ class World:
             self._send(machine, self.machines[asker], BlockData(digest, BlockForm.PLAIN, b""))
         if others:
             lacking = PullThrough(wanted.blob, others, wanted.sources)
-            self.feed(machine, blocks.NotHere(asker, lacking))
+            self.feed(machine, blocks.BlocksNotFound(asker, lacking))
 
     def _send(self, source: Machine, target: Machine, message: Message) -> None:
         if not source.alive:

@@ -15,14 +15,14 @@ from mesh.blocks.compression import to_form
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.errors import BadRecipe, BadTree, BlockAbsent, WrongBytes
 from mesh.blocks.events import (
-    AskLocal,
     BlockRejected,
     BlockStored,
     BlockUnusable,
+    CheckStore,
     FetcherEvent,
-    LocalAnswer,
-    LocalFailed,
     SaveBlock,
+    StoreChecked,
+    StoreCheckFailed,
 )
 from mesh.blocks.fetcher import Fetcher
 from mesh.blocks.recipe import BlobKind, RecipeEntry, build_recipes, digest_of, inline_recipe
@@ -126,7 +126,7 @@ class World:
         self.log.append(f"{self.now:.6f} {event!r}"[:120])
         for effect in self.fetcher.handle(event, self.now):
             match effect:
-                case AskLocal(root):
+                case CheckStore(root):
                     self.later(0.001, self.look(root))
                 case SaveBlock():
                     self.later(0.001, self.save(effect))
@@ -150,9 +150,9 @@ class World:
 
     def look(self, root: Digest) -> FetcherEvent:
         try:
-            return LocalAnswer(root, missing_parts(self.shelf, root))
+            return StoreChecked(root, missing_parts(self.shelf, root))
         except (BadRecipe, BadTree) as error:
-            return LocalFailed(root, str(error))
+            return StoreCheckFailed(root, str(error))
 
     def save(self, effect: SaveBlock) -> FetcherEvent:
         digest = effect.part.digest

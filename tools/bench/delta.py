@@ -26,7 +26,7 @@ from typing import Any
 import zstandard
 
 from mesh.blocks.config import FetchConfig
-from mesh.blocks.events import AskLocal, BlockStored, FetcherEvent, LocalAnswer, SaveBlock
+from mesh.blocks.events import BlockStored, CheckStore, FetcherEvent, SaveBlock, StoreChecked
 from mesh.blocks.fetcher import Fetcher
 from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import TreeEntry
@@ -159,8 +159,8 @@ def _bytes_to_update(folder: Path, before: Path, after: Path) -> int:
         for event in waiting:
             for effect in fetcher.handle(event, 0.0):
                 match effect:
-                    case AskLocal(asked):
-                        waiting.append(LocalAnswer(asked, ours.missing(asked)))
+                    case CheckStore(asked):
+                        waiting.append(StoreChecked(asked, ours.missing(asked)))
                     case SaveBlock(part, _, block):
                         (missing,) = ours.save([(part, block)])
                         assert isinstance(missing, tuple), missing

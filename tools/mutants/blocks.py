@@ -57,7 +57,7 @@ MUTANTS = (
     Mutant(
         "silent-agent-waited-for",
         "blocks/timeouts",
-        "self._swarm.mute[agent] = None",
+        "self._swarm.unresponsive_agents[agent] = None",
         "pass",
         f"{_SITES} {_ERRANDS}",
     ),
@@ -65,8 +65,8 @@ MUTANTS = (
     Mutant(
         "slow-links-taken-for-silence",
         "blocks/timeouts",
-        "self._config.patience + 2 * peer.wait + size / slowest",
-        "self._config.patience",
+        "self._config.soft_timeout + 2 * peer.mean_delay + size / slowest",
+        "self._config.soft_timeout",
         f"{_SITES} -k slow",
     ),
     Mutant(
@@ -86,7 +86,7 @@ MUTANTS = (
     Mutant(
         "holders-kept-busy",
         "blocks/picking",
-        "for queue in queues if not queue.has_more",
+        "for queue in queues if not queue.has_unshared",
         "for queue in queues",
         f"{_TRADING} -k near_the_optimum",
     ),
@@ -144,14 +144,14 @@ MUTANTS = (
     Mutant(
         "errands-without-bound",
         "blocks/pull_through",
-        "free_slots = EACH -",
-        "free_slots = EACH * 99 -",
+        "free_slots = MAX_PENDING_PER_REQUESTER -",
+        "free_slots = MAX_PENDING_PER_REQUESTER * 99 -",
         _ERRANDS,
     ),
     Mutant(
         "the-dead-asked-first",
         "blocks/fetcher",
-        "list(filter(self._neighbours.is_there, holders)) or holders",
+        "list(filter(self._neighbours.is_alive, holders)) or holders",
         "holders",
         "tests/blocks/test_fetcher.py -k is_gone",
     ),
@@ -165,7 +165,7 @@ MUTANTS = (
     Mutant(
         "lost-blocks-waited-for",
         "blocks/fetcher",
-        "self._swarm.take_all_back(node)",
+        "self._swarm.withdraw_all_requests(node)",
         "pass",
         "tests/blocks/test_fetcher.py -k was_lost",
     ),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from mesh.blocks.forecast import SECONDS
+from mesh.blocks.forecast import FORECAST_SECONDS
 from mesh.model.ids import Digest
 from mesh.wire.effects import BlobComing
 from tools.sim.host import Host
@@ -33,16 +33,16 @@ class Transfers:
         def step() -> None:
             if self._running.get(key) is not step or host.life != process_run or not host.running:
                 return
-            self.spent[key] = self.spent.get(key, 0.0) + SECONDS
+            self.spent[key] = self.spent.get(key, 0.0) + FORECAST_SECONDS
             left = self.slow[key] - self.spent[key]
             if left <= 0:
                 arrive()
                 return
             simulation.deliver(host, BlobComing(root, left))
-            simulation.at(simulation.now + SECONDS, step)
+            simulation.at(simulation.now + FORECAST_SECONDS, step)
 
         self._running[key] = step
-        simulation.at(simulation.now + SECONDS, step)
+        simulation.at(simulation.now + FORECAST_SECONDS, step)
 
     def drop(self, host: Host, root: Digest) -> None:
         self._running.pop((host.place.index, root), None)

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field, replace
 from mesh.blocks import events as blocks
 from mesh.blocks.config import FetchConfig
 from mesh.blocks.fetcher import Fetcher
-from mesh.blocks.recipe import Part
+from mesh.blocks.recipe import BlockRef
 from mesh.gossip import events as gossip
 from mesh.gossip.config import GossipConfig
 from mesh.gossip.keyring import Keyring, KeyringConfig
@@ -54,22 +54,22 @@ class WholeWorld(FarmWorld):
     """A `FarmWorld` whose blobs are transferred block by block. A blob is one block unless it has a
     recipe."""
 
-    recipes: dict[Digest, tuple[Part, ...]] = field(default_factory=dict)
+    recipes: dict[Digest, tuple[BlockRef, ...]] = field(default_factory=dict)
 
-    def _lacking(self, disk: Disk, root: Digest) -> tuple[Part, ...]:
+    def _lacking(self, disk: Disk, root: Digest) -> tuple[BlockRef, ...]:
         return tuple(part for part in self.recipes.get(root, ()) if part.digest not in disk.blobs)
 
     def perform(
         self,
         simulation: Simulation,
         host: Host,
-        effect: Effect | blocks.AskLocal | blocks.SaveBlock | sites.AskToDial,
+        effect: Effect | blocks.CheckStore | blocks.SaveBlock | sites.AskToDial,
     ) -> None:
         disk = self.disk(host)
         match effect:
-            case blocks.AskLocal(root):
-                missing = self._lacking(disk, root) if root in disk.blobs else (Part(root),)
-                simulation.deliver(host, blocks.LocalAnswer(root, missing), DISK_SECONDS)
+            case blocks.CheckStore(root):
+                missing = self._lacking(disk, root) if root in disk.blobs else (BlockRef(root),)
+                simulation.deliver(host, blocks.StoreChecked(root, missing), DISK_SECONDS)
             case blocks.SaveBlock(part):
                 answer: object = blocks.BlockStored(part.digest, self._lacking(disk, part.digest))
                 if disk.full:
@@ -115,11 +115,11 @@ class WholeNode:
             return [Send(event.sender, answer) for answer in answers]
         effects: list[Effect] = []
         for effect in self.core.handle(event, now):
-            if isinstance(effect, blocks.Serve):
+            if isinstance(effect, blocks.ServeBlocks):
                 here, missing = self._find(effect.wanted.digests)
                 effects += [Send(effect.asker, block) for block in here]
                 if missing:
-                    lacking = blocks.NotHere(effect.asker, replace(effect.wanted, digests=missing))
+                    lacking = blocks.BlocksNotFound(effect.asker, replace(effect.wanted, digests=missing))
                     effects += self.handle(lacking, now)
             else:
                 effects.append(effect)

@@ -7,7 +7,7 @@ import hashlib
 from collections.abc import Callable
 from functools import partial
 
-from mesh.blocks.recipe import Part
+from mesh.blocks.recipe import BlockRef
 from mesh.gossip.events import MemberDown
 from mesh.model.ids import Digest
 from mesh.sched.notifications import JobDurable
@@ -41,7 +41,7 @@ def submitter_dies(seed: int, nodes: int, log: Log | None, check_every: int) -> 
     mesh = _three_sites(seed, nodes, log, check_every, 12.0)
     simulation, job_manifest = mesh.simulation, manifest(frames=4 * nodes, buckets=1)
     blocks = [Digest(hashlib.sha256(b"block %d" % number).digest()) for number in range(200)]
-    mesh.world.recipes[job_manifest.scene_root] = tuple(Part(block, 0, 1 << 16) for block in blocks)
+    mesh.world.recipes[job_manifest.scene_root] = tuple(BlockRef(block, 0, 1 << 16) for block in blocks)
     mesh.world.disk(mesh.hosts[0]).blobs.update(dict.fromkeys(blocks))
     far = [mesh.world.disk(host) for host in mesh.hosts if host.place.site != SITES[0]]
     notified: set[type] = set()

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-from mesh.blocks.blend_file import COUNTS, FileBlock
+from mesh.blocks.blend_file import SESSION_FIELDS, FileBlock
 from mesh.engines.blender.saved import DataBlock, Saved
 from mesh.engines.playback_files import PLAYBACK_FILES
 
@@ -109,7 +109,11 @@ def _in_block(
         raise MoreHasChanged(f"the data of {part.name} has changed")
     for name, field in fields.items():
         value = now[field.span]
-        if before[field.span] == value or name in COUNTS or (part.head.code, kind.name, name) in _COMPUTED:
+        if (
+            before[field.span] == value
+            or name in SESSION_FIELDS
+            or (part.head.code, kind.name, name) in _COMPUTED
+        ):
             continue
         if block is part.head and (kind.name, name) in _PROPERTIES:
             path, form = _PROPERTIES[kind.name, name], _NUMBERS[field.kind]

@@ -52,7 +52,7 @@ class Loan:
 
 
 @dataclass(frozen=True, slots=True)
-class Setback:
+class LoanBackoff:
     """A back-off: why a machine is not borrowed again before `until`. `count` is the number of back-offs in a row."""
 
     name: str
@@ -74,7 +74,7 @@ class Loans:
         self._must_review = True
         self._relays: dict[str, NodeId] = {}
         self._merges: dict[NodeId, LiveMerge] = {}
-        self.setbacks: dict[NodeId, Setback] = {}
+        self.backoffs: dict[NodeId, LoanBackoff] = {}
         self.supply = LenderSupply((), 0, 0)
 
     def __iter__(self) -> Iterator[Loan]:
@@ -101,7 +101,7 @@ class Loans:
     def replace_scene(self, scene: SetScene) -> None:
         """Restart every loan with a new scene, and clear the back-offs."""
         self._scene = scene
-        self.setbacks.clear()
+        self.backoffs.clear()
         for loan in list(self._loans.values()):
             self._renew(loan)
         self.review_soon()
@@ -109,9 +109,9 @@ class Loans:
     def retry_soon(self) -> None:
         """Shorten the pauses after failures, because the view or a value that has now changed may have caused them."""
         soon = self._context.now + HEARTBEAT_SECONDS
-        for node, setback in self.setbacks.items():
+        for node, setback in self.backoffs.items():
             if setback.failed and setback.until > soon:
-                self.setbacks[node] = replace(setback, until=soon)
+                self.backoffs[node] = replace(setback, until=soon)
 
     def review_soon(self) -> None:
         self._must_review = True
@@ -135,7 +135,7 @@ class Loans:
             # A task is unfinished if it has not reached the worker yet, or if the worker still lists it.
             loan.queued = [task for task in loan.queued if task > report.tasks or task in report.queued]
             if report.rendered is not None:
-                self.setbacks.pop(loan.node, None)
+                self.backoffs.pop(loan.node, None)
 
     def on_send_failed(self, to: NodeId, number: int) -> None:
         if (loan := self._loans.get(to)) is not None and loan.number == number:
@@ -205,7 +205,7 @@ class Loans:
                 self._back_off(loan, "it does not answer", failed=False)
             else:
                 loan.lender = lenders[node]
-        self.setbacks = {node: setback for node, setback in self.setbacks.items() if node in lenders}
+        self.backoffs = {node: setback for node, setback in self.backoffs.items() if node in lenders}
         if not standby:
             self._balance(min(self.supply.spare if at_rest else self.supply.due, MAX_MACHINES))
         self._choose_relays()
@@ -217,7 +217,7 @@ class Loans:
         usable = [
             lender
             for lender in self.supply.lenders
-            if lender.node not in self.setbacks or self.setbacks[lender.node].until <= now
+            if lender.node not in self.backoffs or self.backoffs[lender.node].until <= now
         ]
         chosen = {lender.node: lender for lender in sorted(usable, key=self._rank)[:count]}
         for node in [node for node in self._loans if node not in chosen]:
@@ -292,9 +292,11 @@ class Loans:
 
     def _back_off(self, loan: Loan, reason: str, *, failed: bool) -> None:
         """Back a machine off, for twice as long with each failure in a row."""
-        count = 1 + (self.setbacks[loan.node].count if loan.node in self.setbacks else 0)
+        count = 1 + (self.backoffs[loan.node].count if loan.node in self.backoffs else 0)
         pause = min(_MAX_PAUSE_SECONDS, HEARTBEAT_SECONDS * (1 << min(count - 1, 10)))
-        self.setbacks[loan.node] = Setback(loan.lender.name, reason, failed, count, self._context.now + pause)
+        self.backoffs[loan.node] = LoanBackoff(
+            loan.lender.name, reason, failed, count, self._context.now + pause
+        )
 
 
 def delay_of(loan: Loan, pixels: int) -> float:

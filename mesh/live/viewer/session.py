@@ -314,7 +314,7 @@ class ViewerSession:
     def _state_without_ready_machine(self) -> tuple[LiveState, str]:
         """Explain why no machine has the scene open. A failure is reported first, and then the most advanced loan."""
         loans = list(self.loans)
-        setbacks = sorted(self.loans.setbacks.values(), key=lambda setback: not setback.failed)
+        setbacks = sorted(self.loans.backoffs.values(), key=lambda setback: not setback.failed)
         if setbacks and setbacks[0].failed:
             return LiveState.FAILED, f"It failed on {setbacks[0].name}: {setbacks[0].reason.rstrip('.')}."
         if loans:

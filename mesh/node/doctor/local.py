@@ -9,7 +9,7 @@ from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
 
-from mesh.blocks.disk import objection
+from mesh.blocks.disk import probe_write_error
 from mesh.config.consent import HOW_TO_AGREE, consent
 from mesh.config.extension import runtime_name
 from mesh.config.paths import Paths
@@ -104,7 +104,7 @@ def _write_error(folder: Path) -> str:
     if not os.path.isdir(folder):
         parent = nearest_existing(folder)
         return "" if parent.is_dir() and os.access(parent, os.W_OK) else f"it cannot be created in {parent}"
-    refusal = objection(folder)
+    refusal = probe_write_error(folder)
     return "" if refusal is None else str(refusal.strerror)
 
 

@@ -103,7 +103,7 @@ class JournalService:
         writer = JournalWriter(self.journal, self._enter)
         self._jobs, self._machines = JobWatch(node, writer), MachineWatch(node, writer)
         self._frames = FrameWatch(node, writer)
-        self.feed(events.Start(unix_ms(), self._expects_peers))
+        self.feed(events.StartJournal(unix_ms(), self._expects_peers))
         node.listeners.append(self._listen)
         node.before_leaving.append(self.finish)
         self.loaded.set()
@@ -147,7 +147,7 @@ class JournalService:
         """Before the node stops: record what has just happened, and complete a notification that is due."""
         await self.update()
         self._machines.leave()
-        self.feed(events.Leave())
+        self.feed(events.StopJournal())
         with trio.move_on_after(_LEAVE_SECONDS):
             while self.journal.notifier.state is not NotifierState.IDLE:
                 self._idle = trio.Event() if self._idle.is_set() else self._idle

@@ -90,4 +90,4 @@ class JournalStore:
             execute_rows(database, "DELETE FROM entry WHERE name IN (VALUES {})", gone)
             execute_rows(database, "INSERT OR REPLACE INTO entry VALUES {}", kept)
 
-        self._database.change(write)
+        self._database.transaction(write)

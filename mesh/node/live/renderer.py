@@ -165,8 +165,8 @@ class SessionRenderer:
         if not scene.manifest.frames:
             raise SceneNotOpened(reason="its scene has no frame")
         holders = [one for one in (self._session.viewer,) if one != node.me]
-        fellows = [one for one in request.workers if one != node.me]
-        if reason := await node.blob_waiters.fetch(root, holders, fellows):
+        co_fetchers = [one for one in request.workers if one != node.me]
+        if reason := await node.blob_waiters.fetch(root, holders, co_fetchers):
             raise SceneNotOpened(reason=f"the scene could not be fetched: {reason}")
         if request.attempt in self._requests:
             self._answer(ev.LiveSceneFetched(self._session, request.attempt))

@@ -188,13 +188,13 @@ _MACHINE_OF_EVENT: dict[type[object], MachineKind] = {
         (
             Fetch,
             DropBlob,
-            blocks.LocalAnswer,
-            blocks.LocalFailed,
+            blocks.StoreChecked,
+            blocks.StoreCheckFailed,
             blocks.BlockStored,
             blocks.BlockRejected,
             blocks.BlockUnusable,
-            blocks.NotHere,
-            blocks.BlocksLost,
+            blocks.BlocksNotFound,
+            blocks.BlockConnectionLost,
         ),
         MachineKind.BLOCKS,
     ),
@@ -353,7 +353,10 @@ class NodeCore:
             if isinstance(event, sched.Leave):
                 yield MachineKind.ORDERS, orders.Leave()
             if isinstance(event, sites.Start):
-                yield MachineKind.BLOCKS, blocks.PeerAt(self.membership.me, event.site, dialled=False)
+                yield (
+                    MachineKind.BLOCKS,
+                    blocks.PeerLocated(self.membership.me, event.site, is_dialable=False),
+                )
 
     def _introduce(self, node: NodeId, news: type[sched.PeerUp | sched.PeerChanged]) -> None:
         """Queue the events that describe a member to the other machines."""
@@ -381,7 +384,7 @@ class NodeCore:
             pooled=member.pooled,
         )
         dialled = meta.outside != sites.NOWHERE
-        self._inbox.append((MachineKind.BLOCKS, blocks.PeerAt(node, meta.site, dialled)))
+        self._inbox.append((MachineKind.BLOCKS, blocks.PeerLocated(node, meta.site, dialled)))
         self._inbox.append((MachineKind.SCHED, news(peer)))
         seen = sites.PeerSeen(
             node=member.node,
@@ -420,7 +423,7 @@ class NodeCore:
             ):
                 self._introduce(node, sched.PeerChanged)
             case sites.ReachChanged(site=site, outside=outside):
-                mine = blocks.PeerAt(self.membership.me, site, outside != sites.NOWHERE)
+                mine = blocks.PeerLocated(self.membership.me, site, outside != sites.NOWHERE)
                 self._inbox.append((MachineKind.BLOCKS, mine))
             case sites.SearchChanged(added=added, dropped=dropped):
                 self._inbox.append((MachineKind.GOSSIP, gossip.StopSeeking(dropped)))

@@ -14,7 +14,7 @@ from functools import partial
 
 import trio
 
-from mesh.blocks.events import BlocksLost, Serve
+from mesh.blocks.events import BlockConnectionLost, ServeBlocks
 from mesh.config.values import write_endpoint
 from mesh.identity.identity import Identity
 from mesh.model.ids import Digest, NodeId
@@ -99,7 +99,7 @@ class Transport:
             pace=routing.pace,
             gate=gate,
             on_refused=lambda node: feed(PeerVanished(node)),
-            on_bulk_lost=lambda node: feed(BlocksLost(node)),
+            on_bulk_lost=lambda node: feed(BlockConnectionLost(node)),
             report=feed,
         )
         self._datagrams = Datagrams(
@@ -135,7 +135,7 @@ class Transport:
         finally:
             self._parked -= Counter((to,))
 
-    def serve(self, effect: Serve) -> None:
+    def serve(self, effect: ServeBlocks) -> None:
         """Send the locally stored blocks of a pull-through request."""
         self._disk.start(
             self._disk.exchange.pull, effect, partial(self._answer, effect.asker), self._is_fast(effect.asker)

@@ -13,7 +13,7 @@ from pathlib import Path
 import psutil
 import trio
 
-from mesh.blocks.disk import fault
+from mesh.blocks.disk import disk_fault
 from mesh.blocks.errors import BadRecipe, BlockAbsent, BlockCorrupt, DiskFault, NoRoomToUnpack
 from mesh.blocks.split import FRAMES_FILE
 from mesh.config.aside import make_folder
@@ -302,7 +302,7 @@ class RenderExecutor:
             await self._unpacked.unpack(running.scene, folder, effect.parts)
             running.unpack_seconds = trio.current_time() - began
         except (MeshError, OSError) as cause:
-            error = fault(self._scenes, cause) if isinstance(cause, OSError) else cause
+            error = disk_fault(self._scenes, cause) if isinstance(cause, OSError) else cause
             gone = isinstance(error, BlockAbsent | BlockCorrupt)
             if isinstance(error, NoRoomToUnpack):
                 self._start(self._logs.give_way)
@@ -387,7 +387,9 @@ class RenderExecutor:
                 if isinstance(error, BlockAbsent | BlockCorrupt):
                     self._answer(DiskDamaged())
                 else:
-                    self._room.refused(fault(self._pixels, error) if isinstance(error, OSError) else error)
+                    self._room.refused(
+                        disk_fault(self._pixels, error) if isinstance(error, OSError) else error
+                    )
                 break
         return inputs
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from mesh.blocks.disk import fault
+from mesh.blocks.disk import disk_fault
 from mesh.blocks.errors import DiskFault
 from mesh.engines.hosting.events import EngineDone
 from mesh.engines.hosting.renderer import discard
@@ -64,7 +64,7 @@ class ResultStorer:
             running.log = await self.put_log(news.log)
             pixels, size = await self.disk.put_result(payload)
         except (DiskFault, OSError) as error:
-            self.room.refused(fault(self.pixels, error) if isinstance(error, OSError) else error)
+            self.room.refused(disk_fault(self.pixels, error) if isinstance(error, OSError) else error)
             answer: RenderDone | RenderFailed = running.failed(str(error), unstored=True)
         else:
             answer = self._done(news, running, pixels, size)

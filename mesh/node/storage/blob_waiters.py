@@ -30,15 +30,15 @@ class BlobWaiters:
         self,
         root: Digest,
         holders: Sequence[NodeId],
-        fellows: Sequence[NodeId] = (),
+        co_fetchers: Sequence[NodeId] = (),
         *,
         tentative: bool = False,
     ) -> str | None:
         """Fetch the whole blob to this node's disk. Returns None on success, or the reason for the
-        failure. `fellows` are nodes that fetch it too. A `tentative` fetch stops if the task is cancelled."""
+        failure. `co_fetchers` are nodes that fetch it too. A `tentative` fetch stops if the task is cancelled."""
         wait = _Wait()
         self._waits.setdefault(root, []).append(wait)
-        self._feed(Fetch(root, tuple(holders), tuple(fellows), tentative))
+        self._feed(Fetch(root, tuple(holders), tuple(co_fetchers), tentative))
         try:
             await wait.over.wait()
         finally:

@@ -12,7 +12,7 @@ from collections.abc import Callable, Sequence
 import trio
 
 from mesh.blocks.errors import BadRecipe, DiskFault
-from mesh.blocks.recipe import INLINE_MAX, Part, decode_recipe, digest_of, inline_recipe
+from mesh.blocks.recipe import INLINE_MAX, BlockRef, decode_recipe, digest_of, inline_recipe
 from mesh.blocks.store import BlockStore
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, JobId
@@ -141,7 +141,7 @@ def _checked(wish: _Put) -> Outcome:
         if root != wish.root:
             return BlobNotStored("its content does not match its digest")
         try:
-            if decode_recipe(wish.block, Part(root)).level != 0:
+            if decode_recipe(wish.block, BlockRef(root)).level != 0:
                 return BlobNotStored("it consists of more than one block")
         except BadRecipe as error:
             return BlobNotStored(str(error))

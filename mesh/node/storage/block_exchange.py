@@ -17,7 +17,14 @@ import trio
 
 from mesh.blocks.compression import compressed, may_compress
 from mesh.blocks.errors import DiskFault, WrongBytes
-from mesh.blocks.events import BlockRejected, BlockStored, BlockUnusable, NotHere, SaveBlock, Serve
+from mesh.blocks.events import (
+    BlockRejected,
+    BlocksNotFound,
+    BlockStored,
+    BlockUnusable,
+    SaveBlock,
+    ServeBlocks,
+)
 from mesh.blocks.memory_cache import MemoryCache
 from mesh.blocks.store import BlockStore, Saved
 from mesh.model.ids import Digest, NodeId
@@ -99,14 +106,14 @@ class BlockExchange:
         if missing:
             await send(BlockMissing(missing))
 
-    async def pull(self, effect: Serve, send: Answer, fast: bool = False) -> None:
+    async def pull(self, effect: ServeBlocks, send: Answer, fast: bool = False) -> None:
         """Serve a pull-through request: send the blocks stored here, and report the rest to the fetcher."""
         if self._serving[effect.asker] >= SERVING:
             await send(BlockMissing(effect.wanted.digests))  # reporting them would fetch stored blocks again
             return
         missing = await self._send(effect.asker, effect.wanted.digests, send, fast)
         if missing:
-            self._answer(NotHere(effect.asker, replace(effect.wanted, digests=missing)))
+            self._answer(BlocksNotFound(effect.asker, replace(effect.wanted, digests=missing)))
 
     async def _send(
         self, peer: NodeId, digests: tuple[Digest, ...], send: Answer, fast: bool

@@ -11,7 +11,7 @@ from contextlib import aclosing, suppress
 import trio
 
 from mesh.blocks.errors import DiskFault
-from mesh.blocks.recipe import Part
+from mesh.blocks.recipe import BlockRef
 from mesh.blocks.store import BlockStore
 from mesh.model.ids import Digest, JobId
 from mesh.wire.blocks import BlockData, BlockForm
@@ -49,7 +49,7 @@ class DeliveredBlocks:
                 return await trio.to_thread.run_sync(self._index.known, digests, limiter=self._limiter)
         return []
 
-    async def restore(self, parts: Sequence[Part]) -> bool:
+    async def restore(self, parts: Sequence[BlockRef]) -> bool:
         """Copy missing blocks into the store. Returns whether there were any. Raises DiskFault."""
         wanted, has_any = {part.digest: part for part in parts}, False
         async with aclosing(self.read(wanted)) as batches:

@@ -165,7 +165,7 @@ class NodeDisk:
 
     # --- blocks ---------------------------------------------------------------------------------------
 
-    def ask_local(self, effect: blocks.AskLocal) -> None:
+    def ask_local(self, effect: blocks.CheckStore) -> None:
         self.start(self._ask_local, effect)
 
     def store_blob(self, effect: StoreBlob) -> None:
@@ -190,14 +190,14 @@ class NodeDisk:
         with self.survived(task):
             await task(*args)
 
-    async def _ask_local(self, effect: blocks.AskLocal) -> None:
+    async def _ask_local(self, effect: blocks.CheckStore) -> None:
         try:
             found = await self.survey(effect.root, effect.selection)
             lacking = found.files if found.missing else ()
             needed = sum(part.size for part in found.missing) if lacking else 0
             if effect.selection and not await self.scene_room.admits_fetch(effect.selection, needed):
                 self._answer(
-                    blocks.LocalFailed(effect.root, "the disk has no room for it yet", is_postponed=True)
+                    blocks.StoreCheckFailed(effect.root, "the disk has no room for it yet", is_postponed=True)
                 )
                 return
             if lacking and effect.selection and await self.volumes.read(effect.selection, lacking):
@@ -207,12 +207,12 @@ class NodeDisk:
         except (BadRecipe, BadTree, BlockAbsent, BlockCorrupt, DiskFault) as error:
             if isinstance(error, DiskFault):
                 self.refused(error)
-            self._answer(blocks.LocalFailed(effect.root, str(error)))
+            self._answer(blocks.StoreCheckFailed(effect.root, str(error)))
         except Exception as error:
-            self._answer(blocks.LocalFailed(effect.root, f"internal error: {origin_of(error)}"))
+            self._answer(blocks.StoreCheckFailed(effect.root, f"internal error: {origin_of(error)}"))
             raise
         else:
-            self._answer(blocks.LocalAnswer(effect.root, found.missing, found.parts))
+            self._answer(blocks.StoreChecked(effect.root, found.missing, found.parts))
 
     async def _restore(self, root: Digest, found: Survey) -> Survey:
         """Read an evicted result from its files. Each round reveals the next level of its tree."""

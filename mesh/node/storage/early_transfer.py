@@ -13,7 +13,7 @@ from typing import NamedTuple
 import trio
 
 from mesh.blocks.errors import DiskFault
-from mesh.blocks.importing import Offers
+from mesh.blocks.importing import EarlyOffers
 from mesh.blocks.recipe import BlobKind
 from mesh.blocks.store import BlockStore
 from mesh.blocks.tree import FILES_MAX, TreeEntry, encode_tree
@@ -46,7 +46,9 @@ def is_worth_sending(sizes: Sequence[int]) -> bool:
     return len(sizes) >= MIN_FILES or sum(sizes) >= MIN_BYTES
 
 
-async def announce_batches(store: BlockStore, offers: Offers, total: int, recipients: Recipients) -> None:
+async def announce_batches(
+    store: BlockStore, offers: EarlyOffers, total: int, recipients: Recipients
+) -> None:
     """Announce what has been stored, until cancelled. `total` is the size of all files that will be offered."""
     upload = secrets.randbits(62)
     try:
@@ -61,7 +63,7 @@ async def announce_batches(store: BlockStore, offers: Offers, total: int, recipi
         recipients.notify(StoringEnded(upload))
 
 
-def _next_batch(store: BlockStore, offers: Offers) -> Digest:
+def _next_batch(store: BlockStore, offers: EarlyOffers) -> Digest:
     """A batch is an ordinary table of files, with numbers for names."""
     numbers = range(min(len(offers.ready), FILES_MAX))
     table = encode_tree(TreeEntry(str(number), *offers.ready.popleft()) for number in numbers)

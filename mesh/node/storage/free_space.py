@@ -17,7 +17,7 @@ from pathlib import Path
 
 import trio
 
-from mesh.blocks.disk import fault, objection
+from mesh.blocks.disk import disk_fault, probe_write_error
 from mesh.blocks.errors import DiskFault, DiskFull
 from mesh.blocks.retention import Pins
 from mesh.blocks.store import BlockStore
@@ -151,13 +151,13 @@ class FreeSpaceMonitor:
                     free += self._store.give_back(left - free)
                 if free < left:
                     return DiskFull(folder=folder, needed=f"{max(1, (left - free) >> 20)} MiB")
-                refusal = objection(folder) if closely else None
+                refusal = probe_write_error(folder) if closely else None
             except OSError as error:
                 refusal = error
             except DiskFault as error:
                 return error
             if refusal is not None:
-                return fault(folder, refusal)
+                return disk_fault(folder, refusal)
         return None
 
 

@@ -14,7 +14,7 @@ import trio
 
 from mesh.blocks.errors import DiskFault, NoRoomToStore
 from mesh.blocks.file_index import Stored
-from mesh.blocks.importing import Importer, NotTheSameFile, Offers, SourceFile
+from mesh.blocks.importing import EarlyOffers, Importer, NotTheSameFile, SourceFile
 from mesh.blocks.marks import key_of
 from mesh.blocks.meter import Meter
 from mesh.blocks.recipe import BLOCK_MAX
@@ -114,7 +114,7 @@ class SceneImport:
         small = deque(number for number in new if self._files[number].size <= BLOCK_MAX)
         large = deque(number for number in new if self._files[number].size > BLOCK_MAX)
         early = await trio.to_thread.run_sync(self._to_send_early, new)
-        offers = Offers({file.path for file in early}, deque())
+        offers = EarlyOffers({file.path for file in early}, deque())
         async with trio.open_nursery() as background:
             background.start_soon(self._keep_syncing)
             if early and self._recipients:
@@ -134,7 +134,7 @@ class SceneImport:
             await trio.sleep(SYNC_SECONDS)
 
     def _read_all(
-        self, queues: Sequence[deque[int]], progress: Callable[[int], None], offers: Offers
+        self, queues: Sequence[deque[int]], progress: Callable[[int], None], offers: EarlyOffers
     ) -> None:
         importer = Importer(self._store, self._held, progress, offers)
         try:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 
-from mesh.cloud.autoscaler import PoolSurvey, Sighting
+from mesh.cloud.autoscaler import MachinePresence, PoolSurvey
 from mesh.cloud.demand import JobDemand
 from mesh.config.cloud import CloudConfig
 from mesh.config.cluster_worker import name_prefix
@@ -58,10 +58,10 @@ def is_working(member: Member) -> bool:
     return bool(member.meta.doing) or member.meta.stage in _PREPARING or bool(member.meta.lent_to)
 
 
-def _sighting(member: Member, started_ms: int) -> Sighting | None:
+def _sighting(member: Member, started_ms: int) -> MachinePresence | None:
     if member.is_online:
-        return Sighting.WORKING if is_working(member) else Sighting.IDLE
-    return Sighting.LEFT if member.state is NodeState.LEFT and member.boot >= started_ms else None
+        return MachinePresence.WORKING if is_working(member) else MachinePresence.IDLE
+    return MachinePresence.LEFT if member.state is NodeState.LEFT and member.boot >= started_ms else None
 
 
 def is_leader(node: Node) -> bool:

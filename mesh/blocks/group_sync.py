@@ -19,7 +19,7 @@ _VOLUME_SYNC_FROM = 256
 """From this number of files on, one sync of the whole file system is cheaper than one for each file."""
 
 
-class Syncs:
+class GroupSync:
     def __init__(self, disk: Disk, folder: Path, log: Path) -> None:
         """`folder` contains the folders of the block files. `log` is the index's write-ahead log, to which
         every change appends."""
@@ -30,19 +30,19 @@ class Syncs:
         self._syncing = threading.Lock()
         self._unsynced: dict[str, None] = {}
         self._write_count = 1
-        """Counts the calls of `placed`. It starts at 1, so that the first flush covers what an earlier
+        """Counts the calls of `note_written`. It starts at 1, so that the first flush covers what an earlier
         process has left."""
         self._synced_count = 0
         """The value of `_write_count` up to which everything is durable."""
 
-    def placed(self, files: Iterable[str]) -> None:
+    def note_written(self, files: Iterable[str]) -> None:
         """Note that these files, and some rows of the index, have been written and need a sync."""
         with self._lock:
             self._unsynced |= dict.fromkeys(files)
             self._write_count += 1
 
     def flush(self) -> None:
-        """Return once everything that was `placed` before this call is durable. Raises OSError."""
+        """Return once everything that was `note_written` before this call is durable. Raises OSError."""
         with self._lock:
             wanted = self._write_count
         with self._syncing:
