@@ -20,7 +20,7 @@ from mesh.render.cachekey import kernel_environment
 from mesh.system import locks
 from tests.support.soak import examples, scaled
 from tools.harness import dataclass_cache, fork_server
-from tools.sim.host import dealt_out
+from tools.sim.host import round_robin_sites
 
 pytest_plugins = ["tests.support.seeds"]
 
@@ -78,7 +78,7 @@ def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, o
 def pytest_runtestloop(session: pytest.Session) -> Generator[None, object, object]:
     gc.freeze()  # the modules and the tests stay until the end
     try:
-        with dealt_out(session.config.getoption("sites")):
+        with round_robin_sites(session.config.getoption("sites")):
             return (yield)
     finally:
         gc.unfreeze()  # or OpenImageIO reports leaks

@@ -48,7 +48,7 @@ logger = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
-class Life:
+class RunOptions:
     """How this node lives."""
 
     solo: bool = False
@@ -70,7 +70,7 @@ def run_node(
     paths: Paths,
     identity: Identity,
     peers: tuple[Address, ...] = (),
-    life: Life | None = None,
+    run_options: RunOptions | None = None,
     ready: Callable[[Address], None] = lambda _address: None,
 ) -> bool:
     """Run a node until it leaves, or SIGINT or SIGTERM makes it leave; a second one ends it at once.
@@ -81,10 +81,10 @@ def run_node(
     listens. The caller holds the data folder (`node/storage/folder_lock.py`). Raises
     RemovedFromMesh, HomeUnwritable, PortInUse, NoSuchAddress, CannotListen, ControlPortInUse, DiskFault.
     """
-    life = life or Life()
+    run_options = run_options or RunOptions()
     resources.keep_heap_small()
     resources.allow_many_files()
-    if life.solo:
+    if run_options.solo:
         listen = replace(config.listen, host="127.0.0.1", port=0, advertise=None)
         discovery = replace(config.discovery, enabled=False)
         machine = replace(
@@ -101,7 +101,7 @@ def run_node(
         known += [SavedAddress(address, AddressSource.CONFIGURED) for address in configured]
     check_member(identity)
     try:
-        restarts = trio.run(partial(_run, config, paths, identity, tuple(known), life, ready))
+        restarts = trio.run(partial(_run, config, paths, identity, tuple(known), run_options, ready))
     except ExceptionGroup as errors:
         if errors.split(MeshError)[1] is not None:
             logger.exception("An internal error has stopped the node.")
@@ -115,7 +115,7 @@ async def _run(
     paths: Paths,
     identity: Identity,
     known: tuple[SavedAddress, ...],
-    life: Life,
+    run_options: RunOptions,
     ready: Callable[[Address], None],
 ) -> bool:
     endpoint = await listening(config)
@@ -130,19 +130,19 @@ async def _run(
             close_to_others(paths.home, paths.blocks(config.cache))
             return node
 
-        node = await _with_room(make, resources, paths, patient=not life.ephemeral)
+        node = await _with_room(make, resources, paths, patient=not run_options.ephemeral)
         if os.environ.get(STRICT):  # until here, nothing else has been running on the loop
             resources.enter_context(forbid_syncs())
         async with trio.open_nursery() as nursery:
             nursery.start_soon(_leave_on_signal, node, nursery.cancel_scope)
-            if life.ephemeral:
-                nursery.start_soon(_stop_when_unused, node, paths, life)
-            if life.leaves:
+            if run_options.ephemeral:
+                nursery.start_soon(_stop_when_unused, node, paths, run_options)
+            if run_options.leaves:
                 node.feed(ServesOneCommand())
-            node.orders.check_restarts_with(life.why_not_restart)
+            node.orders.check_restarts_with(run_options.why_not_restart)
             await nursery.start(node.run)
             async with trio.open_nursery() as services:  # they end first, because they use the node
-                services.start_soon(_start_services, node, life, services, ready)
+                services.start_soon(_start_services, node, run_options, services, ready)
                 await node.stopping.wait()
                 services.cancel_scope.cancel()
             nursery.cancel_scope.cancel()
@@ -150,11 +150,13 @@ async def _run(
 
 
 async def _start_services(
-    node: Node, life: Life, nursery: trio.Nursery, ready: Callable[[Address], None]
+    node: Node, run_options: RunOptions, nursery: trio.Nursery, ready: Callable[[Address], None]
 ) -> None:
     api = NodeService(node, node.paths.pending)
-    stays = not (life.solo or life.leaves)
-    for service in services_of(node, api, stays=stays, idle_seconds=life.idle_seconds, health=life.health):
+    stays = not (run_options.solo or run_options.leaves)
+    for service in services_of(
+        node, api, stays=stays, idle_seconds=run_options.idle_seconds, health=run_options.health
+    ):
         await nursery.start(supervise, service, node.health)
     await trio.to_thread.run_sync(ready, node.network_monitor.address)
 
@@ -217,10 +219,10 @@ async def _leave_on_signal(node: Node, scope: trio.CancelScope) -> None:
                 nursery.start_soon(node.leave)
 
 
-async def _stop_when_unused(node: Node, paths: Paths, life: Life) -> None:
+async def _stop_when_unused(node: Node, paths: Paths, run_options: RunOptions) -> None:
     await pipes.wait_for_end_of_input()
     await trio.to_thread.run_sync(wait_until_unused, paths.home, abandon_on_cancel=True)
-    if life.leaves:
+    if run_options.leaves:
         await node.leave()
     await node.wind_down()
     node.stopping.set()

@@ -21,7 +21,7 @@ from mesh.wire.effects import Address
 def services_of(
     node: Node, api: NodeService, *, stays: bool, idle_seconds: float | None, health: Address | None
 ) -> Iterator[Service]:
-    """`stays` is false for a node that was started for one command. `Life` describes the other options."""
+    """`stays` is false for a node that was started for one command. `RunOptions` describes the other options."""
     config, cloud, monitoring = node.config, node.config.site.cloud, api.monitoring
     for name, run in node.background_tasks().items():
         yield Service(name, run)

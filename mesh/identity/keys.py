@@ -69,13 +69,13 @@ def load_root_key(folder: Path) -> Ed25519PrivateKey:
         raise RootKeyBroken(**error.details) from None
 
 
-def locked(key: Ed25519PrivateKey, passphrase: str) -> bytes:
+def export_root_key(key: Ed25519PrivateKey, passphrase: str) -> bytes:
     """Return the key as encrypted PKCS#8 in PEM, for offline storage."""
     return key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(passphrase.encode()))
 
 
-def bring_back(folder: Path, root: x509.Certificate, data: bytes, passphrase: str) -> None:
-    """Puts the root key in `data`, as `locked` made it, into the identity folder again. Raises NotRootKey."""
+def import_root_key(folder: Path, root: x509.Certificate, data: bytes, passphrase: str) -> None:
+    """Puts the root key in `data`, as `export_root_key` made it, into the identity folder again. Raises NotRootKey."""
     try:
         key = load_pem_private_key(data, passphrase.encode())
     except (ValueError, TypeError):
@@ -86,6 +86,6 @@ def bring_back(folder: Path, root: x509.Certificate, data: bytes, passphrase: st
     note_export(folder)
 
 
-def take_away(folder: Path) -> None:
+def remove_root_key(folder: Path) -> None:
     """Removes the root key from this machine."""
     files.remove(folder / ROOT_KEY_FILE)

@@ -50,16 +50,16 @@ class Ask:
 
 
 @dataclass(frozen=True, slots=True)
-class NobodyToAsk:
+class NoIssuerReachable:
     """No issuer is in reach."""
 
 
 @dataclass(frozen=True, slots=True)
-class Over:
+class CertificateExpired:
     """The certificate has expired, so no peer accepts a connection to renew it."""
 
 
-Step = Wait | SignOwn | Ask | NobodyToAsk | Over
+Step = Wait | SignOwn | Ask | NoIssuerReachable | CertificateExpired
 
 
 def due(begins: datetime, ends: datetime) -> datetime:
@@ -87,8 +87,8 @@ def next_step(
     if signs:
         return SignOwn()
     if now > ends:
-        return Over()
-    return Ask(issuers[turn % len(issuers)]) if issuers else NobodyToAsk()
+        return CertificateExpired()
+    return Ask(issuers[turn % len(issuers)]) if issuers else NoIssuerReachable()
 
 
 def pause(failures: int, rng: random.Random) -> float:

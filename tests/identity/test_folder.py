@@ -26,7 +26,7 @@ from mesh.identity.errors import (
 )
 from mesh.identity.folder import complete_join, damage, found_mesh, load, own_key
 from mesh.identity.identity import Identity, MeshKey, key_file, peer_of, verify
-from mesh.identity.keys import key_pem, take_away
+from mesh.identity.keys import key_pem, remove_root_key
 from mesh.model.ids import NodeId
 from tests.support.platforms import posix_only
 
@@ -261,5 +261,5 @@ def test_keys_that_are_damaged_while_a_node_runs_are_told_of(
 
 def test_a_root_key_in_a_safe_is_no_damage(tmp_path: Path) -> None:
     identity = found_mesh(tmp_path / "identity", "studio", "ada")
-    take_away(identity.folder)
+    remove_root_key(identity.folder)
     assert damage(identity) == ""

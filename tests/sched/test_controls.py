@@ -160,7 +160,7 @@ def test_the_limit_holds_and_is_used_through_deaths_and_restarts(seed):
         made.boot(victim)
         assert run(made, 6) == 2
     assert run(made, 40) == 2
-    assert made.everybody_done(job)
+    assert made.is_done_anywhere(job)
     made.check_results(job, of)
 
 

@@ -58,7 +58,9 @@ class Night:
     def frames(self, node=None):
         """The job of each frame that was started."""
         names = {job: name for name, job in self.jobs.items()}
-        return "".join(names[one.job] for _, host, one in self.farm.told(UnitStarted) if node in (None, host))
+        return "".join(
+            names[one.job] for _, host, one in self.farm.notifications(UnitStarted) if node in (None, host)
+        )
 
     def order(self, node=None):
         """The jobs that were worked on, once all have ended."""

@@ -186,7 +186,7 @@ def test_replaced_results_stay_replaced_when_the_source_that_was_rendered_again_
         made.boot(node)
     chain.run(10.0)
     assert results(0) == results(1) == current
-    assert all(map(made.everybody_done, readers))
+    assert all(map(made.is_done_anywhere, readers))
 
 
 @pytest.mark.parametrize("is_cancelled_first", [False, True])

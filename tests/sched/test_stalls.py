@@ -221,7 +221,7 @@ def test_a_helper_that_is_paused_leaves_the_second_try_to_another(keepers):
 
     def pause(host):
         simulation.deliver(made.hosts[host], replace(made.capacity(host), held=True, interrupt=True))
-        paused = PeerChanged(replace(made.infos[host], boot=Boot(made.hosts[host].life), held=True))
+        paused = PeerChanged(replace(made.infos[host], boot=Boot(made.hosts[host].process_run), held=True))
         for other in made.hosts[:host] + made.hosts[host + 1 :]:
             simulation.deliver(other, paused, 0.3)
 

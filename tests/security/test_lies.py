@@ -319,7 +319,7 @@ def test_no_nonsense_ends_or_blocks_a_node(studio: Studio) -> None:
     liar, job, forger = invited(studio.ada, "babbler"), studio.paused(NAPS, 20), Forger(random.Random(1))
     with line(liar, studio.ada) as open_line:
         open_line.say(JobWanted(id_of(job)))
-        forger.hear(open_line.hear(JobOffer))
+        forger.observe(open_line.hear(JobOffer))
         for kind in scaled(3, 10) * list(MESSAGES.values()):
             open_line.say(forger.make(kind), written(liar, job, forger.make(Entry)))
         with pytest.raises(HungUp):

@@ -22,7 +22,7 @@ from mesh.wire.effects import (
     TimerFired,
 )
 from mesh.wire.gossip import Handle, Nack
-from tools.sim.host import SOCKET_BUFFER, Birth, Place, place
+from tools.sim.host import SOCKET_BUFFER, BootedMachine, Place, place
 from tools.sim.simulation import Simulation
 
 
@@ -51,8 +51,8 @@ class Recorder:
 
 
 def two_nodes(seed: int = 1) -> Simulation:
-    def birth(at: Place, boot: Boot, rng: random.Random) -> Birth:
-        return Birth(Recorder(boot))
+    def birth(at: Place, boot: Boot, rng: random.Random) -> BootedMachine:
+        return BootedMachine(Recorder(boot))
 
     simulation = Simulation(seed, birth)
     for index in range(2):

@@ -188,7 +188,7 @@ class SimulatedFarm:
         for host in self._simulation.hosts:
             for peer in self._simulation.hosts:
                 member = core_of(host).membership.view(peer.place.node)
-                if member is None or not member.is_online or member.boot != peer.life:
+                if member is None or not member.is_online or member.boot != peer.process_run:
                     yield host, peer
 
     # --- the node around the state machines -----------------------------------------------------------

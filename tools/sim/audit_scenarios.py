@@ -38,11 +38,13 @@ def _farm(seed: int, nodes: int, log: Log | None, check_every: int, engine: Engi
 
 def _caught(sim_farm: Farm, liar: int) -> float:
     """Assert that only the liar was banned and that it knows. Return when the ban was first reported."""
-    bans = sim_farm.told(NodeConvicted)
+    bans = sim_farm.notifications(NodeConvicted)
     assert bans, "the liar was not caught"
     names = {event.node for _, _, event in bans if isinstance(event, NodeConvicted)}
     assert names == {sim_farm.node(liar)}, "an honest node was convicted"
-    assert {host for _, host, _ in sim_farm.told(SelfConvicted)} == {liar}, "the liar's owner was not told"
+    assert {host for _, host, _ in sim_farm.notifications(SelfConvicted)} == {liar}, (
+        "the liar's owner was not told"
+    )
     return min(at for at, _, _ in bans)
 
 
@@ -92,7 +94,7 @@ def _nobody_accused(sim_farm: Farm, job_manifest: Manifest) -> float:
     sim_farm.simulation.run(sim_farm.simulation.now + 10.0)
     view = sim_farm.scheduler(0).views.job(job)
     assert view is not None
-    assert not sim_farm.told(AuditDiffers)
+    assert not sim_farm.notifications(AuditDiffers)
     share = view.checked / view.buckets_total
     assert 0.005 < share < 0.022, f"{share:.1%} of the work was done twice"
     return share
@@ -148,11 +150,15 @@ def false_witness(seed: int, nodes: int, log: Log | None, check_every: int) -> F
     sim_farm.run_until_done(job, LIMIT)
     sim_farm.simulation.run(sim_farm.simulation.now + 10.0)
     accused = {
-        event.renderer for _, _, event in sim_farm.told(AuditDiffers) if isinstance(event, AuditDiffers)
+        event.renderer
+        for _, _, event in sim_farm.notifications(AuditDiffers)
+        if isinstance(event, AuditDiffers)
     }
     assert accused, "the false witness never spoke"
     convicted = {
-        event.node for _, _, event in sim_farm.told(NodeConvicted) if isinstance(event, NodeConvicted)
+        event.node
+        for _, _, event in sim_farm.notifications(NodeConvicted)
+        if isinstance(event, NodeConvicted)
     }
     assert convicted <= {sim_farm.node(bad)}, "an honest node was convicted"
     return {"accused": len(accused)}

@@ -18,7 +18,7 @@ TIMED_OUT = 5.0
 class Connection:
     """One direction of a connection, tied to one process run at each end."""
 
-    lives: tuple[int, int]
+    process_runs: tuple[int, int]
     usable_from: float = 0.0
     """When the other side can send on it as well."""
     free_at: float = 0.0
@@ -36,19 +36,21 @@ class Connections:
         """Return the hosts that have an open connection to this process run of host `index`."""
         found: dict[int, None] = {}
         for (source, to), connection in self._open.items():
-            if not connection.broken and (index, life) in zip((source, to), connection.lives, strict=True):
+            if not connection.broken and (index, life) in zip(
+                (source, to), connection.process_runs, strict=True
+            ):
                 found[to if source == index else source] = None
         return list(found)
 
-    def standing(self, source: int, to: int, lives: tuple[int, int]) -> Connection | None:
+    def open_between(self, source: int, to: int, lives: tuple[int, int]) -> Connection | None:
         """Return an open connection between these two process runs, whichever side dialled it."""
         for pair, runs in (((source, to), lives), ((to, source), lives[::-1])):
             connection = self._open.get(pair)
-            if connection is not None and not connection.broken and connection.lives == runs:
+            if connection is not None and not connection.broken and connection.process_runs == runs:
                 return connection
         return None
 
-    def break_through(self, relay: int) -> None:
+    def break_relayed_by(self, relay: int) -> None:
         """Break the connections that go through `relay`, whose process has ended."""
         for connection in self._open.values():
             connection.broken |= relay in connection.relays
@@ -62,14 +64,14 @@ class Connections:
         No dial is needed if the other side has already established the opposite direction.
         """
         connection = self._open.get((source, to))
-        if connection is not None and not connection.broken and connection.lives == lives:
+        if connection is not None and not connection.broken and connection.process_runs == lives:
             return connection, False
         connection = self._open[source, to] = Connection(lives)
         back = self._open.get((to, source))
         answered = (
             back is not None
             and not back.broken
-            and back.lives == (lives[1], lives[0])
+            and back.process_runs == (lives[1], lives[0])
             and back.usable_from <= now
         )
         return connection, not answered

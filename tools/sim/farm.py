@@ -40,7 +40,7 @@ from mesh.wire.gossip import EngineBuild
 from tools.sim.connections import REFUSED
 from tools.sim.disks import Disk
 from tools.sim.farm_world import FarmWorld
-from tools.sim.host import Birth, Host, Place, place
+from tools.sim.host import BootedMachine, Host, Place, place
 from tools.sim.log import Log
 from tools.sim.shared_peers import SharedPeers
 from tools.sim.simulation import Simulation
@@ -211,10 +211,12 @@ class Farm:
         ):
             return
         known = self._seen.get((observer, peer))
-        if known == peer_host.life:
+        if known == peer_host.process_run:
             return
-        self._seen[observer, peer] = peer_host.life
-        self.simulation.deliver(observer_host, PeerUp(replace(self.infos[peer], boot=Boot(peer_host.life))))
+        self._seen[observer, peer] = peer_host.process_run
+        self.simulation.deliver(
+            observer_host, PeerUp(replace(self.infos[peer], boot=Boot(peer_host.process_run)))
+        )
 
     def _lose_soon(self, observer: int, peer: int, news: Loss = PeerDown) -> None:
         after = self.rng.uniform(*self.detect)
@@ -227,7 +229,7 @@ class Farm:
         """
         observer_host, peer_host = self.hosts[observer], self.hosts[peer]
         reachable = peer_host.running and self.simulation.network.connectable(observer, peer)
-        if reachable and self._seen.get((observer, peer)) == peer_host.life:
+        if reachable and self._seen.get((observer, peer)) == peer_host.process_run:
             return
         if self._seen.pop((observer, peer), None) is not None and observer_host.running:
             self.simulation.deliver(observer_host, news(self.node(peer)))
@@ -259,7 +261,7 @@ class Farm:
         view = self.scheduler(index).views.job(job)
         return view is not None and view.complete_view and view.state is JobState.DONE
 
-    def everybody_done(self, job: JobId) -> bool:
+    def is_done_anywhere(self, job: JobId) -> bool:
         """Return whether at least one running node has the whole ledger and sees the job as done."""
         return any(self.knows_finished(host.place.index, job) for host in self.hosts if host.running)
 
@@ -267,7 +269,7 @@ class Farm:
         """Run until any node sees the job as done, and return the seconds that took. Fail after `limit`
         seconds."""
         start = self.simulation.now
-        while not self.everybody_done(job):
+        while not self.is_done_anywhere(job):
             assert self.simulation.now - start < limit, self.explain(job)
             self.simulation.run(self.simulation.now + 0.25)
         return self.simulation.now - start
@@ -316,7 +318,7 @@ class Farm:
                 copies[place] = max(held, copies.get(place, 0))
         return list(copies.values())
 
-    def told(self, kind: type[object]) -> list[tuple[float, int, object]]:
+    def notifications(self, kind: type[object]) -> list[tuple[float, int, object]]:
         """Return all notifications of one type, as (time, host index, event)."""
         return [notice for notice in self.events if isinstance(notice[2], kind)]
 
@@ -349,11 +351,11 @@ def farm(
     hosts: list[Host] = []
     all_peers = Peers()
 
-    def birth(at: Place, boot: Boot, node_rng: random.Random) -> Birth:
+    def birth(at: Place, boot: Boot, node_rng: random.Random) -> BootedMachine:
         peers = SharedPeers(at.node, all_peers) if shared else None
         machine = Scheduler(at.node, boot, chosen, node_rng, peers)
         start = Start(round(simulation.now * 1000), others=nodes > 1)
-        return Birth(machine, (Restore(world.records(hosts[at.index])), capacity(at.index), start))
+        return BootedMachine(machine, (Restore(world.records(hosts[at.index])), capacity(at.index), start))
 
     def capacity(index: int) -> SetCapacity:
         host = hosts[index]
@@ -411,7 +413,7 @@ def settle(sim_farm: Farm, job: JobId, seconds: float = 30.0) -> None:
         assert min(sim_farm.copies_of(keepers[0], job)) >= 2, "a bucket has one copy left"
 
 
-def see_through(sim_farm: Farm, job: JobId, job_manifest: Manifest) -> dict[str, float]:
+def finish_and_check(sim_farm: Farm, job: JobId, job_manifest: Manifest) -> dict[str, float]:
     """Run the job to its end, check its results and their replicas, and return how long it took."""
     seconds = sim_farm.run_until_done(job, LIMIT)
     sim_farm.check_results(job, job_manifest)

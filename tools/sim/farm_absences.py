@@ -62,7 +62,7 @@ def _in_the_middle(seed: int, nodes: int, log: Log | None, check_every: int) -> 
     begin(sim_farm)
     job = sim_farm.submit(0, manifest(frames=10 * nodes, buckets=16))
     sim_farm.simulation.run(sim_farm.simulation.now + sim_farm.simulation.rng("middle").uniform(2.0, 5.0))
-    assert not sim_farm.everybody_done(job), "the job is over already: make it longer"
+    assert not sim_farm.is_done_anywhere(job), "the job is over already: make it longer"
     return sim_farm, job
 
 

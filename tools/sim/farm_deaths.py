@@ -46,7 +46,7 @@ def two_killed(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
     return {
         "seconds": seconds,
         "redone": sim_farm.world.rendered / (64 * nodes) - 1,
-        "given up": len(sim_farm.told(ResultsGivenUp)),
+        "given up": len(sim_farm.notifications(ResultsGivenUp)),
     }
 
 
@@ -92,7 +92,7 @@ Moment = Callable[[], bool]
 
 def _durable(sim_farm: Farm, _job: JobId, _pair: Pair) -> Moment:
     """Trigger as soon as the job is reported as durable."""
-    return lambda: bool(sim_farm.told(JobDurable))
+    return lambda: bool(sim_farm.notifications(JobDurable))
 
 
 def _stored(sim_farm: Farm, job: JobId, pair: Pair) -> Moment:
@@ -111,7 +111,7 @@ def _stored(sim_farm: Farm, job: JobId, pair: Pair) -> Moment:
         seen.update(stored)
         return bool(stored) and len(seen) >= count
 
-    return lambda: now() or bool(sim_farm.told(JobFinished))
+    return lambda: now() or bool(sim_farm.notifications(JobFinished))
 
 
 def _published(sim_farm: Farm, _job: JobId, pair: Pair) -> Moment:
@@ -125,23 +125,23 @@ def _published(sim_farm: Farm, _job: JobId, pair: Pair) -> Moment:
     def now() -> bool:
         mine = [
             event
-            for _, host, event in sim_farm.told(ResultKnown)
+            for _, host, event in sim_farm.notifications(ResultKnown)
             if host in pair and isinstance(event, ResultKnown) and event.result.renderer in nodes
         ]
         return len(mine) >= count
 
-    return lambda: now() or bool(sim_farm.told(JobFinished))
+    return lambda: now() or bool(sim_farm.notifications(JobFinished))
 
 
 def _at_the_end(sim_farm: Farm, _job: JobId, _pair: Pair) -> Moment:
     """Trigger as soon as any node reports the job as done."""
-    return lambda: bool(sim_farm.told(JobFinished))
+    return lambda: bool(sim_farm.notifications(JobFinished))
 
 
 def _whenever(sim_farm: Farm, _job: JobId, _pair: Pair) -> Moment:
     """Trigger at a random time, but not before the job is durable."""
     at = sim_farm.simulation.rng("moment").uniform(1.5, 12.0)
-    return lambda: sim_farm.simulation.now >= at and bool(sim_farm.told(JobDurable))
+    return lambda: sim_farm.simulation.now >= at and bool(sim_farm.notifications(JobDurable))
 
 
 def _kill_when(sim_farm: Farm, moment: Moment, pair: Pair, gap: float) -> None:

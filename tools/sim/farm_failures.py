@@ -9,7 +9,7 @@ from collections.abc import Callable
 from mesh.model.ids import JobId
 from mesh.sched.events import RetryJob
 from mesh.sched.view_types import FailureView
-from tools.sim.farm import LIMIT, Farm, begin, farm, manifest, see_through, settle
+from tools.sim.farm import LIMIT, Farm, begin, farm, finish_and_check, manifest, settle
 from tools.sim.log import Log
 
 Figures = dict[str, float]
@@ -92,7 +92,7 @@ def bad_frame(seed: int, nodes: int, log: Log | None, check_every: int) -> Figur
     assert tried <= 3 * 16, "a bucket was tried more than three times"
     sim_farm.world.fails = lambda _host, _unit: None
     sim_farm.simulation.deliver(sim_farm.hosts[nodes - 1], RetryJob(job))
-    return see_through(sim_farm, job, job_manifest)
+    return finish_and_check(sim_farm, job, job_manifest)
 
 
 def too_large(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:

@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 from mesh.sched.events import PeerAway, PeerDown, RetryJob
 from mesh.sched.notifications import WorkReassigned
-from tools.sim.farm import IMPATIENT, LIMIT, begin, farm, manifest, see_through, settle
+from tools.sim.farm import IMPATIENT, LIMIT, begin, farm, finish_and_check, manifest, settle
 from tools.sim.log import Log
 
 Figures = dict[str, float]
@@ -25,7 +25,7 @@ def thief_killed(seed: int, nodes: int, log: Log | None, check_every: int) -> Fi
     sim_farm.simulation.at(6.0, lambda: sim_farm.kill(nodes - 1))
     sim_farm.run_until_done(job, LIMIT)
     sim_farm.check_results(job, job_manifest)
-    reassigned_at = [at for at, _, event in sim_farm.told(WorkReassigned)]
+    reassigned_at = [at for at, _, event in sim_farm.notifications(WorkReassigned)]
     assert reassigned_at, "nobody said that work was reassigned"
     max_detection = sim_farm.detect[1]
     assert min(reassigned_at) <= 6.0 + max_detection + 1.0, "the lost work waited"
@@ -40,7 +40,7 @@ def submitter_killed(seed: int, nodes: int, log: Log | None, check_every: int) -
     job_manifest = manifest(frames=6 * nodes, buckets=16)
     job = sim_farm.submit(0, job_manifest)
     sim_farm.simulation.at(2.0, lambda: sim_farm.kill(0))
-    return see_through(sim_farm, job, job_manifest)
+    return finish_and_check(sim_farm, job, job_manifest)
 
 
 def blackout(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
@@ -62,7 +62,7 @@ def blackout(seed: int, nodes: int, log: Log | None, check_every: int) -> Figure
             sim_farm.simulation.now + rng.uniform(0, 5),
             lambda index=index: sim_farm.boot(index),  # type: ignore[misc]
         )
-    return see_through(sim_farm, job, job_manifest)
+    return finish_and_check(sim_farm, job, job_manifest)
 
 
 def reborn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
@@ -127,7 +127,7 @@ def site_away(seed: int, nodes: int, log: Log | None, check_every: int) -> Figur
     sim_farm.check_results(job, job_manifest)
     redone = sim_farm.world.rendered / (640 * nodes) - 1
     assert redone <= 0.02, f"{redone:.0%} was rendered twice"
-    assert not sim_farm.told(WorkReassigned), "work was taken from nodes that went on with it"
+    assert not sim_farm.notifications(WorkReassigned), "work was taken from nodes that went on with it"
     settle(sim_farm, job)
     return {"redone": redone}
 
@@ -183,7 +183,7 @@ def frozen(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     sim_farm.simulation.run(33.0)
     sim_farm.simulation.resume(1)
     sim_farm.heal()
-    return see_through(sim_farm, job, job_manifest)
+    return finish_and_check(sim_farm, job, job_manifest)
 
 
 def churn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:

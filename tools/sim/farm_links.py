@@ -7,7 +7,7 @@ from collections.abc import Callable
 from mesh.model.ids import JobId
 from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
-from tools.sim.farm import LIMIT, Farm, begin, farm, manifest, see_through
+from tools.sim.farm import LIMIT, Farm, begin, farm, finish_and_check, manifest
 from tools.sim.log import Log
 
 Figures = dict[str, float]
@@ -20,7 +20,7 @@ def too_slow(seed: int, nodes: int, log: Log | None, check_every: int) -> Figure
     """The transfer would take five times as long as the job. It stops within seconds, and the submitter
     reports why."""
     sim_farm, job, job_manifest = _submitted(seed, nodes, log, check_every, 5 * JOB_SECONDS)
-    figures = see_through(sim_farm, job, job_manifest)
+    figures = finish_and_check(sim_farm, job, job_manifest)
     spent = max(sim_farm.world.transfers.spent.values())
     assert spent <= 12.0, f"the link carried the scene for {spent:.0f} s in vain"
     assert _left_out(sim_farm, job) == ["far"]
@@ -30,7 +30,7 @@ def too_slow(seed: int, nodes: int, log: Log | None, check_every: int) -> Figure
 def in_time(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     """The transfer takes half as long as the job, so the far site helps with the rest."""
     sim_farm, job, job_manifest = _submitted(seed, nodes, log, check_every, JOB_SECONDS / 2)
-    figures = see_through(sim_farm, job, job_manifest)
+    figures = finish_and_check(sim_farm, job, job_manifest)
     assert figures["seconds"] < 0.85 * JOB_SECONDS, "the far site was of no use"
     assert not _left_out(sim_farm, job)
     return figures

@@ -80,7 +80,7 @@ def start(plan: Plan, seed: int, log: Log | None = None, check_every: int = 50) 
     world = sim_farm.world
     world.result_bytes = result_bytes
     world.uplinks.lines = plan.lines
-    world.last_step_slowness = lambda host: plan.machines[host].slowness
+    world.post_processing_slowness = lambda host: plan.machines[host].slowness
     world.measures = True
     world.reports_samples = plan.reports_progress
     world.steps = plan.buckets if plan.reports_progress else 0

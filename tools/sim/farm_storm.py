@@ -54,7 +54,7 @@ def last_steps(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
         log=log,
         check_every=check_every,
     )
-    sim_farm.world.last_step_seconds = sim_farm.simulation.rng("step").choice((0.1, 5.0))
+    sim_farm.world.post_processing_seconds = sim_farm.simulation.rng("step").choice((0.1, 5.0))
     return _run_storm(sim_farm, manifest(frames=max(1, nodes // 2), buckets=24, has_last_step=True))
 
 
@@ -130,7 +130,7 @@ def _draw_conditions(sim_farm: Farm) -> None:
     network.loss = rng.choice((0.0, rng.uniform(0.0, 0.3)))
     network.delay = rng.choice((0.0005, rng.uniform(0.001, 0.1)))
     network.jitter = network.delay
-    network.doubt = rng.choice((0.0, rng.uniform(0.0, 0.02)))
+    network.false_failure_rate = rng.choice((0.0, rng.uniform(0.0, 0.02)))
     sim_farm.world.torn = rng.choice((0.0, 0.5))
     sim_farm.world.steps = rng.choice((0, 4, 8))
     bad_luck, chance = sim_farm.simulation.rng("luck"), rng.choice((0.0, 0.02))
@@ -197,7 +197,7 @@ def _partition(sim_farm: Farm, side: list[int], seconds: float) -> None:
 def _end_faults(sim_farm: Farm) -> None:
     """End the faults, and start every node that is not running."""
     network = sim_farm.simulation.network
-    network.loss = network.doubt = sim_farm.world.torn = 0.0
+    network.loss = network.false_failure_rate = sim_farm.world.torn = 0.0
     sim_farm.world.fails = lambda _host, _unit: None
     sim_farm.heal()
     for host in sim_farm.hosts:

@@ -88,9 +88,9 @@ class FarmWorld:
     """Returns whether a host produces an incorrect result for a unit."""
     postpones: Callable[[int, Digest], bool] = lambda _host, _root: False
     """Whether a host has no room for a scene yet."""
-    last_step_seconds: float = 0.5
+    post_processing_seconds: float = 0.5
     """The duration of post-processing, for frames that have it."""
-    last_step_slowness: Callable[[int], float] = lambda _host: 1.0
+    post_processing_slowness: Callable[[int], float] = lambda _host: 1.0
     steps: int = 10
     """The number of progress reports for a unit. With 0, the engine is silent until it is done."""
     reports_samples: bool = False
@@ -206,10 +206,10 @@ class FarmWorld:
         if effect.root in disk.blobs or (effect.root in disk.files and self._store(disk, effect.root)):
             simulation.deliver(host, BlobReady(effect.root, self.parts(host, effect.root)))
             return
-        life = host.life
+        life = host.process_run
 
         def arrive() -> None:
-            if host.life != life or not host.running:
+            if host.process_run != life or not host.running:
                 return
             asked = self._reachable(simulation, host, effect)
             if disk.full:
@@ -318,7 +318,10 @@ class FarmWorld:
         """Load the scene if necessary, and then render. Send heartbeats while it loads, unless it hangs."""
         effect = rendering.effect
         seconds = self.opening_seconds(host.place.index)
-        scenes, scene = self._opened.setdefault((host.place.index, host.life), {}), effect.manifest.scene_root
+        scenes, scene = (
+            self._opened.setdefault((host.place.index, host.process_run), {}),
+            effect.manifest.scene_root,
+        )
         if scene not in scenes:
             rendering.load_seconds = seconds
             self.loading += seconds
@@ -365,7 +368,7 @@ class FarmWorld:
         count = min(chunk, rendering.left) if effect.seconds is None else 1
         seconds = count * self.bucket_seconds(host.place.index, effect.job, unit.frame)
         if count and self._is_post_processing(effect.manifest, unit.start + rendering.done + count - 1):
-            last_step = self.last_step_seconds * self.last_step_slowness(host.place.index)
+            last_step = self.post_processing_seconds * self.post_processing_slowness(host.place.index)
             seconds = seconds * (count - 1) / count + last_step
 
         def step() -> None:

@@ -58,7 +58,7 @@ class Forger:
 
     # --- listening ----------------------------------------------------------------------------------
 
-    def hear(self, thing: object) -> None:
+    def observe(self, thing: object) -> None:
         """Record every value in a dataclass for reuse."""
         for name, hint in _hints(type(thing)).items():
             self._remember(getattr(thing, name), hint)
@@ -71,7 +71,7 @@ class Forger:
         if get_origin(plain) in (typing.Union, types.UnionType):
             self._remember(value, next(member for member in get_args(plain) if _matches(value, member)))
         elif dataclasses.is_dataclass(value):
-            self.hear(value)
+            self.observe(value)
         elif isinstance(value, tuple):
             items = get_args(plain)
             is_variadic = len(items) == 2 and items[1] is Ellipsis

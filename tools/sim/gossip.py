@@ -33,7 +33,7 @@ from mesh.wire.gossip import (
     SyncRecords,
 )
 from mesh.wire.messages import encode
-from tools.sim.host import Birth, Host, Place, place
+from tools.sim.host import BootedMachine, Host, Place, place
 from tools.sim.log import Log
 from tools.sim.simulation import Simulation
 
@@ -63,7 +63,7 @@ class SimKeys:
 
 
 @dataclass(slots=True)
-class Memory:
+class VerificationCache:
     """Caches the results that all nodes would compute identically."""
 
     _opened: dict[Record, Known | None] = field(default_factory=dict)
@@ -113,7 +113,7 @@ class GossipMesh:
     """A simulation whose nodes run only `Membership`."""
 
     simulation: Simulation
-    memory: Memory
+    memory: VerificationCache
 
     @property
     def hosts(self) -> list[Host]:
@@ -180,11 +180,11 @@ def gossip_mesh(
 
     They share one site unless `sites` or `spread_over` assigns others.
     """
-    memory = Memory()
+    memory = VerificationCache()
     chosen = GossipConfig() if config is None else config
     places = [place(index, sites and sites(index)) for index in range(nodes)]
 
-    def birth(at: Place, boot: Boot, rng: random.Random) -> Birth:
+    def birth(at: Place, boot: Boot, rng: random.Random) -> BootedMachine:
         meta = replace(USUAL_META, site=at.site, fitness=fitness(at.index))
         machine = machine_class(
             at.node,
@@ -199,7 +199,7 @@ def gossip_mesh(
             open_record=memory.open_record,
         )
         seed_addresses = tuple(other.address for other in places[:seeds] if other.index != at.index)
-        return Birth(machine, (Start(), Heard(seed_addresses, keep=True)))
+        return BootedMachine(machine, (Start(), Heard(seed_addresses, keep=True)))
 
     size_of = memory.size_of if count_traffic else None
     simulation = Simulation(seed, birth, size_of=size_of, log=log, check_every=check_every)

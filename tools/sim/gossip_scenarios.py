@@ -153,7 +153,7 @@ def reborn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     for machine in mesh.running():
         view = machine.view(mesh.node(1))
         assert view is not None, "the reborn node is not known"
-        assert view.boot == mesh.hosts[1].life, "the old life is still believed in"
+        assert view.boot == mesh.hosts[1].process_run, "the old life is still believed in"
     return {"known": seconds}
 
 

@@ -51,7 +51,7 @@ def spread_over(sites: Callable[[int], str]) -> Iterator[None]:
         _SITES.reset(before)
 
 
-def dealt_out(sites: int) -> AbstractContextManager[None]:
+def round_robin_sites(sites: int) -> AbstractContextManager[None]:
     """Within this context, new places are assigned round-robin to `sites` sites. With 1, nothing changes."""
     return spread_over(lambda index: f"site{index % sites}") if sites > 1 else nullcontext()
 
@@ -69,14 +69,14 @@ def place(index: int, site: str | None = None) -> Place:
 
 
 @dataclass(frozen=True, slots=True)
-class Birth:
+class BootedMachine:
     """A newly booted state machine, and its first events."""
 
     machine: Machine
     events: tuple[object, ...] = ()
 
 
-Factory = Callable[[Place, Boot, random.Random], Birth]
+Factory = Callable[[Place, Boot, random.Random], BootedMachine]
 
 
 @dataclass(slots=True)
@@ -84,7 +84,7 @@ class Host:
     place: Place
     machine: Machine | None = None
     """None while the process does not run."""
-    life: int = 0
+    process_run: int = 0
     """Identifies the process run, and grows with each boot and kill. Events for another run are
     dropped."""
     offset: float = 0.0
@@ -106,10 +106,10 @@ class Host:
     def running(self) -> bool:
         return self.machine is not None
 
-    def forget(self) -> None:
+    def end_process(self) -> None:
         """End the process run, and drop its timers and queued events."""
         self.machine = None
-        self.life += 1
+        self.process_run += 1
         self.paused = False
         self.timers.clear()
         self.late_timers.clear()

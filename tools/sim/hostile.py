@@ -51,12 +51,12 @@ _GOSSIP = frozenset(GOSSIP_MESSAGES.values())
 
 
 @dataclass(frozen=True, slots=True)
-class Mischief:
+class StartFuzzing:
     """The event that starts the fuzzing, and the token of the timer for the next message."""
 
 
 @dataclass(slots=True)
-class Reached:
+class FuzzCoverage:
     """Counts the hostile member's inputs that got far enough to be acted on, as a measure of coverage."""
 
     messages: Counter[str] = field(default_factory=Counter)
@@ -70,7 +70,7 @@ class Witness(WholeNode):
     """An honest node. It asserts that its own messages stay within the size limits, and that its records
     encode."""
 
-    def __init__(self, core: NodeCore, disk: Disk, enemy: SimMember, reached: Reached) -> None:
+    def __init__(self, core: NodeCore, disk: Disk, enemy: SimMember, reached: FuzzCoverage) -> None:
         super().__init__(core, disk)
         self._enemy = enemy
         self._reached = reached
@@ -105,7 +105,7 @@ class Witness(WholeNode):
 
 
 class HostileNode(WholeNode):
-    """Behaves normally until it receives `Mischief`."""
+    """Behaves normally until it receives `StartFuzzing`."""
 
     def __init__(
         self, core: NodeCore, disk: Disk, me: SimMember, victims: list[SimMember], rng: random.Random
@@ -123,20 +123,20 @@ class HostileNode(WholeNode):
         self._valid_registers = cycle(rng.sample(list(EditName), len(EditName)))
 
     def handle(self, event: object, now: float) -> list[Effect]:
-        if isinstance(event, Mischief) or (
-            isinstance(event, TimerFired) and isinstance(event.token, Mischief)
+        if isinstance(event, StartFuzzing) or (
+            isinstance(event, TimerFired) and isinstance(event.token, StartFuzzing)
         ):
-            return [self._send_fuzzed(), SetTimer(Mischief(), now + _INTERVAL_SECONDS)]
+            return [self._send_fuzzed(), SetTimer(StartFuzzing(), now + _INTERVAL_SECONDS)]
         heard = [event.message] if isinstance(event, MessageReceived) else []
         if isinstance(event, DatagramReceived):
             heard += event.messages
         effects = super().handle(event, now)
         for message in (*heard, *(effect.message for effect in effects if isinstance(effect, Send))):
-            self._forger.hear(message)
+            self._forger.observe(message)
             self._recent.append(message)
             if isinstance(message, LedgerDelta):
                 for entry in (entry for run in message.runs for entry in run.entries):
-                    self._forger.hear(read(entry))
+                    self._forger.observe(read(entry))
         return effects
 
     # --- fuzzing ------------------------------------------------------------------------------------
@@ -174,7 +174,7 @@ class HostileNode(WholeNode):
             message = self._forger.make(next(self._types))
         signed: Message = self._sign(message, JobId(bytes(32)))
         if isinstance(signed, JobOffer):
-            self._forger.hear(signed)  # so that later messages refer to its own jobs too
+            self._forger.observe(signed)  # so that later messages refer to its own jobs too
         return signed
 
     def _sign(self, thing: Any, job: JobId) -> Any:

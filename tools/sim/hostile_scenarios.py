@@ -19,10 +19,10 @@ from tools.sim.disks import Disk
 from tools.sim.farm import manifest
 from tools.sim.forging import ForgingNode
 from tools.sim.host import Host, Place
-from tools.sim.hostile import HostileNode, Mischief, Reached, Witness
+from tools.sim.hostile import FuzzCoverage, HostileNode, StartFuzzing, Witness
 from tools.sim.log import Log
 from tools.sim.members import SimMember
-from tools.sim.whole import Whole, WholeNode, whole
+from tools.sim.whole import WholeMesh, WholeNode, whole
 from tools.sim.whole_scenarios import LIMIT, start_all
 
 Figures = dict[str, float]
@@ -37,7 +37,7 @@ def hostile(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures
 
     After it is killed, the job finishes, and the admin's edits win on every job.
     """
-    reached = Reached()
+    reached = FuzzCoverage()
     members = [SimMember(index) for index in range(nodes)]
     enemy = members[-1]
 
@@ -58,7 +58,7 @@ def hostile(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures
     start_all(mesh, nodes)
     job = _submit(mesh, members[1])
     mesh.simulation.run(mesh.simulation.now + 1.0)
-    mesh.simulation.deliver(mesh.hosts[enemy.index], Mischief())
+    mesh.simulation.deliver(mesh.hosts[enemy.index], StartFuzzing())
     mesh.simulation.run(mesh.simulation.now + SECONDS)
     mesh.simulation.kill(enemy.index)
     _override_as_admin(mesh, job)
@@ -101,11 +101,11 @@ def forger(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     return {"seconds": mesh.simulation.now, "refused": len(named)}
 
 
-def _done(mesh: Whole, job: JobId) -> bool:
+def _done(mesh: WholeMesh, job: JobId) -> bool:
     return bool(mesh.done_on(job))
 
 
-def _submit(mesh: Whole, by: SimMember) -> JobId:
+def _submit(mesh: WholeMesh, by: SimMember) -> JobId:
     job_manifest = manifest(frames=24, buckets=8)
     job, policy = job_id(job_manifest), JobPolicy()
     host = mesh.hosts[by.index]
@@ -115,7 +115,7 @@ def _submit(mesh: Whole, by: SimMember) -> JobId:
     return job
 
 
-def _override_as_admin(mesh: Whole, job: JobId) -> None:
+def _override_as_admin(mesh: WholeMesh, job: JobId) -> None:
     """Have the admin, node 0, edit every job, and assert that all nodes converge on those edits.
 
     A hostile edit with a later timestamp may have reached only one node, and spread after the admin's.

@@ -110,7 +110,7 @@ def inputs(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
         sim_farm.boot(index)
     chain.finish()
     assert pictures.made[before:] == [], "a restart made units missing again"
-    assert not sim_farm.told(AuditDiffers)
+    assert not sim_farm.notifications(AuditDiffers)
     return {"seconds": seconds}
 
 
@@ -134,7 +134,7 @@ def inputs_killed(seed: int, nodes: int, log: Log | None, check_every: int) -> F
         return [(host, event.unit.frame) for host, event in notices if event.job == chain.jobs[1]]
 
     while victim not in dict(started()):
-        assert not sim_farm.everybody_done(chain.jobs[1]), "the node got no segment"
+        assert not sim_farm.is_done_anywhere(chain.jobs[1]), "the node got no segment"
         chain.run(0.25)
     first = dict(started())[victim]
     while first not in chain.pictures.units("segments"):
@@ -159,7 +159,7 @@ def inputs_false(seed: int, nodes: int, log: Log | None, check_every: int) -> Fi
     )
     sim_farm.world.lies = lambda host, _unit: host == liar
     chain = Chain(sim_farm, manifest("frames", 8 * nodes, 1, engine=_AUDITED))
-    while not sim_farm.told(NodeConvicted):
+    while not sim_farm.notifications(NodeConvicted):
         assert sim_farm.simulation.now < LIMIT, "the liar was not caught"
         chain.run(0.25)
     chain.run(1.0)

@@ -17,7 +17,7 @@ from tools.sim.farm import manifest
 from tools.sim.host import Host, place
 from tools.sim.live_world import LiveNode, RendererModel, check_picture, view_at
 from tools.sim.log import Log
-from tools.sim.whole import Whole, whole
+from tools.sim.whole import WholeMesh, whole
 from tools.sim.whole_scenarios import start_all
 
 _POLL_SECONDS = 5.0
@@ -25,7 +25,7 @@ _POLL_SECONDS = 5.0
 
 @dataclass
 class LiveMesh:
-    mesh: Whole
+    mesh: WholeMesh
     models: list[RendererModel]
     workers: set[NodeId]
     """The nodes whose role may not submit."""

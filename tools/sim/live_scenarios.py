@@ -89,7 +89,7 @@ def churn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     viewer.edit("fill", 4.0)
     viewer.move(1.0, samples=128, denoise=True)
     viewer.wait(lambda status: status.samples > 16, 20.0, "it does not refine")
-    simulation.network.doubt = 0.02
+    simulation.network.false_failure_rate = 0.02
     farm.run(rng.uniform(0.0, 0.5))
     simulation.kill(1)
     simulation.boot(nodes - 1)
@@ -218,7 +218,7 @@ def hostile(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures
             viewer.move(step)
         farm.run(0.1)
         heard = [event.message for index in range(nodes) for event in farm.node(index).received[-10:]]
-        forger.hear(rng.choice(heard))
+        forger.observe(rng.choice(heard))
         for _ in range(15):
             kind = rng.choice(list(LIVE_MESSAGES.values()))
             message = forger.make(kind) if rng.random() < 0.2 else forger.alter(rng.choice(heard))

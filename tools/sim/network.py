@@ -41,7 +41,7 @@ class Network:
     """The nodes that cannot be dialled from another site."""
     walled_in: set[int] = field(default_factory=set)
     """The nodes that cannot dial another site."""
-    doubt: float = 0.0
+    false_failure_rate: float = 0.0
     """The probability that a message arrives although its connection breaks and the sender gets
     `SendFailed`."""
     bandwidth: float | None = None

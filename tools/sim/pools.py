@@ -13,7 +13,7 @@ from mesh.model.ids import NodeId
 from mesh.sched import events as sched
 from mesh.sched.config import SchedConfig
 from mesh.sched.rights import AllowAll
-from tools.sim.gossip import Memory
+from tools.sim.gossip import VerificationCache
 from tools.sim.host import Place, place
 from tools.sim.whole import whole
 from tools.sim.whole_scenarios import start_all
@@ -87,7 +87,7 @@ class PoolFarm:
             holder, value = pending.pop()
             yield holder, value
             if id(value) not in seen and not isinstance(
-                value, type | ModuleType | FunctionType | Enum | Memory
+                value, type | ModuleType | FunctionType | Enum | VerificationCache
             ):
                 seen.add(id(value))
                 holder = type(value) if type(value).__module__.startswith("mesh.") else holder

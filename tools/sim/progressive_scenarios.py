@@ -67,7 +67,7 @@ def calm(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     """Each sample is rendered once, the fast node renders the most, and no disk fills up with sums."""
     sim_farm, total = still_farm(seed, nodes, log, check_every), 48 * (nodes + 2)
     job, stored = submit_still(sim_farm, total, step=4), 0
-    while not sim_farm.everybody_done(job) and sim_farm.simulation.now < LIMIT:
+    while not sim_farm.is_done_anywhere(job) and sim_farm.simulation.now < LIMIT:
         sim_farm.simulation.run(sim_farm.simulation.now + 0.25)
         stored = max(stored, *(len(disk.blobs) for disk in sim_farm.world.disks.values()))
     still = finished_still(sim_farm, job)
@@ -89,7 +89,7 @@ def calm(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     )
     assert len(sums) >= 2, "the sum has no copy"
     return {
-        "efficiency": (48 * SAMPLE_SECONDS + sim_farm.world.last_step_seconds) / seconds,
+        "efficiency": (48 * SAMPLE_SECONDS + sim_farm.world.post_processing_seconds) / seconds,
         "stored": stored,
     }
 

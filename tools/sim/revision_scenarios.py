@@ -71,7 +71,7 @@ def rerender_running(seed: int, nodes: int, log: Log | None, check_every: int) -
     sim_farm.check_results(job, job_manifest)
     stale = set(job_manifest.frames) - {unit.frame for _, _, unit in sim_farm.world.started}
     assert not stale, f"frames {sorted(stale)} were started before the request, and kept"
-    assert not sim_farm.told(AuditDiffers), "a rerender looked like an incorrect result"
+    assert not sim_farm.notifications(AuditDiffers), "a rerender looked like an incorrect result"
     return {"seconds": seconds}
 
 

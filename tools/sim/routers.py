@@ -18,15 +18,15 @@ from mesh.sites.ways import CallBack, Dial, Through, ways_to
 from mesh.wire.gossip import handle_of
 from mesh.wire.relays import MOST_HOPS
 from tools.sim.host import Host
-from tools.sim.whole import Whole
+from tools.sim.whole import WholeMesh
 
 
-def put_routers(mesh: Whole, closed: set[int], walled_in: set[int]) -> None:
+def put_routers(mesh: WholeMesh, closed: set[int], walled_in: set[int]) -> None:
     """Block connections from other sites to the `closed` nodes, and from the `walled_in` nodes to other
     sites."""
     simulation, network = mesh.simulation, mesh.simulation.network
     network.closed, network.walled_in, network.datagrams_between_sites = closed, walled_in, False
-    simulation.way = lambda source, to: _find_route(mesh, source, to, MOST_HOPS)
+    simulation.find_route = lambda source, to: _find_route(mesh, source, to, MOST_HOPS)
 
     def announce(host: Host, news: object, _now: float) -> None:
         me = mesh.core(host.place.index).membership.view(host.place.node)
@@ -42,7 +42,7 @@ def put_routers(mesh: Whole, closed: set[int], walled_in: set[int]) -> None:
     simulation.on_notify += (announce, remember)
 
 
-def _find_route(mesh: Whole, source: Host, to: Host, hops: int) -> tuple[int, ...] | None:
+def _find_route(mesh: WholeMesh, source: Host, to: Host, hops: int) -> tuple[int, ...] | None:
     """Return the relays of the first working route with at most `hops` relays, or None if no route works."""
     simulation, core = mesh.simulation, mesh.core(source.place.index)
     routing = Routing(SiteConfig(), core.membership, core.addresses, core.reach, lambda: source.clock)

@@ -13,27 +13,27 @@ from tools.sim import (
     audit_scenarios,
     disk_scenarios,
     farm_scenarios,
-    finish_scenarios,
     gossip_scenarios,
     hostile_scenarios,
+    internal_error_scenarios,
+    job_control_scenarios,
     live_scenarios,
-    mistake_scenarios,
     order_scenarios,
+    post_processing_scenarios,
     progressive_scenarios,
     site_churn,
     site_scenarios,
     sleep_scenarios,
     slow_scenarios,
     stall_scenarios,
-    steering_scenarios,
     whole_scenarios,
     whole_sites,
 )
-from tools.sim.host import dealt_out
+from tools.sim.host import round_robin_sites
 from tools.sim.log import Log
 
 Figures = dict[str, float]
-Story = Callable[[int, int, Log | None, int], Figures]
+ScenarioFunction = Callable[[int, int, Log | None, int], Figures]
 """A scenario's function: (seed, nodes, log, steps between invariant checks) -> figures."""
 
 
@@ -42,7 +42,7 @@ class Scenario:
     name: str
     nodes: int
     """The default number of nodes."""
-    story: Story
+    function: ScenarioFunction
 
 
 SCENARIOS: dict[str, Scenario] = {
@@ -52,10 +52,10 @@ SCENARIOS: dict[str, Scenario] = {
         farm_scenarios.STORIES,
         audit_scenarios.STORIES,
         disk_scenarios.STORIES,
-        finish_scenarios.STORIES,
+        post_processing_scenarios.STORIES,
         hostile_scenarios.STORIES,
         live_scenarios.STORIES,
-        mistake_scenarios.STORIES,
+        internal_error_scenarios.STORIES,
         order_scenarios.STORIES,
         progressive_scenarios.STORIES,
         site_churn.STORIES,
@@ -63,7 +63,7 @@ SCENARIOS: dict[str, Scenario] = {
         sleep_scenarios.STORIES,
         slow_scenarios.STORIES,
         stall_scenarios.STORIES,
-        steering_scenarios.STORIES,
+        job_control_scenarios.STORIES,
         whole_scenarios.STORIES,
         whole_sites.STORIES,
     )
@@ -89,8 +89,8 @@ def play(
     scenario = SCENARIOS[name]
     count = scenario.nodes if nodes is None else nodes
     try:
-        with dealt_out(sites):
-            return scenario.story(seed, count, log, check_every)
+        with round_robin_sites(sites):
+            return scenario.function(seed, count, log, check_every)
     except Exception as error:
         error.add_note(f"replay: {replay_command(scenario, seed, count, sites)}")
         raise

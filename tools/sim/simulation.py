@@ -122,7 +122,7 @@ class Simulation:
         """Called with the size of everything that a host sends."""
         self.crossed: Counter[tuple[str, str]] = Counter()
         """The bytes sent between sites, by (source site, target site)."""
-        self.way: Callable[[Host, Host], tuple[int, ...] | None] = lambda _source, _to: ()
+        self.find_route: Callable[[Host, Host], tuple[int, ...] | None] = lambda _source, _to: ()
         """Returns the relays through which one host would dial another, or None without a route
         (`routers.py`)."""
         self._factory = factory
@@ -159,8 +159,10 @@ class Simulation:
         """Start the host's process, with the same NodeId and a new boot number each time."""
         host = self.hosts[index]
         assert not host.running, "it runs already"
-        host.life += 1
-        birth = self._factory(host.place, Boot(host.life), self.rng(f"node {index} life {host.life}"))
+        host.process_run += 1
+        birth = self._factory(
+            host.place, Boot(host.process_run), self.rng(f"node {index} life {host.process_run}")
+        )
         host.machine = birth.machine
         host.busy_until = self.now
         self.world.booted(self, host)
@@ -170,8 +172,8 @@ class Simulation:
     def kill(self, index: int) -> None:
         """End the host's process without warning, as SIGKILL does."""
         host = self.hosts[index]
-        host.forget()
-        self._connections.break_through(index)
+        host.end_process()
+        self._connections.break_relayed_by(index)
         self.world.killed(self, host)
 
     def retire(self, index: int) -> None:
@@ -188,7 +190,7 @@ class Simulation:
 
     def connected_with(self, index: int) -> list[Host]:
         """Return the hosts that would see a connection break if this host's process ended."""
-        partners = self._connections.partners(index, self.hosts[index].life)
+        partners = self._connections.partners(index, self.hosts[index].process_run)
         return [self.hosts[partner] for partner in partners if self.network.connectable(index, partner)]
 
     def pause(self, index: int) -> None:
@@ -235,7 +237,7 @@ class Simulation:
 
     def _push(self, time: float, host: Host, event: object) -> int:
         self._number += 1
-        heapq.heappush(self._heap, (time, self._number, host.place.index, host.life, event))
+        heapq.heappush(self._heap, (time, self._number, host.place.index, host.process_run, event))
         return self._number
 
     def run(self, until: float, stop: Callable[[], bool] | None = None) -> None:
@@ -248,7 +250,7 @@ class Simulation:
                 event()  # type: ignore[operator]  # `at` put it there
             else:
                 host = self.hosts[index]
-                if host.life == process_run or type(event) is _Arrival:
+                if host.process_run == process_run or type(event) is _Arrival:
                     self._arrive(host, number, event)
             if stop is not None and stop():
                 return
@@ -365,12 +367,14 @@ class Simulation:
         if not target.running:
             self.deliver(host, SendFailed(to_node, message), REFUSED)
             return
-        standing = self._connections.standing(source, to, (host.life, target.life))
-        relays = self.way(host, target) if standing is None else standing.relays
+        standing = self._connections.open_between(source, to, (host.process_run, target.process_run))
+        relays = self.find_route(host, target) if standing is None else standing.relays
         if relays is None:
             self.deliver(host, SendFailed(to_node, message), TIMED_OUT)
             return
-        connection, dialled = self._connections.between(source, to, (host.life, target.life), self.now)
+        connection, dialled = self._connections.between(
+            source, to, (host.process_run, target.process_run), self.now
+        )
         connection.relays = relays
         packets = 4 if dialled else 1
         arrival = self.now + sum(self.network.segment(source, to) for _ in range(packets))
@@ -385,13 +389,13 @@ class Simulation:
         """Deliver a message that was in flight, unless its connection has broken or either end has died
         since."""
         source, target, connection = self.hosts[arrival.source], self.hosts[arrival.to], arrival.connection
-        alive = (source.life, target.life) == connection.lives
+        alive = (source.process_run, target.process_run) == connection.process_runs
         if not alive or connection.broken or not self.network.connectable(arrival.source, arrival.to):
             connection.broken = True
-            if source.life == connection.lives[0] and source.running:
+            if source.process_run == connection.process_runs[0] and source.running:
                 self.deliver(source, SendFailed(target.place.node, arrival.message), TIMED_OUT)
             return
-        if self.network.doubt and self.network.rng.random() < self.network.doubt:
+        if self.network.false_failure_rate and self.network.rng.random() < self.network.false_failure_rate:
             connection.broken = True
             self.deliver(source, SendFailed(target.place.node, arrival.message), TIMED_OUT)
         event = MessageReceived(source.place.node, arrival.message)

@@ -61,7 +61,7 @@ def _with_a_slow_node(sim_farm: Farm) -> Figures:
     ideal = frames * FRAME_SECONDS / (nodes - 1 + 1 / SLOWNESS)
     assert seconds <= ideal + 2 * FRAME_SECONDS, f"{seconds:.1f} s instead of {ideal:.1f} s"
     _few_started_twice(sim_farm, frames)
-    return {"seconds": seconds, "ideal": ideal, "speculated": len(sim_farm.told(SpeculativeStart))}
+    return {"seconds": seconds, "ideal": ideal, "speculated": len(sim_farm.notifications(SpeculativeStart))}
 
 
 def stalled(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
@@ -83,7 +83,7 @@ def stalled(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures
     seconds = sim_farm.run_until_done(job, 60.0)
     sim_farm.simulation.run(sim_farm.simulation.now + 1.0)
     sim_farm.check_results(job, job_manifest)
-    assert sim_farm.told(SpeculativeStart), "nobody else started it"
+    assert sim_farm.notifications(SpeculativeStart), "nobody else started it"
     _few_started_twice(sim_farm, 8 * nodes * buckets)
     settle(sim_farm, job)
     return {"seconds": seconds}
@@ -104,7 +104,7 @@ def long_opening(seed: int, nodes: int, log: Log | None, check_every: int) -> Fi
     job = sim_farm.submit(0, job_manifest)
     sim_farm.run_until_done(job, LIMIT)
     sim_farm.check_results(job, job_manifest)
-    failed = [event for _, _, event in sim_farm.told(UnitFailed) if isinstance(event, UnitFailed)]
+    failed = [event for _, _, event in sim_farm.notifications(UnitFailed) if isinstance(event, UnitFailed)]
     assert failed, "a renderer hung, and nobody noticed"
     assert {(event.node, event.reason) for event in failed} == {
         (sim_farm.node(hung), f"no progress for {PATIENCE:.0f} s")
@@ -114,7 +114,7 @@ def long_opening(seed: int, nodes: int, log: Log | None, check_every: int) -> Fi
 
 
 def _few_started_twice(sim_farm: Farm, buckets: int) -> None:
-    starts = [event for _, _, event in sim_farm.told(SpeculativeStart)]
+    starts = [event for _, _, event in sim_farm.notifications(SpeculativeStart)]
     again = sum(event.unit.size for event in starts if isinstance(event, SpeculativeStart))
     assert again <= 0.05 * buckets or len(starts) <= 4, f"{again} of {buckets} buckets were started twice"
 

@@ -74,7 +74,7 @@ class LongFrame:
 
     def failures(self) -> list[float]:
         """Return the age of the first try at each report of a failure."""
-        return [at - self.tries[0][0] for at, _, _ in self.made.told(UnitFailed)]
+        return [at - self.tries[0][0] for at, _, _ in self.made.notifications(UnitFailed)]
 
     def is_reported(self) -> bool:
         """Return whether the submitter's view shows a stalled frame."""
@@ -146,7 +146,7 @@ def failing_helper(seed: int, nodes: int, log: Log | None, check_every: int) -> 
     job_manifest = manifest(frames=(1, 4, 12)[seed % 3], buckets=1)
     long_job.job = sim_farm.submit(0, job_manifest)
     long_job.run_until(0.5)
-    sim_farm.simulation.network.doubt = doubt
+    sim_farm.simulation.network.false_failure_rate = doubt
     sim_farm.run_until_done(long_job.job, LIMIT)
     assert not long_job.failures(), "a second try used up an attempt of a healthy frame"
     sim_farm.check_results(long_job.job, job_manifest)

@@ -25,13 +25,13 @@ class Transfers:
     def begin(self, simulation: Simulation, host: Host, root: Digest, arrive: Callable[[], None]) -> None:
         """Start or resume a transfer. Call `arrive` at its end, unless it is dropped or the host dies
         first."""
-        key, process_run = (host.place.index, root), host.life
+        key, process_run = (host.place.index, root), host.process_run
         if key not in self.slow:
             arrive()
             return
 
         def step() -> None:
-            if self._running.get(key) is not step or host.life != process_run or not host.running:
+            if self._running.get(key) is not step or host.process_run != process_run or not host.running:
                 return
             self.spent[key] = self.spent.get(key, 0.0) + FORECAST_SECONDS
             left = self.slow[key] - self.spent[key]

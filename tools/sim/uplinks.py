@@ -58,7 +58,7 @@ class Uplinks:
         arrive: Callable[[], None],
     ) -> None:
         """Call `arrive` when the blob has crossed from the best holder, or when either end has died."""
-        key = receiver.place.index, receiver.life, root
+        key = receiver.place.index, receiver.process_run, root
         if any(holder.place.site == receiver.place.site for holder in holders):
             arrive()
         elif flow := self._flows.get(key):

@@ -39,8 +39,8 @@ from mesh.wire.gossip import MeshKeyNews, Meta
 from tools.sim.disks import Disk
 from tools.sim.farm import ENGINE, check_pixels, job_id
 from tools.sim.farm_world import FarmWorld
-from tools.sim.gossip import Memory, SimKeys, answer_greetings
-from tools.sim.host import Birth, Host, Place, place
+from tools.sim.gossip import SimKeys, VerificationCache, answer_greetings
+from tools.sim.host import BootedMachine, Host, Place, place
 from tools.sim.log import Log
 from tools.sim.order_world import unused_orders
 from tools.sim.simulation import Simulation
@@ -92,7 +92,7 @@ def _check_reachability(simulation: Simulation, host: Host, witness: Host) -> si
     dialled = mine if simulation.dial(witness, mine) else sites.NOWHERE
     if simulation.dial(host, witness.place.address):
         return sites.Seen(node, mine[0], dialled, DIAL_SECONDS)
-    if witness.running and simulation.way(host, witness):
+    if witness.running and simulation.find_route(host, witness):
         return sites.Seen(node, "", dialled, math.inf)
     return sites.Unseen(node)
 
@@ -135,12 +135,12 @@ class WholeNode:
 
 
 @dataclass
-class Whole:
+class WholeMesh:
     simulation: Simulation
     world: WholeWorld
     downs: list[tuple[float, int, object]]
     """Every MemberDown, as (time, observer's index, event)."""
-    memory: Memory
+    memory: VerificationCache
 
     @property
     def hosts(self) -> list[Host]:
@@ -204,13 +204,13 @@ def whole(
     features: Callable[[Place], int] = lambda _place: SUPPORTED,
     simulation_class: type[Simulation] = Simulation,
     introduce: Callable[[Place], tuple[object, ...]] | None = None,
-) -> Whole:
+) -> WholeMesh:
     """Create `nodes` complete nodes, or those of `cast`, without booting them. They know only the first
     three addresses.
 
     `node` wraps each core, and `introduce` can replace the events that start a node's networking.
     """
-    memory = Memory()
+    memory = VerificationCache()
     world = WholeWorld(random.Random(f"{seed}/world"), lambda _host, _job, _frame: bucket_seconds)
     places = cast or [place(index) for index in range(nodes)]
 
@@ -219,7 +219,7 @@ def whole(
         start = sites.Start(at.address, at.site), gossip.Start(), sched.Start(others=bool(seeds))
         return (*start, gossip.Heard(seeds, keep=True))
 
-    def birth(at: Place, boot: Boot, rng: random.Random) -> Birth:
+    def birth(at: Place, boot: Boot, rng: random.Random) -> BootedMachine:
         engines = (ENGINE,) if renders(at) else ()
         pooled = config(at).pool is not None
         meta = Meta(
@@ -261,12 +261,12 @@ def whole(
             sched.SetCapacity(1, engines, site=at.site),
             *(introduce or seek_first_three)(at),
         )
-        return Birth(node(at, core, world.disk(host)), events)
+        return BootedMachine(node(at, core, world.disk(host)), events)
 
     simulation = simulation_class(seed, birth, world=world, size_of=size_of, log=log, check_every=check_every)
     for host_place in places:
         simulation.add(host_place)
-    mesh = Whole(simulation, world, [], memory)
+    mesh = WholeMesh(simulation, world, [], memory)
 
     def watch(host: Host, event: object, now: float) -> None:
         if isinstance(event, gossip.MemberDown):

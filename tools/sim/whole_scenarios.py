@@ -8,13 +8,13 @@ from functools import partial
 from mesh.model.ids import JobId
 from tools.sim.farm import manifest
 from tools.sim.log import Log
-from tools.sim.whole import Whole, whole
+from tools.sim.whole import WholeMesh, whole
 
 Figures = dict[str, float]
 LIMIT = 600.0
 
 
-def start_all(mesh: Whole, count: int) -> None:
+def start_all(mesh: WholeMesh, count: int) -> None:
     """Boot the first `count` nodes within a second, and run until they all know each other."""
     rng = mesh.simulation.rng("start")
     for index in range(count):

@@ -15,13 +15,15 @@ from tools.sim.farm import manifest
 from tools.sim.host import place
 from tools.sim.log import Log
 from tools.sim.routers import put_routers
-from tools.sim.whole import Whole, whole
+from tools.sim.whole import WholeMesh, whole
 from tools.sim.whole_scenarios import LIMIT, Figures, start_all
 
 SITES = ("paris", "berlin", "rome")
 
 
-def _three_sites(seed: int, nodes: int, log: Log | None, check_every: int, bucket_seconds: float) -> Whole:
+def _three_sites(
+    seed: int, nodes: int, log: Log | None, check_every: int, bucket_seconds: float
+) -> WholeMesh:
     cast = [place(index, SITES[index % 3]) for index in range(nodes)]
     mesh = whole(seed, nodes, bucket_seconds=bucket_seconds, log=log, check_every=check_every, cast=cast)
     mesh.simulation.network.site_delay = 0.1
@@ -29,7 +31,7 @@ def _three_sites(seed: int, nodes: int, log: Log | None, check_every: int, bucke
     return mesh
 
 
-def _sites_at_work(mesh: Whole, since: float) -> set[str]:
+def _sites_at_work(mesh: WholeMesh, since: float) -> set[str]:
     return {mesh.hosts[index].place.site for at, index, _ in mesh.world.started if at >= since}
 
 
@@ -107,7 +109,9 @@ def behind_routers(seed: int, nodes: int, log: Log | None, check_every: int) -> 
     put_routers(mesh, closed=set(range(nodes)).difference(paris), walled_in=set(range(4, nodes, 3)))
     start_all(mesh, nodes)
     rome, far_end = mesh.hosts[2], mesh.hosts[4]
-    mesh.run_until(lambda: simulation.way(rome, far_end) is not None, 60.0, "who is walled in is not reached")
+    mesh.run_until(
+        lambda: simulation.find_route(rome, far_end) is not None, 60.0, "who is walled in is not reached"
+    )
 
     def at_work(since: float) -> set[int]:
         return {index for at, index, _ in mesh.world.started if at >= since}
@@ -115,7 +119,7 @@ def behind_routers(seed: int, nodes: int, log: Log | None, check_every: int) -> 
     job_manifest = manifest(frames=20 * nodes, buckets=1)
     job = mesh.submit(2, job_manifest)
     mesh.run_until(lambda: len(at_work(0.0)) == nodes, 30.0, "a node does not render")
-    relay = next(index for index in simulation.way(rome, far_end) or () if index in paris)
+    relay = next(index for index in simulation.find_route(rome, far_end) or () if index in paris)
     simulation.kill(relay)
     killed = simulation.now
     mesh.run_until(lambda: 2 in mesh.done_on(job), LIMIT, "the job is not done")

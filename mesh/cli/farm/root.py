@@ -12,7 +12,7 @@ from mesh.cli.shared.named_paths import HomePath, Use, check_drive
 from mesh.config.paths import Paths
 from mesh.errors import ExitCode, MeshError
 from mesh.identity.folder import load
-from mesh.identity.keys import bring_back, load_root_key, locked, note_export, take_away
+from mesh.identity.keys import export_root_key, import_root_key, load_root_key, note_export, remove_root_key
 from mesh.migration.upgrade import require_current_identity
 from mesh.system import commands, files
 
@@ -69,7 +69,7 @@ def _export(folder: Path, file: Path, take_off: bool) -> None:
         raise TooShort(shortest=SHORTEST)
     try:
         with files.create_private(file) as stream:
-            stream.write(locked(key, passphrase))
+            stream.write(export_root_key(key, passphrase))
             files.sync_file(stream)
     except OSError as error:
         raise FileNotWritten(file=file, reason=error.strerror) from error
@@ -79,7 +79,7 @@ def _export(folder: Path, file: Path, take_off: bool) -> None:
     )
     asks = sys.stdin.isatty() and not take_off
     if take_off or (asks and click.confirm("Delete the key from this machine now?", default=False)):
-        take_away(folder)
+        remove_root_key(folder)
         click.echo("Deleted the root key from this machine.")
 
 
@@ -89,7 +89,7 @@ def _import(folder: Path, file: Path) -> None:
         data = file.read_bytes()
     except OSError as error:
         raise FileNotRead(file=file, reason=error.strerror) from error
-    bring_back(identity.folder, identity.root, data, _passphrase(confirm=False))
+    import_root_key(identity.folder, identity.root, data, _passphrase(confirm=False))
     click.echo("Imported the root key. You can now run `mesh grant NODE admin` on this machine.")
 
 

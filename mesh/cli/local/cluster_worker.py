@@ -18,7 +18,7 @@ from mesh.config.consent import consent, save_consent
 from mesh.config.paths import SCRATCH, Paths
 from mesh.config.settings import NodeConfig
 from mesh.config.values import write_endpoint
-from mesh.daemon.main import Life, run_node
+from mesh.daemon.main import RunOptions, run_node
 from mesh.errors import BadOption, ExitCode, MeshError
 from mesh.identity.folder import load
 from mesh.identity.invite_text import MAX_INVITE_LENGTH, parse_invite
@@ -85,7 +85,7 @@ def worker_paths(config: NodeConfig) -> Iterator[Paths]:
             logging.shutdown()  # an open log would keep the folder on Windows and on NFS
 
 
-def run_worker(config: NodeConfig, paths: Paths, code: str, at: Address | None, life: Life) -> None:
+def run_worker(config: NodeConfig, paths: Paths, code: str, at: Address | None, life: RunOptions) -> None:
     """Join, and render until the worker is idle or is stopped. Raises the errors of `admit` and `run_node`."""
 
     def ready(address: Address) -> None:

@@ -47,7 +47,7 @@ from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig, RelayDuty
 from mesh.config.values import Reader, listen_address, read_endpoint, write_endpoint
 from mesh.control.client import Client
-from mesh.daemon.main import Life, run_node
+from mesh.daemon.main import RunOptions, run_node
 from mesh.errors import BadOption, MeshError
 from mesh.identity.errors import BadInviteCode
 from mesh.identity.invite_text import MAX_INVITE_LENGTH, parse_invite
@@ -258,7 +258,7 @@ def join(
     if solo and not config.slots and not is_farm_member(paths):
         raise RendersNothing()
     idle_seconds = IDLE_SECONDS if cluster_worker else None
-    life = Life(
+    life = RunOptions(
         solo=solo,
         ephemeral=ephemeral,
         idle_seconds=idle_seconds if exit_when_idle is None else _read_idle(exit_when_idle),
@@ -384,7 +384,7 @@ def _run(
     has_code: bool,
     at: tuple[str, int] | None,
     found: bool,
-    life: Life,
+    life: RunOptions,
     started: Callable[[], None],
 ) -> bool:
     """Become a member of a mesh, and run the node until it stops. Returns whether it must restart."""
@@ -426,7 +426,7 @@ def _serve(
     paths: Paths,
     admitted: Admitted,
     peers: tuple[tuple[str, int], ...],
-    life: Life,
+    life: RunOptions,
     started: Callable[[], None],
 ) -> bool:
     def say_ready(address: Address) -> None:

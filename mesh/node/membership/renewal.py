@@ -94,9 +94,9 @@ class CertificateRenewer:
                     await self._take(renewal.sign_own(identity, now))
                 case renewal.Ask(issuer=issuer):
                     await self._ask(issuer)
-                case renewal.NobodyToAsk():
+                case renewal.NoIssuerReachable():
                     raise Broken("no admin is reachable")
-                case renewal.Over():
+                case renewal.CertificateExpired():
                     raise Broken("it has expired")
         except (Broken, Untrusted, OSError) as error:
             logger.info("The certificate of this node could not be renewed: %s.", error)

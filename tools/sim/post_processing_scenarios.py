@@ -34,7 +34,7 @@ def still(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     assert view is not None
     assert len(view.shares) == nodes, "somebody was idle all the time"
     settle(sim_farm, job)
-    ideal = BUCKETS * 0.05 + sim_farm.world.last_step_seconds
+    ideal = BUCKETS * 0.05 + sim_farm.world.post_processing_seconds
     return {"efficiency": ideal / (sim_farm.finished[0, job] - 1.0)}
 
 
@@ -53,7 +53,7 @@ def whole(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     assert split_frames <= nodes, f"{split_frames} frames were cut though there were enough of them"
     settle(sim_farm, job)
     return {
-        "efficiency": 8 * (BUCKETS * 0.05 + sim_farm.world.last_step_seconds) / seconds,
+        "efficiency": 8 * (BUCKETS * 0.05 + sim_farm.world.post_processing_seconds) / seconds,
         "cut": split_frames,
     }
 
@@ -69,7 +69,7 @@ def finisher_killed(seed: int, nodes: int, log: Log | None, check_every: int) ->
     sim_farm.kill(finisher)
     seconds = sim_farm.run_until_done(job, LIMIT)
     sim_farm.check_results(job, job_manifest)
-    assert seconds <= sim_farm.world.last_step_seconds + 1.5, "the frame waited"
+    assert seconds <= sim_farm.world.post_processing_seconds + 1.5, "the frame waited"
     assert sim_farm.world.rendered == job_manifest.picture.positions, "pieces were rendered again"
     settle(sim_farm, job)
     return {"seconds": seconds}
@@ -87,7 +87,7 @@ def piece_false(seed: int, nodes: int, log: Log | None, check_every: int) -> Fig
     sim_farm.run_until_done(other, LIMIT)
     sim_farm.simulation.run(sim_farm.simulation.now + 10.0)
     sim_farm.run_until_done(job, LIMIT)
-    assert sim_farm.told(NodeConvicted), "the liar was not caught"
+    assert sim_farm.notifications(NodeConvicted), "the liar was not caught"
     sim_farm.check_results(job, job_manifest)
     settle(sim_farm, job)
     return {"before": before, "after": len(_post_processing_starts(sim_farm, job_manifest)) - before}
@@ -112,7 +112,7 @@ def _pieces_known(sim_farm: Farm, job: JobId, job_manifest: Manifest) -> float:
     """Return the time by which each piece of the frame had a result on some node."""
     known = [
         (at, event.result.unit)
-        for at, _, event in sim_farm.told(ResultKnown)
+        for at, _, event in sim_farm.notifications(ResultKnown)
         if isinstance(event, ResultKnown) and event.job == job
     ]
     first: dict[int, float] = {}

@@ -14,11 +14,11 @@ from contextlib import contextmanager
 from typing import Any
 
 
-class Planted(Exception):
+class InjectedError(Exception):
     """An injected exception, as opposed to a real bug."""
 
 
-class Saboteur:
+class ErrorInjector:
     """Once armed, it raises in one of `one_in` method calls that a machine makes while it handles an
     event."""
 
@@ -67,7 +67,7 @@ class Saboteur:
             self.raised[function.__qualname__] = self.raised.get(function.__qualname__, 0) + 1
             if self._rng.random() < 0.5:
                 function(*args, **named)
-            raise Planted(function.__qualname__)
+            raise InjectedError(function.__qualname__)
 
         return method
 

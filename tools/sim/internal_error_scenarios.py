@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from tools.sim.error_injector import ErrorInjector, InjectedError
 from tools.sim.farm import manifest
 from tools.sim.log import Log
-from tools.sim.saboteur import Planted, Saboteur
 from tools.sim.whole import whole
 from tools.sim.whole_scenarios import LIMIT, start_all
 
@@ -21,18 +21,18 @@ def mistakes(seed: int, nodes: int, log: Log | None, check_every: int) -> Figure
     recover."""
 
     def survive(error: Exception, _event: object) -> None:
-        if not isinstance(error, Planted):
+        if not isinstance(error, InjectedError):
             raise error
 
     mesh = whole(seed, nodes, bucket_seconds=0.2, log=log, check_every=check_every, on_mistake=survive)
-    saboteur = Saboteur(mesh.simulation.rng("mistakes"), ONE_IN)
-    with saboteur.at_work(*MACHINES):
+    injector = ErrorInjector(mesh.simulation.rng("mistakes"), ONE_IN)
+    with injector.at_work(*MACHINES):
         start_all(mesh, nodes)
         job_manifest = manifest(frames=2 * nodes, buckets=8)
-        saboteur.armed = True
+        injector.armed = True
         job = mesh.submit(0, job_manifest)
         mesh.simulation.run(mesh.simulation.now + 4.0)
-        saboteur.armed = False
+        injector.armed = False
         mesh.run_until(lambda: bool(mesh.done_on(job)), LIMIT, "a frame is lost")
         seconds = mesh.simulation.now
         mesh.check_results(job, job_manifest)
@@ -40,7 +40,7 @@ def mistakes(seed: int, nodes: int, log: Log | None, check_every: int) -> Figure
     for index in mesh.running():
         mesh.core(index).scheduler.check_quiet()
         assert len(mesh.core(index).membership.alive()) == nodes, "somebody is forgotten"
-    return {"seconds": seconds, "mistakes": sum(saboteur.raised.values())}
+    return {"seconds": seconds, "mistakes": sum(injector.raised.values())}
 
 
 STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] = {
