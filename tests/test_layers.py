@@ -339,13 +339,11 @@ SHARED_NAMES = {
     *(
         "Start",
         "Leave",
-        "Met",
         "Moved",
         "Woke",
         "PeerAway",
         "PeerDown",
         "Removed",
-        "Clock",
         "IllegalTransition",
     ),
     # One concept at two boundaries, such as an interface and its implementation, or the API and the wire.

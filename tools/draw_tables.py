@@ -19,7 +19,7 @@ DESIGN = Path(__file__).parent.parent / "docs" / "design"
 
 
 def membership() -> str:
-    return _table([None, *NodeState], states.Fact, states.TRANSITIONS)
+    return _table([None, *NodeState], states.MemberFact, states.TRANSITIONS)
 
 
 def end_of_a_job() -> str:

@@ -56,13 +56,13 @@ from mesh.wire.effects import (
     BlobFailed,
     BlobReady,
     DropBlob,
+    EventBatch,
     Fetch,
     MessageReceived,
     Notify,
     SendFailed,
     SetTimer,
     TimerFired,
-    Together,
 )
 
 
@@ -95,10 +95,10 @@ class Fetcher:
         self._requester = BlockRequester(self._swarm, self._announcer, self._timeouts, config, rng)
         self._grace_timer_is_set = False
 
-    def handle(self, event: FetcherEvent | Together, now: float) -> list[FetcherEffect]:
+    def handle(self, event: FetcherEvent | EventBatch, now: float) -> list[FetcherEffect]:
         """Apply an event or a batch of events, and then fill the peers' request windows once."""
         effects: list[FetcherEffect] = []
-        for single_event in event.events if isinstance(event, Together) else (event,):
+        for single_event in event.events if isinstance(event, EventBatch) else (event,):
             effects += self._dispatch(single_event, now)
             if self._swarm.stuck:
                 effects += self._fail_unavailable()
@@ -160,7 +160,7 @@ class Fetcher:
             case PeerTimer():
                 self._timeouts.on_timer(token, now)
 
-    def begin_anew(self, _now: float) -> list[FetcherEffect]:
+    def restart_after_error(self, _now: float) -> list[FetcherEffect]:
         """Recover after `handle` has raised: discard the state, and restart the fetch of every wanted blob."""
         blobs = self._swarm.blobs.values()
         self._reset()

@@ -10,61 +10,63 @@ One event comes in, and a list of effects goes out (`Membership.handle`). Nothin
 
 **One probe**, from event to effect. Each timer is a `SetTimer` effect that comes back as a `TimerFired` event.
 
-1. `Clock.PROBE` fires. `Detector.tick` picks a target, and `Prober.probe` sets the timers `Clock.DIRECT` and `Clock.VERDICT`.
-   `Outbox.datagram` piggybacks rumours on the `Ping`, and emits `SendDatagram`.
-2. The target gets `DatagramReceived`, and `GossipReceiver.datagram` replies with an `Ack`. Back at the prober,
-   `Prober.acked` stops the timers. Most probes end here.
-3. Otherwise `Clock.DIRECT` fires. `Prober.silent` sends a `PingRequest` to three helpers, and pings again over both UDP and
-   TLS (`Send`). Each helper runs `Prober.help`, and forwards the target's `Ack` or sends a `Nack`.
-4. `Clock.VERDICT` fires without an `Ack`. `Detector.verdict` normally probes once more, and then calls `Suspicions.accuse`.
-   That signs an `Accusation`, queues it with `Outbox.rumour`, and sets `Clock.SUSPICION`. The effect
-   `Notify(MemberSuspected)` informs the rest of the node.
-5. The rumour reaches `Detector.accused` on the other nodes. They start their own timers, and each further accuser shortens
-   them. If the target is alive, it calls `Myself.refute`. Its new record reaches `Registrar.learn`, which ends the suspicion
-   with `Notify(MemberCleared)`.
-6. Otherwise `Clock.SUSPICION` fires. If there is a quorum of accusers, `Suspicions.expired` asks once more for a refutation,
-   and then marks the target dead. The effect is `Notify(MemberDown)`.
+1. `GossipTimerKind.PROBE` fires. `Detector.tick` picks a target, and `Prober.probe` sets the timers
+   `GossipTimerKind.DIRECT_TIMEOUT` and `GossipTimerKind.PROBE_TIMEOUT`. `Outbox.send_datagram` piggybacks rumours on
+   the `Ping`, and emits `SendDatagram`.
+2. The target gets `DatagramReceived`, and `GossipReceiver.on_datagram` replies with an `Ack`. Back at the prober,
+   `Prober.on_ack` stops the timers. Most probes end here.
+3. Otherwise `GossipTimerKind.DIRECT_TIMEOUT` fires. `Prober.on_direct_timeout` sends a `PingRequest` to three helpers,
+   and pings again over both UDP and TLS (`Send`). Each helper runs `Prober.probe_indirectly`, and forwards the target's
+   `Ack` or sends a `Nack`.
+4. `GossipTimerKind.PROBE_TIMEOUT` fires without an `Ack`. `Detector.on_probe_timeout` normally probes once more, and
+   then calls `Suspicions.accuse`. That signs an `Accusation`, queues it with `Outbox.queue_rumour`, and sets
+   `GossipTimerKind.SUSPICION`. The effect `Notify(MemberSuspected)` informs the rest of the node.
+5. The rumour reaches `Detector.on_accusation` on the other nodes. They start their own timers, and each further accuser
+   shortens them. If the target is alive, it calls `LocalGossipNode.refute`. Its new record reaches
+   `MemberRecords.merge`, which ends the suspicion with `Notify(MemberCleared)`.
+6. Otherwise `GossipTimerKind.SUSPICION` fires. If there is a quorum of accusers, `Suspicions.on_timeout` asks once more
+   for a refutation, and then marks the target dead. The effect is `Notify(MemberDown)`.
 
 **Modules.**
 
     The machine
-      membership.py     builds the components, dispatches events, and answers queries
-      receiving.py      dispatches received messages, and answers pings
-      outbox.py         collects effects, and sends rumours within the size and rate limits
-      timers.py         timers that can be moved, and that detect a stalled process
-      events.py         events, notifications, views and the kinds of timer
-      config.py         the tunable parameters
-      formulas.py       timeouts, quorums and intervals, as pure functions
+      membership.py      builds the components, dispatches events, and answers queries
+      receiving.py       dispatches received messages, and answers pings
+      outbox.py          collects effects, and sends rumours within the size and rate limits
+      timers.py          timers that can be moved, and that detect a stalled process
+      events.py          events, notifications, views and the kinds of timer
+      config.py          the tunable parameters
+      formulas.py        timeouts, quorums and intervals, as pure functions
 
     The member table
-      table.py          each member's record and state, and the choice of random members and neighbours
-      states.py         the transitions between alive, suspect, dead and left
-      claims.py         signs and verifies records and accusations
-      registrar.py      merges received records, and forgets members that are long gone
-      myself.py         this node's own record: updates, refutations and leaving
-      publishing.py     builds that record, and limits how often it changes
+      table.py           each member's record and state, and the choice of random members and neighbours
+      states.py          the transitions between alive, suspect, dead and left
+      signatures.py      signs and verifies records and accusations
+      member_records.py  merges received records, and forgets members that are long gone
+      local_node.py      this node's own record: updates, refutations and leaving
+      publishing.py      builds that record, and limits how often it changes
 
     Failure detection
-      detector.py       chooses whom to probe, and acts on the results
-      probing.py        one probe: direct, indirect and over TLS
-      awareness.py      Lifeguard's local health score
-      suspicions.py     validates and counts accusations, and declares members dead
-      suspicion.py      the accusers and the timeout of one suspect
-      quarantine.py     members that keep flapping
+      detector.py        chooses whom to probe, and acts on the results
+      probing.py         one probe: direct, indirect and over TLS
+      awareness.py       Lifeguard's local health score
+      suspicions.py      validates and counts accusations, and declares members dead
+      suspicion.py       the accusers and the timeout of one suspect
+      quarantine.py      members that keep flapping
 
     Dissemination and discovery
-      rumours.py        the transmit-limited queue of rumours
-      syncing.py        push-pull: schedules it, builds digests and sends records
-      merging.py        push-pull: handles the messages that arrive
-      seeking.py        finds members at seed and beacon addresses
-      knocking.py       pings dead members, to detect a healed partition
+      rumours.py         the transmit-limited queue of rumours
+      push_pull.py       push-pull: schedules it, builds digests and sends records
+      merging.py         push-pull: handles the messages that arrive
+      discovery.py       finds members at seed and beacon addresses
+      dead_pings.py      pings dead members, to detect a healed partition
 
     Between sites (docs/design/gossip-sites.md)
-      election.py       elects the relays of each group
-      routes.py         which groups are linked, as hubs and spokes
-      courier.py        forwards updates to other groups in bulletins
-      lookout.py        monitors the links, and decides which sites are unreachable
+      election.py        elects the relays of each group
+      routes.py          which groups are linked, as hubs and spokes
+      bulletins.py       forwards updates to other groups in bulletins
+      link_monitor.py    monitors the links, and decides which sites are unreachable
 
     A separate state machine
-      keyring.py        rotates the key that encrypts datagrams
+      keyring.py         rotates the key that encrypts datagrams
 """

@@ -55,9 +55,9 @@ class GossipConfig:
     system)."""
     appeal: bool = True
     """Before declaring a member dead, ask a few others for a refutation that this node may have missed."""
-    isolation: float = 15.0
+    isolation_grace: float = 15.0
     """Seconds for which a node that receives no datagram at all blames its own network for failed probes."""
-    late: float = 0.25
+    stall_threshold: float = 0.25
     """Seconds by which a timer may be late. Beyond that, the node assumes that it was stalled, and waits
     again."""
     gossip_interval: float = 0.1
@@ -70,9 +70,9 @@ class GossipConfig:
     Middleware 2007)."""
     retransmit_mult: float = 3.4
     """Each node sends a rumour this x log10(N + 1) times. See `retransmit_limit` for small sites."""
-    packet: int = 1170
+    max_packet_bytes: int = 1170
     """Maximum bytes of messages in one datagram, not counting encryption and framing."""
-    piggyback: int = 400
+    max_piggyback_bytes: int = 400
     """Maximum bytes of rumours that are piggybacked on a probe or its answer."""
     gossip_rate: float = 4000.0
     """Maximum bytes of rumours per second, averaged over about a second."""
@@ -87,21 +87,21 @@ class GossipConfig:
     publish_nodes: int = 10
     """Beyond this many nodes the interval grows in proportion, so that the total rate of updates stays
     constant."""
-    knock_interval: float = 5.0
+    dead_ping_interval: float = 5.0
     """Seconds between two pings to a random dead member, which detect that a partition has healed."""
-    knock_nodes: int = 50
+    dead_ping_nodes: int = 50
     """Beyond this many nodes in the site, each pings dead members proportionally less often."""
-    seek_interval: float = 2.0
-    """Seconds until an address that did not answer is tried again. The wait doubles up to `seek_limit`."""
-    seek_limit: float = 30.0
+    seed_retry_interval: float = 2.0
+    """Seconds until an address that did not answer is tried again. The wait doubles up to `max_seed_retry_interval`."""
+    max_seed_retry_interval: float = 30.0
     relay_rate: float = 900.0
     """Maximum bytes of bulletins per second from one relay to one neighbouring group. With two relays at
     each end, a link carries less than 5 KB/s."""
     relay_interval: float = 0.5
     """Seconds between two bulletins to a group."""
-    retell: float = 15.0
+    resend_window: float = 15.0
     """When the relays change, the updates of this many past seconds are forwarded again."""
-    silence: float = 15.0
+    link_timeout: float = 15.0
     """Seconds without a message from a group, after which a relay reports it as unreachable."""
     relay_settling: float = 2.0
     """Seconds from a change in the relays or their reports until sites are marked reachable or
@@ -127,7 +127,7 @@ class GossipConfig:
     max_members: int = 20_000
     max_rumours: int = 4096
 
-    def reap_lost(self, nodes: int) -> float:
+    def reap_unreachable(self, nodes: int) -> float:
         """Seconds for which an unreachable site with this many nodes is remembered."""
         return self.reap_dead if nodes == 1 else self.reap_site
 
@@ -146,8 +146,8 @@ PLAIN_SWIM = replace(
     quorum=1,
     buddy=False,
     appeal=False,
-    isolation=0.0,
-    late=float("inf"),
+    isolation_grace=0.0,
+    stall_threshold=float("inf"),
     neighbours=False,
     quarantine_episodes=1_000_000,
 )

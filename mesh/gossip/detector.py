@@ -5,23 +5,23 @@ from __future__ import annotations
 
 from mesh.gossip.awareness import Awareness
 from mesh.gossip.config import GossipConfig
-from mesh.gossip.election import Elected
+from mesh.gossip.election import ElectedRelays
 from mesh.gossip.events import (
-    Clock,
     DownReason,
     GossipTimer,
+    GossipTimerKind,
     MemberCleared,
     MemberDown,
     MemberQuarantined,
     MemberSuspected,
 )
-from mesh.gossip.myself import Myself
+from mesh.gossip.local_node import LocalGossipNode
 from mesh.gossip.outbox import Outbox
 from mesh.gossip.probing import Prober, ProbeVerdict
-from mesh.gossip.states import Fact
-from mesh.gossip.suspicions import Outcome, Suspicions
-from mesh.gossip.syncing import Syncer
-from mesh.gossip.table import Table
+from mesh.gossip.push_pull import PushPull
+from mesh.gossip.states import MemberFact
+from mesh.gossip.suspicions import SuspicionOutcome, Suspicions
+from mesh.gossip.table import MemberTable
 from mesh.gossip.timers import Firing
 from mesh.model.status import NodeState
 from mesh.wire.base import Message
@@ -34,22 +34,22 @@ class Detector:
     def __init__(
         self,
         config: GossipConfig,
-        myself: Myself,
-        table: Table,
+        local_node: LocalGossipNode,
+        table: MemberTable,
         outbox: Outbox,
         awareness: Awareness,
         suspicions: Suspicions,
         prober: Prober,
-        syncer: Syncer,
+        push_pull: PushPull,
     ) -> None:
         self._config = config
-        self._myself = myself
+        self._local_node = local_node
         self._table = table
         self._outbox = outbox
         self._awareness = awareness
         self._suspicions = suspicions
         self._prober = prober
-        self._syncer = syncer
+        self._push_pull = push_pull
         self._at_neighbour = False
 
     def tick(self, _token: GossipTimer, firing: Firing, now: float) -> None:
@@ -59,15 +59,17 @@ class Detector:
         of handles. Every member is therefore probed by its predecessor every other second. With random
         targets alone, one crash in a hundred would go unprobed for more than four seconds.
         """
-        self._outbox.timer(Clock.PROBE, now + self._awareness.scale(self._config.probe_interval))
+        self._outbox.set_timer(
+            GossipTimerKind.PROBE, now + self._awareness.scale(self._config.probe_interval)
+        )
         if firing is Firing.LATE:
             self._awareness.add(1)
         self._at_neighbour = self._config.neighbours and not self._at_neighbour
         target = self._table.neighbour(1) if self._at_neighbour else self._table.next_in_ring()
         if target is not None:
-            self._prober.probe(target, self.buddy(target.handle), now)
+            self._prober.probe(target, self.accusations_to_show(target.handle), now)
 
-    def watch_relays(self, elected: Elected, now: float) -> None:
+    def probe_relays(self, elected: ElectedRelays, now: float) -> None:
         """Probes the site's other active relays, if this node is an active or reserve relay.
 
         This happens in every probe interval, because a dead relay holds up the site's updates until it is
@@ -75,35 +77,35 @@ class Detector:
         """
         if self._table.me in (*elected.active, *elected.reserve):
             for handle in elected.active:
-                if handle != self._table.me and not self._prober.awaits(handle):
-                    self._prober.probe(self._table[handle], self.buddy(handle), now)
+                if handle != self._table.me and not self._prober.is_probing(handle):
+                    self._prober.probe(self._table[handle], self.accusations_to_show(handle), now)
 
-    def buddy(self, handle: Handle) -> list[Message]:
+    def accusations_to_show(self, handle: Handle) -> list[Message]:
         """The accusations to show a suspect or dead member, so that it can refute them (Lifeguard's buddy
         system)."""
         if not self._config.buddy or self._table.state(handle) in (None, NodeState.ALIVE):
             return []
         return list(self._suspicions.accusations_of(handle))
 
-    def verdict(self, token: GossipTimer, firing: Firing, now: float) -> None:
+    def on_probe_timeout(self, token: GossipTimer, firing: Firing, now: float) -> None:
         """Handles a probe that got no Ack in time: probes the target a second time, or accuses it.
 
         Nothing happens if the probe was extended, if our own network seems to be at fault, or if this node
         is leaving.
         """
-        handle, verdict = self._prober.verdict(number_of(token), firing, now)
+        handle, verdict = self._prober.on_probe_timeout(probe_number(token), firing, now)
         target = self._table.get(handle)
         if (
             target is None
-            or self._myself.leaving
-            or verdict in (ProbeVerdict.PENDING, ProbeVerdict.OUR_FAULT)
+            or self._local_node.leaving
+            or verdict in (ProbeVerdict.PENDING, ProbeVerdict.ISOLATED)
         ):
             return
         # A member that is already suspect gets no second chance.
         if verdict is ProbeVerdict.FAILED_ONCE and self._table.state(handle) is NodeState.ALIVE:
             self._prober.probe(target, [], now, second=True)
         elif self._table.is_live(handle):
-            self._outcome(handle, self._suspicions.accuse(target, now), now)
+            self._report_outcome(handle, self._suspicions.accuse(target, now), now)
             if target.pooled:
                 self._probe_more_workers(now)
 
@@ -114,91 +116,91 @@ class Detector:
         them all.
         """
         table = self._table
-        for worker in table.draw(
+        for worker in table.random_members(
             3, lambda handle: handle in table.workers and table.state(handle) is NodeState.ALIVE
         ):
-            if not self._prober.awaits(worker.handle):
+            if not self._prober.is_probing(worker.handle):
                 self._prober.probe(worker, [], now)
 
-    def accused(self, accusation: Accusation, now: float) -> None:
+    def on_accusation(self, accusation: Accusation, now: float) -> None:
         """Handles a received accusation. One against this node's current incarnation is refuted.
 
         If it makes one of our neighbours suspect, we probe that member at once. A confirmation or
         refutation then need not wait for a periodic probe.
         """
         if accusation.target == self._table.me:
-            if (accusation.boot, accusation.incarnation) == self._myself.known.version:
-                self._myself.refute(now)
+            if (accusation.boot, accusation.incarnation) == self._local_node.known.version:
+                self._local_node.refute(now)
             return
-        outcome = self._suspicions.heard(accusation, now)
-        self._outcome(accusation.target, outcome, now)
+        outcome = self._suspicions.on_accusation(accusation, now)
+        self._report_outcome(accusation.target, outcome, now)
         if (
-            outcome is Outcome.SUSPECTED
+            outcome is SuspicionOutcome.SUSPECTED
             and self._config.neighbours
-            and self._table.is_near(accusation.target)
+            and self._table.is_neighbour(accusation.target)
         ):
             target = self._table[accusation.target]
-            self._prober.probe(target, self.buddy(target.handle), now)
+            self._prober.probe(target, self.accusations_to_show(target.handle), now)
 
     def refutation(self, accusation: Accusation) -> Record | None:
         """The target's newer record, if it refutes `accusation`. The caller sends it to the node that still
         spreads the accusation."""
-        target = self._suspicions.outdated(accusation) if self._config.appeal else None
+        target = self._suspicions.refuting_record(accusation) if self._config.appeal else None
         return None if target is None else target.record
 
-    def suspicion_over(self, token: GossipTimer, firing: Firing, now: float) -> None:
+    def on_suspicion_timeout(self, token: GossipTimer, firing: Firing, now: float) -> None:
         """Handles a suspicion timeout. The decision is postponed if a refutation may be waiting unread."""
         handle = Handle(token.key if isinstance(token.key, bytes) else b"")
         # A node that suspects all other members although datagrams still arrive is probably behind with
         # reading them, and the refutations are in that backlog.
         recently = now - self._awareness.scale(self._config.probe_interval)
-        has_backlog = self._suspicions.is_lonely(handle) and self._prober.has_heard(recently)
+        has_backlog = self._suspicions.is_sole_accuser(handle) and self._prober.has_received_since(recently)
         if firing is Firing.LATE or has_backlog:
             self._suspicions.postpone(handle, now)
             return
-        self._outcome(handle, self._suspicions.expired(handle, now), now)
+        self._report_outcome(handle, self._suspicions.on_timeout(handle, now), now)
 
-    def excuse(self, now: float) -> None:
+    def forgive_silence(self, now: float) -> None:
         """Cancels all probes and extends all suspicions, after this machine slept or had no network."""
         self._prober.abandon()
         for handle in self._table.in_state(NodeState.SUSPECT):
             self._suspicions.postpone(handle, now)
 
-    def withdraw(self, site: str, now: float) -> None:
+    def clear_suspects_of(self, site: str, now: float) -> None:
         """Clears all suspects of a site that has become unreachable, because their refutations could not
         arrive."""
         for handle in self._table.in_state(NodeState.SUSPECT):
             if self._table[handle].site == site:
                 self._suspicions.dismiss(handle)
-                self._table.apply(handle, Fact.CLEARED, now)
+                self._table.apply(handle, MemberFact.CLEARED, now)
                 if handle not in self._suspicions.quarantine:
                     self._outbox.notify(MemberCleared(self._table[handle].node))
 
-    def _outcome(self, handle: Handle, outcome: Outcome, now: float) -> None:
+    def _report_outcome(self, handle: Handle, outcome: SuspicionOutcome, now: float) -> None:
         """Notifies the rest of the node of a change in a member's suspicion.
 
         A quarantined member is not reported as suspected or cleared. A new accusation may also put the
         member into quarantine.
         """
-        if outcome is Outcome.NOTHING:
+        if outcome is SuspicionOutcome.NOTHING:
             return
         known, notify = self._table[handle], self._outbox.notify
         is_quarantined = handle in self._suspicions.quarantine
-        if outcome is Outcome.DECLARED_DEAD:
-            self._syncer.changed()
+        if outcome is SuspicionOutcome.DECLARED_DEAD:
+            self._push_pull.invalidate_digest()
             self._prober.forget(handle)
             notify(MemberDown(known.node, known.claim.boot, DownReason.DEAD))
             return
-        if outcome is Outcome.CLEARED:
+        if outcome is SuspicionOutcome.CLEARED:
             if not is_quarantined:
                 notify(MemberCleared(known.node))
             return
-        if outcome is Outcome.SUSPECTED and not is_quarantined:
+        if outcome is SuspicionOutcome.SUSPECTED and not is_quarantined:
             notify(MemberSuspected(known.node))
-        if self._suspicions.troubled(handle, now):
+        if self._suspicions.update_quarantine(handle, now):
             notify(MemberQuarantined(known.node))
 
 
-def number_of(token: GossipTimer) -> int:
+def probe_number(token: GossipTimer) -> int:
     """The number of the probe that a timer belongs to."""
     return token.key if isinstance(token.key, int) else 0

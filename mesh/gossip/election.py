@@ -15,19 +15,19 @@ from collections.abc import Callable, Iterable
 from heapq import nsmallest
 from itertools import pairwise
 
-from mesh.gossip.claims import Known
-from mesh.gossip.table import Table
+from mesh.gossip.signatures import VerifiedRecord
+from mesh.gossip.table import MemberTable
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.sites import NEVER, groups_of, site_group
 from mesh.model.status import NodeState
 from mesh.wire.gossip import Handle
 
-ACTIVE = 2
+ACTIVE_RELAYS = 2
 """The number of active relays of a group."""
 
 
 @dataclass(frozen=True, slots=True)
-class Elected:
+class ElectedRelays:
     """The relays of one group, the fittest first."""
 
     active: tuple[Handle, ...] = ()
@@ -35,7 +35,7 @@ class Elected:
     """Takes over if an active relay fails."""
 
 
-def elect(candidates: Iterable[Known]) -> Elected:
+def elect(candidates: Iterable[VerifiedRecord]) -> ElectedRelays:
     """Picks the fittest candidates as relays. The lower handle wins a tie.
 
     Nodes that decline to be relays are picked only if all do, because a group without relays would be cut
@@ -43,18 +43,20 @@ def elect(candidates: Iterable[Known]) -> Elected:
     """
     candidates = list(candidates)
     willing = [member for member in candidates if member.claim.meta.fitness != NEVER] or candidates
-    fittest = nsmallest(ACTIVE + 1, willing, key=lambda member: (-member.claim.meta.fitness, member.handle))
+    fittest = nsmallest(
+        ACTIVE_RELAYS + 1, willing, key=lambda member: (-member.claim.meta.fitness, member.handle)
+    )
     handles = tuple(member.handle for member in fittest)
-    return Elected(handles[:ACTIVE], handles[ACTIVE:])
+    return ElectedRelays(handles[:ACTIVE_RELAYS], handles[ACTIVE_RELAYS:])
 
 
 @dataclass(frozen=True, slots=True)
 class _SiteResult:
     """The cached election result of one site."""
 
-    turns: int
+    revision: int
     """The site's change counter in the member table when this was computed."""
-    elected: Elected
+    elected: ElectedRelays
     fingerprint: tuple[object, ...]
     """Whether the site is unreachable, and the handle, boot number, fitness and unreachable groups of
     each relay."""
@@ -63,22 +65,22 @@ class _SiteResult:
 class Elections:
     """The relays of every group. They are computed on demand, and cached until the member table changes."""
 
-    def __init__(self, table: Table, is_flapping: Callable[[Handle], bool]) -> None:
+    def __init__(self, table: MemberTable, is_flapping: Callable[[Handle], bool]) -> None:
         self._table = table
         self._is_flapping = is_flapping
         self._table_revision = -1
         self._changes = 0
         self._sites: dict[str, _SiteResult] = {}
         self._children: dict[str, tuple[str, ...]] = {}
-        self._relays_of: dict[str, Elected] = {}
+        self._relays_of: dict[str, ElectedRelays] = {}
 
     @property
-    def changes(self) -> int:
+    def revision(self) -> int:
         """A counter that rises when a site's relays, their reports or its reachability change."""
         self._refresh()
         return self._changes
 
-    def relays(self, group: str) -> Elected:
+    def relays(self, group: str) -> ElectedRelays:
         """The relays of a group, or none if it has no live member.
 
         A group above the sites elects them from the active relays of its children, and prefers those of
@@ -88,20 +90,21 @@ class Elections:
         elected = self._relays_of.get(group)
         if elected is None:
             candidates = [
-                self._table[relay] for child in self.below(group) for relay in self.relays(child).active
+                self._table[relay] for child in self.children(group) for relay in self.relays(child).active
             ]
             elected = elect(
-                [member for member in candidates if member.site not in self._table.out_of_reach] or candidates
+                [member for member in candidates if member.site not in self._table.unreachable_sites]
+                or candidates
             )
             self._relays_of[group] = elected
         return elected
 
-    def below(self, group: str) -> tuple[str, ...]:
+    def children(self, group: str) -> tuple[str, ...]:
         """The child groups of `group` that have live members, sorted by name."""
         self._refresh()
         return self._children.get(group, ())
 
-    def offices(self) -> tuple[str, ...]:
+    def relayed_groups(self) -> tuple[str, ...]:
         """The groups for which this node is an active relay, the lowest first."""
         held: list[str] = []
         for group in groups_of(self._table.own.site):
@@ -116,9 +119,9 @@ class Elections:
         The group tree and the relays of higher groups are reset only if some site's result has changed.
         That is rare, because most members are not relays.
         """
-        if self._table_revision == self._table.all_turns:
+        if self._table_revision == self._table.revision:
             return
-        self._table_revision = self._table.all_turns
+        self._table_revision = self._table.revision
         before, self._sites = self._sites, {site: self._elect_site(site) for site in self._table.sites}
         if [*before] == [*self._sites] and all(
             before[site].fingerprint == result.fingerprint for site, result in self._sites.items()
@@ -134,8 +137,8 @@ class Elections:
 
     def _elect_site(self, site: str) -> _SiteResult:
         """Elects the relays of one site, or returns the cached result if the site has not changed."""
-        turns, cached = self._table.turns(site), self._sites.get(site)
-        if cached is not None and cached.turns == turns:
+        revision, cached = self._table.revision_of(site), self._sites.get(site)
+        if cached is not None and cached.revision == revision:
             return cached
         elected = elect(self._candidates(site))
         relays = [self._table[relay] for relay in (*elected.active, *elected.reserve)]
@@ -143,15 +146,15 @@ class Elections:
             (relay.handle, relay.claim.boot, relay.claim.meta.fitness, relay.claim.meta.cut_off)
             for relay in relays
         ]
-        return _SiteResult(turns, elected, (site in self._table.out_of_reach, *fingerprint))
+        return _SiteResult(revision, elected, (site in self._table.unreachable_sites, *fingerprint))
 
-    def _candidates(self, site: str) -> list[Known]:
+    def _candidates(self, site: str) -> list[VerifiedRecord]:
         """The site's healthy members, or all its live members if none is healthy.
 
         A relay that becomes suspect is thus replaced at once, which costs little. It is a candidate again
         as soon as it refutes the accusation.
         """
-        live = [self._table[handle] for handle in self._table.inhabitants(site)]
+        live = [self._table[handle] for handle in self._table.live_members(site)]
         return [member for member in live if self._is_healthy(member.handle)] or live
 
     def _is_healthy(self, handle: Handle) -> bool:
@@ -163,6 +166,6 @@ class Elections:
         for group in groups_of(self._table.own.site):
             elected = self.relays(group)
             assert elected.active, "a group of ours without a relay"
-            assert len(elected.active) == ACTIVE or not elected.reserve, (
+            assert len(elected.active) == ACTIVE_RELAYS or not elected.reserve, (
                 "a reserve, and offices that nobody holds"
             )

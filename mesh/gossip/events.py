@@ -23,7 +23,7 @@ class Start:
 
 
 @dataclass(frozen=True, slots=True)
-class Heard:
+class AddressesFound:
     """A member may listen at one of `addresses`. They come from a beacon, a seed, a remembered peer or the
     user.
 
@@ -37,15 +37,15 @@ class Heard:
 
 
 @dataclass(frozen=True, slots=True)
-class StopSeeking:
-    """Stop retrying addresses that `Heard` has named with `keep`."""
+class StopRetrying:
+    """Stop retrying addresses that `AddressesFound` has named with `keep`."""
 
     addresses: tuple[Address, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Met:
-    """The answer to `Greet`: the member `node` accepted a connection at `address`."""
+class MemberAnswered:
+    """The answer to `DialAddress`: the member `node` accepted a connection at `address`."""
 
     node: NodeId
     address: Address
@@ -59,7 +59,7 @@ class UpdateMeta:
 
 
 @dataclass(frozen=True, slots=True)
-class Vouched:
+class WarrantRenewed:
     """This node has a new warrant, so its record must be published again."""
 
 
@@ -175,8 +175,8 @@ class MemberReleased:
 
 
 @dataclass(frozen=True, slots=True)
-class Greet:
-    """Asks the node to dial `address`, and to report with `Met` which member is there.
+class DialAddress:
+    """Asks the node to dial `address`, and to report with `MemberAnswered` which member is there.
 
     It is used when datagrams get no answer, because only TCP may pass between sites, and when a member
     answers from an address that it does not advertise.
@@ -253,18 +253,18 @@ class Relays:
 # --- timers -------------------------------------------------------------------------------------------
 
 
-class Clock(Enum):
+class GossipTimerKind(Enum):
     """The kinds of timer. `Membership` maps each to its handler."""
 
     PROBE = "probe"
     """Start the next periodic probe."""
-    DIRECT = "direct"
+    DIRECT_TIMEOUT = "direct"
     """No direct Ack has come, so ask helpers."""
     RETRY = "retry"
     """Ping the target of a probe one last time."""
-    VERDICT = "verdict"
+    PROBE_TIMEOUT = "verdict"
     """A probe has run out of time."""
-    HELPER = "helper"
+    INDIRECT_TIMEOUT = "helper"
     """A probe on behalf of another member has run out of time."""
     SUSPICION = "suspicion"
     """A suspicion has timed out."""
@@ -272,13 +272,13 @@ class Clock(Enum):
     """Send the next round of rumours."""
     SYNC = "sync"
     """Open the next push-pull."""
-    KNOCK = "knock"
+    PING_DEAD = "knock"
     """Ping a dead member."""
-    SEEK = "seek"
+    RETRY_SEEDS = "seek"
     """Retry seed addresses."""
     REAP = "reap"
     """Forget members that are long gone, and end quarantines."""
-    WATCH = "watch"
+    CHECK_LINKS = "watch"
     """Check the links to neighbouring groups."""
     SETTLE = "settle"
     """Work out which sites are unreachable."""
@@ -295,5 +295,5 @@ class GossipTimer:
     """The token of every timer in `mesh/gossip`. `key` is the probe number or member handle, if the timer has
     one."""
 
-    clock: Clock
+    kind: GossipTimerKind
     key: int | bytes = 0

@@ -51,7 +51,7 @@ def sync_interval(base: float, nodes: int) -> float:
     return base * max(1, math.ceil(math.log2(max(1, nodes))) - 4)
 
 
-def shared_interval(base: float, nodes: int, up_to: int) -> float:
+def scaled_interval(base: float, nodes: int, up_to: int) -> float:
     """The interval of a periodic action: `base` for up to `up_to` nodes, and proportionally longer beyond.
     The total rate of all nodes then stays constant."""
     return base * max(1.0, nodes / up_to)
@@ -63,7 +63,7 @@ def accusers_for_quarantine(configured: int, others: int) -> int:
     return max(2, min(configured, others // 2))
 
 
-def smoothed(old: float | None, sample: float) -> float:
+def smoothed_rtt(old: float | None, sample: float) -> float:
     """The smoothed round-trip time after one more sample, with RFC 6298's gain of 1/8."""
     return sample if old is None else old + (sample - old) / 8
 

@@ -53,14 +53,14 @@ class OlderKeys:
 
 
 @dataclass(frozen=True, slots=True)
-class OldSeal:
+class OldKeySeen:
     """A datagram from `node` was encrypted with an old key."""
 
     node: NodeId
 
 
 @dataclass(frozen=True, slots=True)
-class MembersCompared:
+class PushPullStarted:
     """`node` is doing a push-pull with this node."""
 
     node: NodeId
@@ -98,7 +98,7 @@ class KeyStep(Enum):
 
 @dataclass(frozen=True, slots=True)
 class KeyTimer:
-    deed: KeyStep
+    step: KeyStep
     number: int
 
 
@@ -148,19 +148,19 @@ class Keyring:
                 if precedence(news) < precedence(self._newest):
                     return self._remind(sender, now)
                 return self._learn(news, now) if news != self._newest and self._is_genuine(news) else []
-            case MembersCompared(node=node):
+            case PushPullStarted(node=node):
                 return [Send(node, self._newest)]
             case TimerFired(KeyTimer(step, number)):
                 return self._on_timer(step, number)
             case OlderKeys(numbers=numbers):
                 at = now + self._config.forget_after
                 return [SetTimer(KeyTimer(KeyStep.FORGET, number), at) for number in numbers]
-            case OldSeal(node=node):
+            case OldKeySeen(node=node):
                 return self._remind(node, now)
             case _:
                 return []
 
-    def begin_anew(self, now: float) -> list[Effect]:
+    def restart_after_error(self, now: float) -> list[Effect]:
         """Recovers after `handle` has raised, by scheduling the switch to the newest key again."""
         self._reminded.clear()
         return [SetTimer(KeyTimer(KeyStep.USE, self._newest.number), now + self._config.use_after)]

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from mesh.gossip.claims import Known
 from mesh.gossip.config import GossipConfig
-from mesh.gossip.events import Clock
+from mesh.gossip.events import GossipTimerKind
 from mesh.gossip.formulas import retransmit_limit
 from mesh.gossip.rumours import RumourQueue
-from mesh.gossip.table import NEAR, Table
+from mesh.gossip.signatures import VerifiedRecord
+from mesh.gossip.table import NEIGHBOURS_PER_SIDE, MemberTable
 from mesh.gossip.timers import Timers
 from mesh.model.ids import NodeId
 from mesh.wire.base import Message
@@ -30,7 +30,7 @@ class Outbox:
     """Collects effects until `flush`, and owns the queue of rumours."""
 
     def __init__(
-        self, config: GossipConfig, table: Table, timers: Timers, size_of: SizeOf, locate: Locate
+        self, config: GossipConfig, table: MemberTable, timers: Timers, size_of: SizeOf, locate: Locate
     ) -> None:
         self._locate = locate
         self._config = config
@@ -53,10 +53,10 @@ class Outbox:
     def send(self, to: NodeId, message: Message) -> None:
         self._effects.append(Send(to, message))
 
-    def timer(self, clock: Clock, at: float, key: int | bytes = 0) -> None:
-        self._timers.set(clock, at, self._effects, key)
+    def set_timer(self, kind: GossipTimerKind, at: float, key: int | bytes = 0) -> None:
+        self._timers.set(kind, at, self._effects, key)
 
-    def rumour(self, message: Record | Accusation, now: float) -> None:
+    def queue_rumour(self, message: Record | Accusation, now: float) -> None:
         """Queues a message to be spread through the site, and schedules a gossip round if none is pending.
 
         It replaces a queued record of the same node, or a queued accusation with the same target and
@@ -67,8 +67,8 @@ class Outbox:
             self._rumours.put((message.target, message.accuser), message, size)
         else:
             self._rumours.put(message.public_key, message, size)
-        if not self._timers.is_set(Clock.GOSSIP):
-            self.timer(Clock.GOSSIP, now + self._config.gossip_interval / 4)
+        if not self._timers.is_set(GossipTimerKind.GOSSIP):
+            self.set_timer(GossipTimerKind.GOSSIP, now + self._config.gossip_interval / 4)
 
     def drop_record(self, record: Record) -> None:
         self._rumours.drop(record.public_key)
@@ -77,13 +77,17 @@ class Outbox:
         """Stops spreading an accusation that no longer applies."""
         self._rumours.drop((accusation.target, accusation.accuser))
 
-    def address_of(self, member: Known) -> Address:
+    def address_of(self, member: VerifiedRecord) -> Address:
         return self._locate(member.node, member.claim.address)
 
-    def datagram(self, to: Address, messages: list[Message], now: float) -> None:
+    def send_datagram(self, to: Address, messages: list[Message], now: float) -> None:
         """Sends `messages` in one datagram, and piggybacks rumours in the remaining space."""
         used = sum(map(self._size_of, messages)) + ARRAY_HEAD
-        free_bytes = min(self._config.packet - used, self._config.piggyback, int(self._refill_allowance(now)))
+        free_bytes = min(
+            self._config.max_packet_bytes - used,
+            self._config.max_piggyback_bytes,
+            int(self._refill_allowance(now)),
+        )
         if free_bytes > 0 and self._rumours:
             messages = messages + [
                 rumour for rumour in self._take_rumours(to, free_bytes) if rumour not in messages
@@ -93,38 +97,38 @@ class Outbox:
     def gossip_round(self, now: float) -> None:
         """Sends queued rumours to a few members of the site, and schedules the next round until the queue is
         empty."""
-        if self._table.live_here == 1:  # no peer to send to; a newcomer learns all by push-pull
+        if self._table.live_in_own_site == 1:  # no peer to send to; a newcomer learns all by push-pull
             self._rumours = RumourQueue(self._config.max_rumours)
         if not self._rumours:
             return
-        self.timer(Clock.GOSSIP, now + self._config.gossip_interval)
+        self.set_timer(GossipTimerKind.GOSSIP, now + self._config.gossip_interval)
         for target in self._targets():
-            free_bytes = min(self._config.packet - ARRAY_HEAD, int(self._refill_allowance(now)))
+            free_bytes = min(self._config.max_packet_bytes - ARRAY_HEAD, int(self._refill_allowance(now)))
             address = self.address_of(target)
             if rumours := self._take_rumours(address, free_bytes):
                 self._effects.append(SendDatagram(address, tuple(rumours)))
 
-    def _targets(self) -> list[Known]:
+    def _targets(self) -> list[VerifiedRecord]:
         """Picks the `fanout` members for a gossip round.
 
         One is a neighbour in the order of handles, and the rest are random. The neighbour rotates from
         round to round: the next member, the previous one, the next but one, and so on.
         """
         if not self._config.neighbours:
-            return self._table.draw(self._config.fanout, lambda _: True)
-        self._round = (self._round + 1) % (2 * NEAR)
+            return self._table.random_members(self._config.fanout, lambda _: True)
+        self._round = (self._round + 1) % (2 * NEIGHBOURS_PER_SIDE)
         distance = self._round // 2 + 1
         neighbour = self._table.neighbour(-distance if self._round % 2 else distance)
         if neighbour is None:
-            return self._table.draw(self._config.fanout, lambda _: True)
+            return self._table.random_members(self._config.fanout, lambda _: True)
         return [
             neighbour,
-            *self._table.draw(self._config.fanout - 1, lambda handle: handle != neighbour.handle),
+            *self._table.random_members(self._config.fanout - 1, lambda handle: handle != neighbour.handle),
         ]
 
     def _take_rumours(self, to: Address, free_bytes: int) -> list[Message]:
         """Takes up to `free_bytes` of rumours for one datagram, and charges them to the token bucket."""
-        nodes = self._table.live_here
+        nodes = self._table.live_in_own_site
         limit = retransmit_limit(self._config.retransmit_mult, nodes)
         rumours, size = self._rumours.take(to, nodes - 1, free_bytes, limit)
         self._allowance -= size
@@ -135,10 +139,12 @@ class Outbox:
         sent now."""
         config = self._config
         gained = max(0.0, now - self._refilled) * config.gossip_rate
-        self._allowance = min(2.0 * config.packet, self._allowance + gained)
+        self._allowance = min(2.0 * config.max_packet_bytes, self._allowance + gained)
         self._refilled = now
         return self._allowance
 
     def check(self) -> None:
         self._rumours.check()
-        assert not self._rumours or self._timers.is_set(Clock.GOSSIP), "rumours without a round to tell them"
+        assert not self._rumours or self._timers.is_set(GossipTimerKind.GOSSIP), (
+            "rumours without a round to tell them"
+        )

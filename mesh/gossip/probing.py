@@ -13,12 +13,12 @@ from dataclasses import field
 from enum import Enum
 
 from mesh.gossip.awareness import Awareness
-from mesh.gossip.claims import Known
 from mesh.gossip.config import GossipConfig, LinkTiming
-from mesh.gossip.events import Clock
-from mesh.gossip.formulas import direct_timeout, smoothed
+from mesh.gossip.events import GossipTimerKind
+from mesh.gossip.formulas import direct_timeout, smoothed_rtt
 from mesh.gossip.outbox import Outbox
-from mesh.gossip.table import Table
+from mesh.gossip.signatures import VerifiedRecord
+from mesh.gossip.table import MemberTable
 from mesh.gossip.timers import Firing, Timers
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Boot
@@ -38,7 +38,7 @@ class ProbeVerdict(Enum):
     """Neither we nor the helpers reached the target."""
     FAILED_ONCE = "failed once"
     """The same, but it was the first failure, so the target may get a second probe."""
-    OUR_FAULT = "our fault"
+    ISOLATED = "our fault"
     """No datagram arrived from any node, so the failure says nothing about the target."""
 
 
@@ -76,7 +76,7 @@ class Prober:
     def __init__(
         self,
         config: GossipConfig,
-        table: Table,
+        table: MemberTable,
         timers: Timers,
         outbox: Outbox,
         awareness: Awareness,
@@ -96,22 +96,22 @@ class Prober:
     def rtt(self, handle: Handle) -> float | None:
         return self._rtt.get(handle)
 
-    def measured(self, handle: Handle, seconds: float) -> None:
+    def add_rtt_sample(self, handle: Handle, seconds: float) -> None:
         """Adds a round-trip sample that was taken outside a probe."""
-        self._rtt[handle] = smoothed(self._rtt.get(handle), seconds)
+        self._rtt[handle] = smoothed_rtt(self._rtt.get(handle), seconds)
 
-    def heard(self, now: float) -> None:
+    def note_datagram(self, now: float) -> None:
         """Notes that a datagram has arrived, which shows that our own network works."""
         self._last_datagram_at = now
 
-    def has_heard(self, since: float) -> bool:
+    def has_received_since(self, since: float) -> bool:
         """Whether any datagram has arrived after the time `since`."""
         return self._last_datagram_at > since
 
     def forget(self, handle: Handle) -> None:
         self._rtt.pop(handle, None)
 
-    def awaits(self, handle: Handle) -> bool:
+    def is_probing(self, handle: Handle) -> bool:
         """Whether a probe of this member is in flight."""
         return any(probe.target == handle for probe in self._probes.values())
 
@@ -121,7 +121,9 @@ class Prober:
             if target in (None, probe.target):
                 self._close(number)
 
-    def probe(self, target: Known, attachments: list[Message], now: float, *, second: bool = False) -> None:
+    def probe(
+        self, target: VerifiedRecord, attachments: list[Message], now: float, *, second: bool = False
+    ) -> None:
         """Starts a probe: sends a Ping with `attachments`, and sets timers for the direct Ack and for the
         verdict.
 
@@ -135,15 +137,15 @@ class Prober:
         direct = self._awareness.scale(direct_timeout(link.timeout, link.period, self.rtt(target.handle)))
         number = self._new_number()
         self._probes[number] = _Probe(target.handle, target.claim.boot, now, timeout, second)
-        self._outbox.timer(Clock.DIRECT, now + direct, number)
-        self._outbox.timer(Clock.VERDICT, now + timeout, number)
+        self._outbox.set_timer(GossipTimerKind.DIRECT_TIMEOUT, now + direct, number)
+        self._outbox.set_timer(GossipTimerKind.PROBE_TIMEOUT, now + timeout, number)
         self._ping(number, target, attachments, now)
 
-    def _ping(self, number: int, target: Known, attachments: list[Message], now: float) -> None:
+    def _ping(self, number: int, target: VerifiedRecord, attachments: list[Message], now: float) -> None:
         ping = Ping(number, self._table.me, target.handle, target.claim.boot, self._table.own.claim.boot)
-        self._outbox.datagram(self._outbox.address_of(target), [ping, *attachments], now)
+        self._outbox.send_datagram(self._outbox.address_of(target), [ping, *attachments], now)
 
-    def _timing_for(self, target: Known) -> LinkTiming:
+    def _timing_for(self, target: VerifiedRecord) -> LinkTiming:
         return self._config.for_link(self._table.own.site, target.site)
 
     def _new_number(self) -> int:
@@ -152,7 +154,7 @@ class Prober:
             pass
         return number
 
-    def silent(self, number: int, firing: Firing, now: float) -> None:
+    def on_direct_timeout(self, number: int, firing: Firing, now: float) -> None:
         """Handles the timeout of a direct ping: asks random alive members to probe the target indirectly.
 
         With `fallback`, it also pings the target again over both UDP and TLS, and schedules one last ping.
@@ -161,34 +163,34 @@ class Prober:
         target = self._table.get(probe.target)
         if firing is Firing.LATE:
             # This process was stalled, so the Ack may be waiting unread.
-            self._outbox.timer(Clock.DIRECT, now + min(0.5, probe.timeout / 2), number)
+            self._outbox.set_timer(GossipTimerKind.DIRECT_TIMEOUT, now + min(0.5, probe.timeout / 2), number)
             return
         if target is None:
             return
-        helpers = self._table.draw(
+        helpers = self._table.random_members(
             self._config.helpers,
             lambda handle: handle != probe.target and self._table.state(handle) is NodeState.ALIVE,
         )
         probe.indirect, probe.helpers_asked = True, len(helpers)
         if self._config.fallback:
             self._ping(number, target, [], now)
-            self._outbox.timer(Clock.RETRY, (now + probe.sent + probe.timeout) / 2, number)
+            self._outbox.set_timer(GossipTimerKind.RETRY, (now + probe.sent + probe.timeout) / 2, number)
             self._outbox.send(
                 target.node,
                 Ping(number, self._table.me, target.handle, probe.boot, self._table.own.claim.boot),
             )
         request = PingRequest(number, self._table.me, target.handle, target.claim.boot)
         for helper in helpers:
-            self._outbox.datagram(self._outbox.address_of(helper), [request], now)
+            self._outbox.send_datagram(self._outbox.address_of(helper), [request], now)
 
-    def again(self, number: int, now: float) -> None:
+    def retry_ping(self, number: int, now: float) -> None:
         """Pings the target one last time, late enough for a burst of packet loss to be over."""
         probe = self._probes[number]
         target = self._table.get(probe.target)
         if target is not None:
             self._ping(number, target, [], now)
 
-    def undelivered(self, ping: Ping) -> None:
+    def on_tls_ping_failed(self, ping: Ping) -> None:
         """Notes that the fallback Ping over TLS failed: the connection broke or could not be made, now or a
         moment ago.
 
@@ -197,7 +199,7 @@ class Prober:
         if ping.probe in self._probes:
             self._probes[ping.probe].second = True
 
-    def verdict(self, number: int, firing: Firing, now: float) -> tuple[Handle, ProbeVerdict]:
+    def on_probe_timeout(self, number: int, firing: Firing, now: float) -> tuple[Handle, ProbeVerdict]:
         """Ends a probe that got no Ack, updates the local health score, and returns the target and the
         verdict.
 
@@ -206,7 +208,7 @@ class Prober:
         probe = self._probes[number]
         if firing is Firing.LATE:
             self._awareness.add(1)
-            self._outbox.timer(Clock.VERDICT, now + probe.timeout, number)
+            self._outbox.set_timer(GossipTimerKind.PROBE_TIMEOUT, now + probe.timeout, number)
             return probe.target, ProbeVerdict.PENDING
         self._close(number)
         # Each helper that did not even send a Nack suggests a local fault. If no Nack could be expected, the
@@ -219,13 +221,13 @@ class Prober:
         silence = now - self._last_datagram_at
         # If several helpers were silent and nothing else arrived either, our own network is probably down.
         is_isolated = probe.helpers_asked >= 2 and not probe.nacked_by and self._last_datagram_at < probe.sent
-        if is_isolated and silence < self._config.isolation:
-            return probe.target, ProbeVerdict.OUR_FAULT
+        if is_isolated and silence < self._config.isolation_grace:
+            return probe.target, ProbeVerdict.ISOLATED
         if self._config.second_chance and not probe.second:
             return probe.target, ProbeVerdict.FAILED_ONCE
         return probe.target, ProbeVerdict.FAILED
 
-    def acked(self, ack: Ack, now: float) -> Handle | None:
+    def on_ack(self, ack: Ack, now: float) -> Handle | None:
         """Handles an Ack, and returns the member that it proves alive, or None if it matches no probe in
         flight.
 
@@ -234,26 +236,30 @@ class Prober:
         """
         indirect = self._indirect_probes.pop(ack.probe, None)
         if indirect is not None:
-            self._timers.stop(Clock.HELPER, ack.probe)
+            self._timers.stop(GossipTimerKind.INDIRECT_TIMEOUT, ack.probe)
             if ack.sender == indirect.target:
-                self._outbox.datagram(indirect.requester, [Ack(indirect.probe, ack.sender, ack.boot)], now)
+                self._outbox.send_datagram(
+                    indirect.requester, [Ack(indirect.probe, ack.sender, ack.boot)], now
+                )
             return ack.sender
         probe = self._probes.get(ack.probe)
         if probe is None or ack.sender != probe.target or ack.boot != probe.boot:
             return None
         if not probe.indirect:
-            self._rtt[probe.target] = smoothed(self._rtt.get(probe.target), now - probe.sent)
+            self._rtt[probe.target] = smoothed_rtt(self._rtt.get(probe.target), now - probe.sent)
         self._close(ack.probe)
         self._awareness.add(-1)
         return probe.target
 
-    def nacked(self, nack: Nack) -> None:
+    def on_nack(self, nack: Nack) -> None:
         """Notes that a helper has answered, although it did not reach the target."""
         probe = self._probes.get(nack.probe)
         if probe is not None and len(probe.nacked_by) < probe.helpers_asked:
             probe.nacked_by.add(nack.sender)
 
-    def help(self, request: PingRequest, requester: Address, attachments: list[Message], now: float) -> None:
+    def probe_indirectly(
+        self, request: PingRequest, requester: Address, attachments: list[Message], now: float
+    ) -> None:
         """Handles a `PingRequest`: pings the target on behalf of the member at `requester`.
 
         It sends a Nack at once if the target is unknown, or if too many indirect probes are in flight.
@@ -266,28 +272,32 @@ class Prober:
         self._indirect_probes[number] = _IndirectProbe(request.probe, requester, target.handle)
         link = self._timing_for(target)
         # The Nack must reach the requester before its own probe ends.
-        self._outbox.timer(Clock.HELPER, now + min(link.timeout, 0.8 * (link.period - link.timeout)), number)
+        self._outbox.set_timer(
+            GossipTimerKind.INDIRECT_TIMEOUT,
+            now + min(link.timeout, 0.8 * (link.period - link.timeout)),
+            number,
+        )
         self._ping(number, target, attachments, now)
 
-    def helped_in_vain(self, number: int, now: float) -> None:
+    def on_indirect_timeout(self, number: int, now: float) -> None:
         """Ends an indirect probe that got no Ack, and sends the requester a Nack."""
         indirect = self._indirect_probes.pop(number)
         self._nack(indirect.probe, indirect.requester, now)
 
     def _nack(self, probe: int, requester: Address, now: float) -> None:
         if self._config.nacks:
-            self._outbox.datagram(requester, [Nack(probe, self._table.me)], now)
+            self._outbox.send_datagram(requester, [Nack(probe, self._table.me)], now)
 
     def _close(self, number: int) -> None:
         del self._probes[number]
-        self._timers.stop(Clock.DIRECT, number)
-        self._timers.stop(Clock.RETRY, number)
-        self._timers.stop(Clock.VERDICT, number)
+        self._timers.stop(GossipTimerKind.DIRECT_TIMEOUT, number)
+        self._timers.stop(GossipTimerKind.RETRY, number)
+        self._timers.stop(GossipTimerKind.PROBE_TIMEOUT, number)
 
     def check(self) -> None:
         assert len(self._probes) <= _MAX_PROBES
         assert len(self._indirect_probes) <= _MAX_INDIRECT_PROBES
         for number in self._probes:
-            assert self._timers.is_set(Clock.VERDICT, number), "a probe that never ends"
+            assert self._timers.is_set(GossipTimerKind.PROBE_TIMEOUT, number), "a probe that never ends"
         for number in self._indirect_probes:
-            assert self._timers.is_set(Clock.HELPER, number), "help that never ends"
+            assert self._timers.is_set(GossipTimerKind.INDIRECT_TIMEOUT, number), "help that never ends"

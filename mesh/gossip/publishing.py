@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from mesh.gossip.claims import Keys, sign_claim
 from mesh.gossip.config import GossipConfig
-from mesh.gossip.formulas import shared_interval
+from mesh.gossip.formulas import scaled_interval
+from mesh.gossip.signatures import Keys, sign_claim
 from mesh.model.ids import Boot
 from mesh.wire.effects import Address
 from mesh.wire.gossip import Claim, Meta, Record
@@ -42,7 +42,7 @@ class Publisher:
         changed, self._meta = meta != self._meta, meta
         return changed
 
-    def cut_off(self, marks: tuple[bytes, ...]) -> bool:
+    def set_unreachable_groups(self, marks: tuple[bytes, ...]) -> bool:
         """Sets the groups that this relay cannot reach. Returns whether they have changed."""
         changed, self._cut_off = marks != self._cut_off, marks
         return changed
@@ -52,7 +52,7 @@ class Publisher:
 
     def next_time(self, now: float, nodes: int) -> float:
         """The earliest time for the next metadata update, in a mesh of `nodes` members."""
-        wait = shared_interval(self._config.publish_interval, nodes, self._config.publish_nodes)
+        wait = scaled_interval(self._config.publish_interval, nodes, self._config.publish_nodes)
         return max(now, self._published + wait)
 
     def may_refute(self, now: float) -> bool:

@@ -44,7 +44,7 @@ class Quarantine:
         history = self._histories.get(handle)
         return history is not None and history.quarantined
 
-    def wavers(self, handle: Handle) -> bool:
+    def is_flapping(self, handle: Handle) -> bool:
         """Whether a member is quarantined, and has had an episode in its current boot.
 
         Relay elections use this. They must ignore earlier boots, because neither the member itself nor
@@ -52,12 +52,12 @@ class Quarantine:
         """
         return handle in self and self._histories[handle].in_current_boot
 
-    def reborn(self, handle: Handle) -> None:
+    def on_restart(self, handle: Handle) -> None:
         """Notes that a member has restarted. It stays in quarantine, but may be elected as a relay."""
         if handle in self._histories:
             self._histories[handle].in_current_boot = False
 
-    def episode(
+    def record_episode(
         self, handle: Handle, start: float, accusers: frozenset[Handle], others: int, now: float
     ) -> bool:
         """Records a suspicion that began at `start` and has reached a quorum. Returns whether this puts the
@@ -88,7 +88,7 @@ class Quarantine:
         history.quarantined = True
         return True
 
-    def calm(self, now: float) -> list[Handle]:
+    def release_stable(self, now: float) -> list[Handle]:
         """Forgets the members whose last episode is older than the window. Returns those that this releases
         from quarantine."""
         window = self._config.quarantine_window

@@ -15,7 +15,7 @@ import zlib
 from itertools import pairwise
 
 from mesh.gossip.election import Elections
-from mesh.gossip.table import Table
+from mesh.gossip.table import MemberTable
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.sites import child_of, groups_of, is_in, mark_of, parent_of
 from mesh.wire.gossip import Handle
@@ -34,14 +34,14 @@ class Siblings:
     first."""
 
     groups: tuple[str, ...]
-    severed: frozenset[tuple[str, str]] = frozenset()
+    down_links: frozenset[tuple[str, str]] = frozenset()
     """The pairs (a, b) for which every active relay of `a` reports that it cannot reach `b`."""
 
     @property
     def hubs(self) -> tuple[str, ...]:
         return self.groups[:HUBS]
 
-    def wardens(self, group: str) -> tuple[str, ...]:
+    def hubs_of(self, group: str) -> tuple[str, ...]:
         """The hubs that the spoke `group` is linked to; none if it is a hub. The first one forwards its
         updates.
 
@@ -53,22 +53,22 @@ class Siblings:
         if group in self.hubs:
             return ()
         ranked = sorted(self.hubs, key=lambda hub: zlib.crc32(f"{group} {hub}".encode()), reverse=True)
-        if any((group, hub) not in self.severed for hub in ranked[:_HUBS_PER_SPOKE]):
+        if any((group, hub) not in self.down_links for hub in ranked[:_HUBS_PER_SPOKE]):
             del ranked[_HUBS_PER_SPOKE:]
-        return tuple(sorted(ranked, key=lambda hub: not self.joined(group, hub)))
+        return tuple(sorted(ranked, key=lambda hub: not self.is_link_up(group, hub)))
 
     def linked(self, group: str) -> tuple[str, ...]:
         """The siblings that `group` has a link to: a spoke's hubs, or a hub's fellow hubs and spokes."""
         if group not in self.hubs:
-            return self.wardens(group)
-        spokes = (spoke for spoke in self.groups[HUBS:] if group in self.wardens(spoke))
+            return self.hubs_of(group)
+        spokes = (spoke for spoke in self.groups[HUBS:] if group in self.hubs_of(spoke))
         return (*(hub for hub in self.hubs if hub != group), *spokes)
 
-    def joined(self, group: str, other: str) -> bool:
+    def is_link_up(self, group: str, other: str) -> bool:
         """Whether neither of the two groups reports the other as unreachable."""
-        return (group, other) not in self.severed and (other, group) not in self.severed
+        return (group, other) not in self.down_links and (other, group) not in self.down_links
 
-    def told_by(self, group: str, source: str) -> tuple[str, ...]:
+    def forward_targets(self, group: str, source: str) -> tuple[str, ...]:
         """The siblings to which `group` forwards an update that it got from `source`, a sibling or itself.
 
         A spoke sends only its own updates, to its first hub. A hub forwards to the spokes whose first hub
@@ -76,24 +76,24 @@ class Siblings:
         once.
         """
         if group not in self.hubs:
-            return self.wardens(group)[:1] if source == group else ()
+            return self.hubs_of(group)[:1] if source == group else ()
         destinations = [
-            spoke for spoke in self.groups[HUBS:] if spoke != source and self.wardens(spoke)[0] == group
+            spoke for spoke in self.groups[HUBS:] if spoke != source and self.hubs_of(spoke)[0] == group
         ]
         for hub in self.hubs:
             if hub in (group, source):
                 continue
             if source == group or source not in self.hubs:
-                if self.joined(group, hub):
+                if self.is_link_up(group, hub):
                     destinations.append(hub)
-            elif not self.joined(source, hub) and group == self._bridge(source, hub):
+            elif not self.is_link_up(source, hub) and group == self._bridge(source, hub):
                 # The link between those two hubs is down, and this hub is the one that bridges it.
                 destinations.append(hub)
         return tuple(destinations)
 
     def _bridge(self, group: str, other: str) -> str | None:
         """The first other hub that reaches both groups, or None."""
-        both = (hub for hub in self.hubs if self.joined(hub, group) and self.joined(hub, other))
+        both = (hub for hub in self.hubs if self.is_link_up(hub, group) and self.is_link_up(hub, other))
         return next((hub for hub in both if hub not in (group, other)), None)
 
     def check(self, source: str) -> None:
@@ -108,20 +108,22 @@ class Siblings:
         pending = [(source, source)]
         while pending:
             group, came_from = pending.pop()
-            for to in self.told_by(group, came_from):
+            for to in self.forward_targets(group, came_from):
                 assert to in self.linked(group), "news that goes by no link"
                 if to not in reached:
                     pending.append((to, group))
                 reached.append(to)
-        assert self.severed or sorted(reached) == sorted(self.groups), "news that comes twice, or never"
+        assert self.down_links or sorted(reached) == sorted(self.groups), "news that comes twice, or never"
 
-    def reached(self, start: str) -> frozenset[str]:
+    def connected_to(self, start: str) -> frozenset[str]:
         """The siblings that are connected to `start` by working links, directly or through others, and
         `start` itself."""
         found, pending = {start}, [start]
         while pending:
             group = pending.pop()
-            new = [other for other in self.linked(group) if other not in found and self.joined(group, other)]
+            new = [
+                other for other in self.linked(group) if other not in found and self.is_link_up(group, other)
+            ]
             found.update(new)
             pending += new
         return frozenset(found)
@@ -131,53 +133,55 @@ class Routes:
     """The links of every group. They are computed on demand, and cached until the relays or their reports
     change."""
 
-    def __init__(self, table: Table, elections: Elections) -> None:
+    def __init__(self, table: MemberTable, elections: Elections) -> None:
         self._table = table
         self._elections = elections
         self._changes = -1
         self._siblings: dict[str, Siblings] = {}
         self._destinations: dict[tuple[str, str], tuple[str, ...]] = {}
 
-    def watched_by(self, group: str) -> tuple[str, ...]:
+    def linked_groups(self, group: str) -> tuple[str, ...]:
         """The siblings that `group` has a link to. The root group has none."""
         parent = parent_of(group)
         return () if parent is None else self._children_of(parent).linked(group)
 
-    def partners(self) -> tuple[Handle, ...]:
+    def sync_partners(self) -> tuple[Handle, ...]:
         """The relays of other groups with which this node may do a push-pull: the active relays of the linked
         groups that it reaches.
 
         There are none unless this node is an active relay.
         """
         me = self._table.me
-        groups = [group for own_group in self._elections.offices() for group in self.watched_by(own_group)]
-        reached = [group for group in groups if not self.unreached(me, group)]
+        groups = [
+            group for own_group in self._elections.relayed_groups() for group in self.linked_groups(own_group)
+        ]
+        reached = [group for group in groups if not self.reports_unreachable(me, group)]
         return tuple(relay for group in reached for relay in self._elections.relays(group).active)
 
-    def told_by(self, group: str, source: str) -> tuple[str, ...]:
+    def forward_targets(self, group: str, source: str) -> tuple[str, ...]:
         """The siblings to which `group` forwards an update that it got from `source`. This caches
-        `Siblings.told_by`."""
+        `Siblings.forward_targets`."""
         parent = parent_of(group)
         if parent is None:
             return ()
         siblings = self._children_of(parent)
         destinations = self._destinations.get((group, source))
         if destinations is None:
-            destinations = self._destinations[group, source] = siblings.told_by(group, source)
+            destinations = self._destinations[group, source] = siblings.forward_targets(group, source)
         return destinations
 
-    def is_severed(self, group: str, other: str) -> bool:
+    def is_link_down(self, group: str, other: str) -> bool:
         """Whether all active relays of `group` report that they cannot reach its sibling `other`."""
         parent = parent_of(group)
-        return parent is not None and (group, other) in self._children_of(parent).severed
+        return parent is not None and (group, other) in self._children_of(parent).down_links
 
-    def unreached(self, relay: Handle, group: str) -> bool:
+    def reports_unreachable(self, relay: Handle, group: str) -> bool:
         """Whether `relay` reports that it cannot reach `group`. Listing the parent stands for all siblings."""
         parent = parent_of(group)
         marks = self._table[relay].claim.meta.cut_off
         return bool(marks) and (mark_of(group) in marks or (parent is not None and mark_of(parent) in marks))
 
-    def severed_sites(self) -> tuple[str, ...]:
+    def unreachable_sites(self) -> tuple[str, ...]:
         """The sites from which no update can reach ours."""
         return tuple(site for site in self._table.sites[1:] if not self._is_reached(site))
 
@@ -197,7 +201,7 @@ class Routes:
             )
             entries = {child_of(parent, entry_site) for entry_site in entry_sites}
             siblings = self._children_of(parent)
-            if not any(entry is not None and group in siblings.reached(entry) for entry in entries):
+            if not any(entry is not None and group in siblings.connected_to(entry) for entry in entries):
                 return False
         return True
 
@@ -208,8 +212,8 @@ class Routes:
 
     def _children_of(self, parent: str) -> Siblings:
         """The children of `parent` and their links, from the cache if it is still valid."""
-        if self._changes != self._elections.changes:
-            self._changes = self._elections.changes
+        if self._changes != self._elections.revision:
+            self._changes = self._elections.revision
             self._siblings, self._destinations = {}, {}
         found = self._siblings.get(parent)
         if found is None:
@@ -219,7 +223,7 @@ class Routes:
     def _build_siblings(self, parent: str) -> Siblings:
         """Ranks the children of `parent` as hubs, by the fitness of their best relay, and finds the links
         that their relays report as down."""
-        relays = {group: self._elections.relays(group).active for group in self._elections.below(parent)}
+        relays = {group: self._elections.relays(group).active for group in self._elections.children(parent)}
 
         def rank(group: str) -> tuple[int, str]:
             return -(self._table[relays[group][0]].claim.meta.fitness // _FITNESS_STEP), group
@@ -234,6 +238,6 @@ class Routes:
             (group, other)
             for group in reporting
             for other in relays
-            if other != group and all(self.unreached(relay, other) for relay in relays[group])
+            if other != group and all(self.reports_unreachable(relay, other) for relay in relays[group])
         )
         return Siblings(tuple(sorted(relays, key=rank)), severed)

@@ -10,7 +10,7 @@ from enum import Enum
 from mesh.model.status import NodeState
 
 
-class Fact(Enum):
+class MemberFact(Enum):
     """The inputs of the transition table: what this node has learned about a member."""
 
     NEWER_CLAIM = "newer claim"
@@ -29,29 +29,29 @@ class Fact(Enum):
     """An admin removed it from the mesh, or it is a pool's worker that has ended."""
 
 
-TRANSITIONS: dict[tuple[NodeState | None, Fact], NodeState | None] = {
-    (None, Fact.NEWER_CLAIM): NodeState.ALIVE,
-    (None, Fact.GOODBYE): NodeState.LEFT,
-    (NodeState.ALIVE, Fact.NEWER_CLAIM): NodeState.ALIVE,
-    (NodeState.ALIVE, Fact.GOODBYE): NodeState.LEFT,
-    (NodeState.ALIVE, Fact.ACCUSED): NodeState.SUSPECT,
-    (NodeState.ALIVE, Fact.FORGOTTEN): None,
-    (NodeState.SUSPECT, Fact.NEWER_CLAIM): NodeState.ALIVE,
-    (NodeState.SUSPECT, Fact.GOODBYE): NodeState.LEFT,
-    (NodeState.SUSPECT, Fact.ACCUSED): NodeState.SUSPECT,
-    (NodeState.SUSPECT, Fact.DECLARED_DEAD): NodeState.DEAD,
-    (NodeState.SUSPECT, Fact.CLEARED): NodeState.ALIVE,
-    (NodeState.DEAD, Fact.NEWER_CLAIM): NodeState.ALIVE,
-    (NodeState.DEAD, Fact.GOODBYE): NodeState.LEFT,
-    (NodeState.DEAD, Fact.ACCUSED): NodeState.DEAD,
-    (NodeState.DEAD, Fact.FORGOTTEN): None,
-    (NodeState.LEFT, Fact.NEWER_CLAIM): NodeState.ALIVE,
-    (NodeState.LEFT, Fact.GOODBYE): NodeState.LEFT,
-    (NodeState.LEFT, Fact.FORGOTTEN): None,
-    (NodeState.ALIVE, Fact.REMOVED): None,
-    (NodeState.SUSPECT, Fact.REMOVED): None,
-    (NodeState.DEAD, Fact.REMOVED): None,
-    (NodeState.LEFT, Fact.REMOVED): None,
+TRANSITIONS: dict[tuple[NodeState | None, MemberFact], NodeState | None] = {
+    (None, MemberFact.NEWER_CLAIM): NodeState.ALIVE,
+    (None, MemberFact.GOODBYE): NodeState.LEFT,
+    (NodeState.ALIVE, MemberFact.NEWER_CLAIM): NodeState.ALIVE,
+    (NodeState.ALIVE, MemberFact.GOODBYE): NodeState.LEFT,
+    (NodeState.ALIVE, MemberFact.ACCUSED): NodeState.SUSPECT,
+    (NodeState.ALIVE, MemberFact.FORGOTTEN): None,
+    (NodeState.SUSPECT, MemberFact.NEWER_CLAIM): NodeState.ALIVE,
+    (NodeState.SUSPECT, MemberFact.GOODBYE): NodeState.LEFT,
+    (NodeState.SUSPECT, MemberFact.ACCUSED): NodeState.SUSPECT,
+    (NodeState.SUSPECT, MemberFact.DECLARED_DEAD): NodeState.DEAD,
+    (NodeState.SUSPECT, MemberFact.CLEARED): NodeState.ALIVE,
+    (NodeState.DEAD, MemberFact.NEWER_CLAIM): NodeState.ALIVE,
+    (NodeState.DEAD, MemberFact.GOODBYE): NodeState.LEFT,
+    (NodeState.DEAD, MemberFact.ACCUSED): NodeState.DEAD,
+    (NodeState.DEAD, MemberFact.FORGOTTEN): None,
+    (NodeState.LEFT, MemberFact.NEWER_CLAIM): NodeState.ALIVE,
+    (NodeState.LEFT, MemberFact.GOODBYE): NodeState.LEFT,
+    (NodeState.LEFT, MemberFact.FORGOTTEN): None,
+    (NodeState.ALIVE, MemberFact.REMOVED): None,
+    (NodeState.SUSPECT, MemberFact.REMOVED): None,
+    (NodeState.DEAD, MemberFact.REMOVED): None,
+    (NodeState.LEFT, MemberFact.REMOVED): None,
 }
 
 
@@ -59,7 +59,7 @@ class IllegalTransition(Exception):
     """The table has no such transition, which means a bug in our own code."""
 
 
-def after(state: NodeState | None, fact: Fact) -> NodeState | None:
+def next_state(state: NodeState | None, fact: MemberFact) -> NodeState | None:
     """The state that follows from `fact`. Raises IllegalTransition if there is none."""
     try:
         return TRANSITIONS[state, fact]

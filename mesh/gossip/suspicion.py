@@ -19,12 +19,12 @@ class Suspicion:
     version: tuple[Boot, int]
     """The accused boot number and incarnation. Any newer record ends the suspicion."""
     start: float
-    least: float
+    min_timeout: float
     """The minimum timeout, in seconds."""
-    longest: float
+    max_timeout: float
     """The maximum timeout, in seconds."""
-    wanted: int
-    """How many accusers, beyond the first, bring the timeout down to `least`."""
+    wanted_confirmations: int
+    """How many accusers, beyond the first, bring the timeout down to `min_timeout`."""
     accusations: dict[Handle, Accusation] = field(default_factory=dict)
     """The accusations by accuser, in order of arrival."""
     appealed: bool = False
@@ -37,7 +37,9 @@ class Suspicion:
 
         There is always room for a full `quorum`, because nodes that join during the suspicion raise the number needed.
         """
-        if accusation.accuser in self.accusations or len(self.accusations) >= max(self.wanted + 1, quorum):
+        if accusation.accuser in self.accusations or len(self.accusations) >= max(
+            self.wanted_confirmations + 1, quorum
+        ):
             return False
         self.accusations[accusation.accuser] = accusation
         return True
@@ -46,5 +48,5 @@ class Suspicion:
     def deadline(self) -> float:
         """When the suspicion times out, unless more accusations arrive."""
         confirmed = len(self.accusations) - 1
-        timeout = suspicion_timeout(self.least, self.longest, confirmed, self.wanted)
+        timeout = suspicion_timeout(self.min_timeout, self.max_timeout, confirmed, self.wanted_confirmations)
         return max(self.start + timeout, self.not_before)

@@ -9,22 +9,22 @@ from __future__ import annotations
 
 from enum import Enum
 
-from mesh.gossip.claims import Keys, Known, accusation_holds, sign_accusation
 from mesh.gossip.config import GossipConfig, LinkTiming
 from mesh.gossip.election import Elections
-from mesh.gossip.events import Clock
+from mesh.gossip.events import GossipTimerKind
 from mesh.gossip.formulas import quorum_of, suspicion_bounds, wanted_confirmations
 from mesh.gossip.outbox import Outbox
 from mesh.gossip.quarantine import Quarantine
-from mesh.gossip.states import Fact
+from mesh.gossip.signatures import Keys, VerifiedRecord, sign_accusation, verify_accusation
+from mesh.gossip.states import MemberFact
 from mesh.gossip.suspicion import Suspicion
-from mesh.gossip.table import Table
+from mesh.gossip.table import MemberTable
 from mesh.gossip.timers import Timers
 from mesh.model.status import NodeState
 from mesh.wire.gossip import Accusation, Handle
 
 
-class Outcome(Enum):
+class SuspicionOutcome(Enum):
     """How an accusation or a timeout has changed a member's suspicion."""
 
     NOTHING = "nothing"
@@ -39,7 +39,7 @@ class Suspicions:
     def __init__(
         self,
         config: GossipConfig,
-        table: Table,
+        table: MemberTable,
         timers: Timers,
         outbox: Outbox,
         keys: Keys,
@@ -57,15 +57,15 @@ class Suspicions:
         """The suspicion of each suspect. It is kept after a death, as the evidence. It is also kept after a
         timeout without a quorum, so that the same accuser cannot start it again."""
 
-    def accuse(self, target: Known, now: float) -> Outcome:
+    def accuse(self, target: VerifiedRecord, now: float) -> SuspicionOutcome:
         """Signs and counts this node's own accusation of `target`, unless it has already accused that
         incarnation."""
         suspicion = self._current_suspicion(target)
         if suspicion is not None and self._table.me in suspicion.accusations:
-            return Outcome.NOTHING
+            return SuspicionOutcome.NOTHING
         return self._add_accusation(target, sign_accusation(target, self._table.me, self._keys), now)
 
-    def heard(self, accusation: Accusation, now: float) -> Outcome:
+    def on_accusation(self, accusation: Accusation, now: float) -> SuspicionOutcome:
         """Counts a received accusation, if it is valid and new.
 
         It must name the target's current incarnation. The accuser must be another live member of the
@@ -74,40 +74,42 @@ class Suspicions:
         """
         target, accuser = self._table.get(accusation.target), self._table.get(accusation.accuser)
         if target is None or accuser is None or accuser is target or target.handle == self._table.me:
-            return Outcome.NOTHING
+            return SuspicionOutcome.NOTHING
         if (accusation.boot, accusation.incarnation) != target.version:
-            return Outcome.NOTHING
+            return SuspicionOutcome.NOTHING
         suspicion = self._current_suspicion(target)
         if suspicion is not None and accusation.accuser in suspicion.accusations:
-            return Outcome.NOTHING
+            return SuspicionOutcome.NOTHING
         if accuser.handle in self.quarantine or not self._table.is_live(accuser.handle):
-            return Outcome.NOTHING
-        if accuser.site != target.site or target.site in self._table.out_of_reach:
-            return Outcome.NOTHING
+            return SuspicionOutcome.NOTHING
+        if accuser.site != target.site or target.site in self._table.unreachable_sites:
+            return SuspicionOutcome.NOTHING
         if not self._may_accuse(accuser, target):
-            return Outcome.NOTHING
-        if not accusation_holds(accusation, accuser, self._keys):
-            return Outcome.NOTHING
+            return SuspicionOutcome.NOTHING
+        if not verify_accusation(accusation, accuser, self._keys):
+            return SuspicionOutcome.NOTHING
         return self._add_accusation(target, accusation, now)
 
-    def _may_accuse(self, accuser: Known, target: Known) -> bool:
+    def _may_accuse(self, accuser: VerifiedRecord, target: VerifiedRecord) -> bool:
         """Whether accusations of `target` by `accuser` count here.
 
         A pool can certify any number of workers, so a permanent member ignores their accusations of
         permanent members.
         """
-        return accuser.sees(target) and (not accuser.pooled or target.pooled or self._table.own.pooled)
+        return accuser.is_visible_to(target) and (
+            not accuser.pooled or target.pooled or self._table.own.pooled
+        )
 
     def _voters(self, target: Handle) -> list[Handle]:
         """The other live members of the target's site whose accusations of it would count."""
         table, accused = self._table, self._table[target]
         return [
             handle
-            for handle in table.inhabitants(accused.site)
+            for handle in table.live_members(accused.site)
             if handle != target and self._may_accuse(table[handle], accused)
         ]
 
-    def _add_accusation(self, target: Known, accusation: Accusation, now: float) -> Outcome:
+    def _add_accusation(self, target: VerifiedRecord, accusation: Accusation, now: float) -> SuspicionOutcome:
         """Adds a valid accusation to the target's suspicion, spreads it as a rumour, and updates the
         suspicion timer.
 
@@ -116,21 +118,23 @@ class Suspicions:
         """
         state = self._table.state(target.handle)
         if state is NodeState.LEFT:
-            return Outcome.NOTHING
+            return SuspicionOutcome.NOTHING
         suspicion = self._current_suspicion(target) or self._start_suspicion(target, now)
         # A suspicion that timed out without a quorum starts again from now.
         if state is NodeState.ALIVE:
             suspicion.start = now
         if not suspicion.add(accusation, self._config.quorum):
-            return Outcome.NOTHING
-        self._table.apply(target.handle, Fact.ACCUSED, now)
-        self._outbox.rumour(accusation, now)
+            return SuspicionOutcome.NOTHING
+        self._table.apply(target.handle, MemberFact.ACCUSED, now)
+        self._outbox.queue_rumour(accusation, now)
         if state is NodeState.DEAD:
-            return Outcome.NOTHING
-        self._outbox.timer(Clock.SUSPICION, max(now, self._deadline(target, suspicion)), target.handle)
-        return Outcome.SUSPECTED if state is NodeState.ALIVE else Outcome.CONFIRMED
+            return SuspicionOutcome.NOTHING
+        self._outbox.set_timer(
+            GossipTimerKind.SUSPICION, max(now, self._deadline(target, suspicion)), target.handle
+        )
+        return SuspicionOutcome.SUSPECTED if state is NodeState.ALIVE else SuspicionOutcome.CONFIRMED
 
-    def _start_suspicion(self, target: Known, now: float) -> Suspicion:
+    def _start_suspicion(self, target: VerifiedRecord, now: float) -> Suspicion:
         """Creates the suspicion of `target`, with timeouts that depend on the size of its site and on whether
         that is ours."""
         link = self._timing_for(target.handle)
@@ -141,7 +145,7 @@ class Suspicions:
             self._config.suspicion_max_mult,
         )
         # The target's own site waits for confirmations. Here we only wait for a refutation in transit.
-        if not self._table.is_here(target.handle):
+        if not self._table.is_in_own_site(target.handle):
             max_timeout = min_timeout
         wanted = wanted_confirmations(self._config.confirmations, self._electorate(target.handle))
         suspicion = Suspicion(target.version, now, min_timeout, max_timeout, wanted)
@@ -151,10 +155,10 @@ class Suspicions:
     def _timing_for(self, to: Handle) -> LinkTiming:
         return self._config.for_link(self._table.own.site, self._table[to].site)
 
-    def _deadline(self, target: Known, suspicion: Suspicion) -> float:
+    def _deadline(self, target: VerifiedRecord, suspicion: Suspicion) -> float:
         """When the suspicion times out. A quarantined member always gets the maximum timeout."""
         if target.handle in self.quarantine:
-            return max(suspicion.start + suspicion.longest, suspicion.not_before)
+            return max(suspicion.start + suspicion.max_timeout, suspicion.not_before)
         return suspicion.deadline
 
     def _electorate(self, target: Handle) -> int:
@@ -179,7 +183,7 @@ class Suspicions:
             1 if target in self._table.workers else quorum_of(self._config.quorum, self._electorate(target))
         )
 
-    def is_lonely(self, target: Handle) -> bool:
+    def is_sole_accuser(self, target: Handle) -> bool:
         """Whether our own accusation alone would make `target` dead, and only because all other voters are
         suspect too."""
         if target in self._table.workers:
@@ -187,7 +191,7 @@ class Suspicions:
         alone = self._by_member[target].accusations.keys() == {self._table.me} and self.quorum(target) == 1
         return alone and quorum_of(self._config.quorum, len(self._voters(target))) > 1
 
-    def expired(self, handle: Handle, now: float) -> Outcome:
+    def on_timeout(self, handle: Handle, now: float) -> SuspicionOutcome:
         """Decides a suspicion whose timer has fired.
 
         With a quorum of accusers the member is declared dead, after one appeal for a missed refutation.
@@ -197,43 +201,43 @@ class Suspicions:
         target, suspicion = self._table[handle], self._by_member[handle]
         # The deadline can move after the timer is set, for example if the member is quarantined.
         if now < (deadline := self._deadline(target, suspicion)):
-            self._outbox.timer(Clock.SUSPICION, deadline, handle)
-            return Outcome.NOTHING
+            self._outbox.set_timer(GossipTimerKind.SUSPICION, deadline, handle)
+            return SuspicionOutcome.NOTHING
         if len(suspicion.accusations) >= self.quorum(handle):
             if self._config.appeal and not suspicion.appealed:
                 self._appeal(target, suspicion, now)
-                return Outcome.NOTHING
-            self._table.apply(handle, Fact.DECLARED_DEAD, now)
-            return Outcome.DECLARED_DEAD
+                return SuspicionOutcome.NOTHING
+            self._table.apply(handle, MemberFact.DECLARED_DEAD, now)
+            return SuspicionOutcome.DECLARED_DEAD
         if self._table.me in suspicion.accusations:
-            self._outbox.timer(Clock.SUSPICION, now + suspicion.least, handle)
-            return Outcome.NOTHING
-        self._table.apply(handle, Fact.CLEARED, now)
-        return Outcome.CLEARED
+            self._outbox.set_timer(GossipTimerKind.SUSPICION, now + suspicion.min_timeout, handle)
+            return SuspicionOutcome.NOTHING
+        self._table.apply(handle, MemberFact.CLEARED, now)
+        return SuspicionOutcome.CLEARED
 
-    def _appeal(self, target: Known, suspicion: Suspicion, now: float) -> None:
+    def _appeal(self, target: VerifiedRecord, suspicion: Suspicion, now: float) -> None:
         """Asks for a refutation one last time before `target` is declared dead, and extends the timer for the
         answer.
 
         One accusation is sent to the suspect and to a few members of our site. A node that knows a newer
-        record answers with it (see `outdated`), so a lost rumour does not cause a false death.
+        record answers with it (see `refuting_record`), so a lost rumour does not cause a false death.
 
         A suspect at another site is asked over TLS, and normally only by our relays. Any node asks it if
         fewer accusers than the usual quorum suffice, because a single accuser may not have told it.
         """
         suspicion.appealed = True
         suspicion.not_before = now + self._timing_for(target.handle).timeout
-        self._outbox.timer(Clock.SUSPICION, suspicion.not_before, target.handle)
-        recipients = self._table.draw(self._config.fanout, lambda handle: handle != target.handle)
+        self._outbox.set_timer(GossipTimerKind.SUSPICION, suspicion.not_before, target.handle)
+        recipients = self._table.random_members(self._config.fanout, lambda handle: handle != target.handle)
         accusation = next(iter(suspicion.accusations.values()))
-        if self._table.is_here(target.handle):
+        if self._table.is_in_own_site(target.handle):
             recipients.insert(0, target)
-        elif self._elections.offices() or len(suspicion.accusations) < self._config.quorum:
+        elif self._elections.relayed_groups() or len(suspicion.accusations) < self._config.quorum:
             self._outbox.send(target.node, accusation)
         for recipient in recipients:
-            self._outbox.datagram(self._outbox.address_of(recipient), [accusation], now)
+            self._outbox.send_datagram(self._outbox.address_of(recipient), [accusation], now)
 
-    def outdated(self, accusation: Accusation) -> Known | None:
+    def refuting_record(self, accusation: Accusation) -> VerifiedRecord | None:
         """The target's record, if it is newer than the accused incarnation and so refutes the accusation."""
         target = self._table.get(accusation.target)
         if target is None or (accusation.boot, accusation.incarnation) >= target.version:
@@ -245,19 +249,21 @@ class Suspicions:
         refutation."""
         link, suspicion = self._timing_for(handle), self._by_member[handle]
         suspicion.not_before = now + 2 * link.period
-        self._outbox.timer(
-            Clock.SUSPICION, max(suspicion.not_before, self._deadline(self._table[handle], suspicion)), handle
+        self._outbox.set_timer(
+            GossipTimerKind.SUSPICION,
+            max(suspicion.not_before, self._deadline(self._table[handle], suspicion)),
+            handle,
         )
 
     def dismiss(self, handle: Handle) -> None:
         """Drops a member's suspicion, stops its timer, and stops spreading its accusations."""
         suspicion = self._by_member.pop(handle, None)
         if suspicion is not None:
-            self._timers.stop(Clock.SUSPICION, handle)
+            self._timers.stop(GossipTimerKind.SUSPICION, handle)
             for accusation in suspicion.accusations.values():
                 self._outbox.drop_accusation(accusation)
 
-    def troubled(self, handle: Handle, now: float) -> bool:
+    def update_quarantine(self, handle: Handle, now: float) -> bool:
         """Reports a suspicion that has a quorum to the quarantine. Returns whether the member has just been
         quarantined.
 
@@ -268,19 +274,19 @@ class Suspicions:
             return False
         accusers = frozenset(suspicion.accusations)
         site = self._table[handle].site
-        entered = self.quarantine.episode(
+        entered = self.quarantine.record_episode(
             handle, suspicion.start, accusers, self._table.live_in(site) - 2, now
         )
         if entered:
             # A quarantined member loses its place in the site's relay election.
-            self._table.turn(site)
+            self._table.bump_revision(site)
         return entered
 
     def accusations_of(self, handle: Handle) -> tuple[Accusation, ...]:
         suspicion = self._by_member.get(handle)
         return () if suspicion is None else tuple(suspicion.accusations.values())
 
-    def _current_suspicion(self, target: Known) -> Suspicion | None:
+    def _current_suspicion(self, target: VerifiedRecord) -> Suspicion | None:
         """The suspicion of the target's current incarnation, if there is one."""
         suspicion = self._by_member.get(target.handle)
         return suspicion if suspicion is not None and suspicion.version == target.version else None
@@ -292,15 +298,15 @@ class Suspicions:
             assert suspicion.accusations, "a suspicion that nobody has"
             assert self._table[handle].version == suspicion.version, "a suspicion of a claim that is outdated"
             assert handle not in suspicion.accusations, "a node that accuses itself"
-            assert len(suspicion.accusations) <= max(suspicion.wanted + 1, self._config.quorum), (
-                "more accusers than are of use"
-            )
+            assert len(suspicion.accusations) <= max(
+                suspicion.wanted_confirmations + 1, self._config.quorum
+            ), "more accusers than are of use"
             assert all(
                 (a.target, a.boot, a.incarnation, a.accuser) == (handle, *suspicion.version, accuser)
                 for accuser, a in suspicion.accusations.items()
             ), "an accusation filed in another's case"
         for handle in self._table.in_state(NodeState.SUSPECT):
             assert handle in self._by_member, "suspected without a case"
-            assert self._timers.is_set(Clock.SUSPICION, handle), "suspected for ever"
+            assert self._timers.is_set(GossipTimerKind.SUSPICION, handle), "suspected for ever"
         for handle in self._table.in_state(NodeState.DEAD):
             assert self._config.quorum == 1 or handle in self._by_member, "dead without a case"

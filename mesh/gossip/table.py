@@ -15,33 +15,33 @@ from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator
 from enum import Flag, auto
 
-from mesh.gossip.claims import Known
-from mesh.gossip.states import Fact, after
+from mesh.gossip.signatures import VerifiedRecord
+from mesh.gossip.states import MemberFact, next_state
 from mesh.model.status import NodeState
 from mesh.wire.gossip import HANDLE_SIZE, Handle
 
-NEAR = 2
+NEIGHBOURS_PER_SIDE = 2
 """How many neighbours a node has on each side, in the circular order of handles."""
 
 _HANDLE_SPACE = 1 << (8 * HANDLE_SIZE)
 """The number of possible handles."""
 
 
-class News(Flag):
+class UpdateKind(Flag):
     """The kind of a member's update that is still to be forwarded to other sites."""
 
-    CLAIM = auto()
+    RECORD = auto()
     """It has a new record."""
     URGENT = auto()
     """It is more than a progress update: an accusation, a change of state or of relay fields, or our own
     record."""
 
 
-class Table:
-    def __init__(self, me: Known, rng: random.Random) -> None:
+class MemberTable:
+    def __init__(self, me: VerifiedRecord, rng: random.Random) -> None:
         self.me = me.handle
         self._rng = rng
-        self._known: dict[Handle, Known] = {me.handle: me}
+        self._known: dict[Handle, VerifiedRecord] = {me.handle: me}
         self._states: dict[Handle, NodeState] = {}
         self._ring: list[Handle] = []
         """The other live members of our site."""
@@ -52,10 +52,10 @@ class Table:
         self._remote_count = 0
         """The total number of live members of other sites."""
         self._revisions: dict[str, int] = {}
-        self.all_turns = 0
-        """A counter that rises whenever `turns` does for any site."""
-        self._news: dict[Handle, News] = {}
-        self.out_of_reach: dict[str, float] = {}
+        self.revision = 0
+        """A counter that rises whenever `revision_of` does for any site."""
+        self._news: dict[Handle, UpdateKind] = {}
+        self.unreachable_sites: dict[str, float] = {}
         """The unreachable sites, and since when they have been. Their members are not considered dead."""
         self._near: list[Handle] | None = None
         """The NEAR members after us in the order of handles, then those before us, each nearest first. None
@@ -68,21 +68,21 @@ class Table:
     def __len__(self) -> int:
         return len(self._known)
 
-    def __iter__(self) -> Iterator[Known]:
+    def __iter__(self) -> Iterator[VerifiedRecord]:
         return iter(self._known.values())
 
     @property
-    def own(self) -> Known:
+    def own(self) -> VerifiedRecord:
         """Our own record."""
         return self._known[self.me]
 
     @property
     def live(self) -> int:
         """The number of members that are alive or suspect, including this node."""
-        return self.live_here + self._remote_count
+        return self.live_in_own_site + self._remote_count
 
     @property
-    def live_here(self) -> int:
+    def live_in_own_site(self) -> int:
         """The number of live members of our own site, including this node."""
         return len(self._ring) + 1
 
@@ -93,45 +93,45 @@ class Table:
 
     def live_in(self, site: str) -> int:
         """The number of live members of a site. Our own site includes this node."""
-        return self.live_here if site == self.own.site else len(self._remote_sites.get(site, ()))
+        return self.live_in_own_site if site == self.own.site else len(self._remote_sites.get(site, ()))
 
-    def inhabitants(self, site: str) -> Iterable[Handle]:
+    def live_members(self, site: str) -> Iterable[Handle]:
         """The live members of a site. Our own site includes this node."""
         return (self.me, *self._ring) if site == self.own.site else self._remote_sites.get(site, ())
 
-    def turns(self, site: str) -> int:
+    def revision_of(self, site: str) -> int:
         """A revision number that rises whenever the site's relays, or their reports, may have changed."""
         return self._revisions.get(site, 0)
 
-    def turn(self, site: str) -> None:
+    def bump_revision(self, site: str) -> None:
         """Raises the site's revision number, so that its relays are elected again."""
-        self._revisions[site] = self.all_turns = self.all_turns + 1
+        self._revisions[site] = self.revision = self.revision + 1
 
     def forget_empty_sites(self) -> None:
         """Drops the revision numbers of sites without live members. A member could name a new site in each
         record."""
-        self._revisions = {site: self.turns(site) for site in self.sites}
+        self._revisions = {site: self.revision_of(site) for site in self.sites}
 
-    def in_reach(self, handle: Handle) -> bool:
+    def is_reachable(self, handle: Handle) -> bool:
         """Whether a member is live, and its site is reachable."""
-        return self.is_live(handle) and self._known[handle].site not in self.out_of_reach
+        return self.is_live(handle) and self._known[handle].site not in self.unreachable_sites
 
-    def take_news(self) -> dict[Handle, News]:
+    def take_updates(self) -> dict[Handle, UpdateKind]:
         """Returns and clears the updates that have accumulated since the last call."""
         news, self._news = self._news, {}
         return news
 
-    def _add_news(self, handle: Handle, news: News) -> None:
-        self._news[handle] = self._news.get(handle, News(0)) | news
+    def _add_news(self, handle: Handle, news: UpdateKind) -> None:
+        self._news[handle] = self._news.get(handle, UpdateKind(0)) | news
 
-    def is_here(self, handle: Handle) -> bool:
+    def is_in_own_site(self, handle: Handle) -> bool:
         """Whether a member belongs to our own site."""
         return self._known[handle].site == self.own.site
 
-    def get(self, handle: Handle) -> Known | None:
+    def get(self, handle: Handle) -> VerifiedRecord | None:
         return self._known.get(handle)
 
-    def __getitem__(self, handle: Handle) -> Known:
+    def __getitem__(self, handle: Handle) -> VerifiedRecord:
         return self._known[handle]
 
     def state(self, handle: Handle) -> NodeState | None:
@@ -142,19 +142,21 @@ class Table:
         """Whether a member is alive or suspect."""
         return handle not in self.down_since and handle in self._known
 
-    def put_own(self, known: Known) -> None:
+    def put_own(self, known: VerifiedRecord) -> None:
         """Replaces this node's own record. If it names another site, the ring is rebuilt for that site."""
         old = self.own
         self._known[self.me] = known
-        self._add_news(self.me, News.CLAIM | News.URGENT)
+        self._add_news(self.me, UpdateKind.RECORD | UpdateKind.URGENT)
         if _relay_fields(old) != _relay_fields(known):
-            self.turn(known.site)
+            self.bump_revision(known.site)
         if old.site != known.site:
-            self.turn(old.site)
+            self.bump_revision(old.site)
             self._rebuild_sites([member for member in self._known.values() if self.is_live(member.handle)])
             self._rng.shuffle(self._ring)
 
-    def apply(self, handle: Handle, fact: Fact, now: float, known: Known | None = None) -> None:
+    def apply(
+        self, handle: Handle, fact: MemberFact, now: float, known: VerifiedRecord | None = None
+    ) -> None:
         """Moves a member to the state that follows from `fact`, and stores its newer record `known` if there
         is one.
 
@@ -162,7 +164,7 @@ class Table:
         numbers for elections, and the updates for other sites. Raises IllegalTransition.
         """
         old_state, old_record = self.state(handle), self._known.get(handle)
-        new_state = after(old_state, fact)
+        new_state = next_state(old_state, fact)
         if known is not None:
             self._store_record(known)
         current = self._known[handle]
@@ -171,17 +173,19 @@ class Table:
             or old_record is None
             or _relay_fields(old_record) != _relay_fields(current)
         )
-        if fact is Fact.ACCUSED:
-            self._add_news(handle, News.URGENT)
+        if fact is MemberFact.ACCUSED:
+            self._add_news(handle, UpdateKind.URGENT)
         elif known is not None:
-            self._add_news(handle, News.CLAIM | News.URGENT if affects_election else News.CLAIM)
+            self._add_news(
+                handle, UpdateKind.RECORD | UpdateKind.URGENT if affects_election else UpdateKind.RECORD
+            )
         was_live = old_state in (NodeState.ALIVE, NodeState.SUSPECT)
         is_live = new_state in (NodeState.ALIVE, NodeState.SUSPECT)
         if affects_election:
-            self.turn(current.site)
+            self.bump_revision(current.site)
         # A member that has moved to another site is taken out of the old one here, and added below.
         if old_record is not None and was_live and not (is_live and old_record.site == current.site):
-            self.turn(old_record.site)
+            self.bump_revision(old_record.site)
             self._remove_live(old_record)
             was_live = False
         if new_state is None:
@@ -199,7 +203,7 @@ class Table:
             self.down_since.pop(handle, None)
             self.down_since[handle] = now
 
-    def _store_record(self, known: Known) -> None:
+    def _store_record(self, known: VerifiedRecord) -> None:
         self._known[known.handle] = known
         if known.pooled:
             self.workers[known.handle] = None
@@ -214,25 +218,25 @@ class Table:
         self._states.pop(handle, None)
         self.down_since.pop(handle, None)
 
-    def load(self, others: list[Known]) -> None:
+    def load(self, others: list[VerifiedRecord]) -> None:
         """Adds many live members at once, to a table that holds only this node."""
         self._known.update({known.handle: known for known in others})
         self.workers |= {known.handle: None for known in others if known.pooled and known.handle != self.me}
         self._rebuild_sites(others)
         self._rng.shuffle(self._ring)
 
-    def _rebuild_sites(self, live: list[Known]) -> None:
+    def _rebuild_sites(self, live: list[VerifiedRecord]) -> None:
         """Rebuilds the ring and the member lists of other sites from all live members."""
         self._ring, self._remote_sites, self._remote_count, self._near = [], {}, 0, None
         for known in live:
-            self.turn(known.site)
+            self.bump_revision(known.site)
             if known.site != self.own.site:
                 self._remote_sites.setdefault(known.site, {})[known.handle] = None
                 self._remote_count += 1
             elif known.handle != self.me:
                 self._ring.append(known.handle)
 
-    def _add_live(self, known: Known) -> None:
+    def _add_live(self, known: VerifiedRecord) -> None:
         """Adds a live member to its site. In our own site it gets a random place in the ring, so that nodes
         probe a newcomer at different times."""
         if known.site != self.own.site:
@@ -242,7 +246,7 @@ class Table:
         self._ring.insert(self._rng.randrange(len(self._ring) + 1), known.handle)
         self._invalidate_neighbours(known.handle)
 
-    def _remove_live(self, known: Known) -> None:
+    def _remove_live(self, known: VerifiedRecord) -> None:
         """Removes a member from the ring, or from the live members of its site. A site that becomes empty is
         dropped."""
         site = self._remote_sites.get(known.site)
@@ -255,7 +259,7 @@ class Table:
         if not site:
             del self._remote_sites[known.site]
 
-    def next_in_ring(self) -> Known | None:
+    def next_in_ring(self) -> VerifiedRecord | None:
         """The next member to probe, or None if this node is alone in its site.
 
         The order is round-robin, and is shuffled after each pass. That bounds the time until a crashed
@@ -270,7 +274,7 @@ class Table:
         self._probe_index += 1
         return self._known[handle]
 
-    def neighbour(self, step: int) -> Known | None:
+    def neighbour(self, step: int) -> VerifiedRecord | None:
         """The live member of our site that is `step` places after us (1 to NEAR) or before us (-1 to -NEAR),
         in the circular order of handles. Returns None if the site has too few members."""
         near = self._neighbours()
@@ -278,7 +282,7 @@ class Table:
             return None
         return self._known[near[step - 1 if step > 0 else len(near) // 2 - step - 1]]
 
-    def is_near(self, handle: Handle) -> bool:
+    def is_neighbour(self, handle: Handle) -> bool:
         """Whether a member is one of our neighbours. The relation is symmetric."""
         return handle in self._neighbours()
 
@@ -287,7 +291,7 @@ class Table:
         cached."""
         if self._near is None:
             order = sorted(self._ring)
-            place, offsets = bisect_left(order, self.me), range(min(NEAR, len(order)))
+            place, offsets = bisect_left(order, self.me), range(min(NEIGHBOURS_PER_SIDE, len(order)))
             after = [order[(place + offset) % len(order)] for offset in offsets]
             before = [order[(place - 1 - offset) % len(order)] for offset in offsets]
             self._near = [*after, *before]
@@ -301,7 +305,7 @@ class Table:
         half = len(self._near) // 2
         distance = self._distance_to(handle)
         if (
-            half < NEAR
+            half < NEIGHBOURS_PER_SIDE
             or distance <= self._distance_to(self._near[half - 1])
             or distance >= self._distance_to(self._near[-1])
         ):
@@ -311,7 +315,7 @@ class Table:
         """The distance from our handle forwards to `handle`, on the circle of all handles."""
         return (int.from_bytes(handle) - int.from_bytes(self.me)) % _HANDLE_SPACE
 
-    def draw(self, count: int, fits: Callable[[Handle], bool]) -> list[Known]:
+    def random_members(self, count: int, fits: Callable[[Handle], bool]) -> list[VerifiedRecord]:
         """Picks up to `count` distinct random members of the ring for which `fits` is true.
 
         It tests at most 3 x `count` members, so it may return fewer although more would fit.
@@ -343,7 +347,7 @@ class Table:
         assert self._states.keys() <= self._known.keys(), "a state without a record"
         assert len(set(self._ring)) == len(self._ring), "twice in the ring"
         live = {h for h in self._known if self._states.get(h) not in down} - {self.me}
-        here = {handle for handle in live if self.is_here(handle)}
+        here = {handle for handle in live if self.is_in_own_site(handle)}
         assert set(self._ring) == here, "the ring is not the living of our site"
         assert self._near is None or set(self._near) <= here, "a neighbour that is not alive"
         away = {handle: site for site, members in self._remote_sites.items() for handle in members}
@@ -357,7 +361,7 @@ class Table:
             )
 
 
-def _relay_fields(known: Known) -> tuple[object, ...]:
+def _relay_fields(known: VerifiedRecord) -> tuple[object, ...]:
     """The fields of a record that relay elections and routes depend on."""
     meta = known.claim.meta
     return known.claim.boot, meta.site, meta.fitness, meta.cut_off

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from enum import Enum
 
-from mesh.gossip.events import Clock, GossipTimer
+from mesh.gossip.events import GossipTimer, GossipTimerKind
 from mesh.wire.effects import Effect, SetTimer
 
 
@@ -26,17 +26,17 @@ class Timers:
         self._late = late
         self._due: dict[GossipTimer, float] = {}
 
-    def set(self, clock: Clock, at: float, out: list[Effect], key: int | bytes = 0) -> None:
+    def set(self, kind: GossipTimerKind, at: float, out: list[Effect], key: int | bytes = 0) -> None:
         """Sets or moves a timer, and appends its `SetTimer` effect to `out`."""
-        token = GossipTimer(clock, key)
+        token = GossipTimer(kind, key)
         self._due[token] = at
         out.append(SetTimer(token, at))
 
-    def stop(self, clock: Clock, key: int | bytes = 0) -> None:
-        self._due.pop(GossipTimer(clock, key), None)
+    def stop(self, kind: GossipTimerKind, key: int | bytes = 0) -> None:
+        self._due.pop(GossipTimer(kind, key), None)
 
-    def is_set(self, clock: Clock, key: int | bytes = 0) -> bool:
-        return GossipTimer(clock, key) in self._due
+    def is_set(self, kind: GossipTimerKind, key: int | bytes = 0) -> bool:
+        return GossipTimer(kind, key) in self._due
 
     def fired(self, token: GossipTimer, now: float) -> Firing:
         """Classifies a firing as stale, due or late. Unless it is stale, the timer is no longer set."""

@@ -23,7 +23,7 @@ from mesh.identity.files import read_private
 from mesh.identity.roles import Role
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import short
-from mesh.roster.standing import unsigned
+from mesh.roster.standing import signed_bytes
 from mesh.wire.codec import encode_record
 from mesh.wire.roster import Deed, RosterRecord, Statement
 
@@ -75,7 +75,7 @@ def first_roster(founder: Founder, new_issuer: x509.Certificate, invites: Path) 
 
 
 def _signed(statement: Statement, key: Ed25519PrivateKey) -> Statement:
-    return replace(statement, signature=key.sign(unsigned(statement)))
+    return replace(statement, signature=key.sign(signed_bytes(statement)))
 
 
 def _invites(file: Path, issuer: bytes) -> list[_Invite]:

@@ -93,7 +93,7 @@ class EffectDispatcher:
                 self._disk.exchange.save(effect)
             case blocks.ServeBlocks():
                 self._transport.serve(effect)
-            case sites.AskToDial():
+            case sites.RunReachabilityCheck():
                 self._prober.ask(effect)
             case _:
                 raise AssertionError(f"no handler for {effect}")

@@ -80,9 +80,9 @@ from mesh.sites.candidates import SavedAddress
 from mesh.wire.codec import BadMessage
 from mesh.wire.effects import (
     Address,
+    EventBatch,
     MessageReceived,
     TimerFired,
-    Together,
 )
 from mesh.wire.messages import decode
 from mesh.wire.roster import RosterNews, Statement
@@ -209,7 +209,7 @@ class NodeParts(ABC):
             reach=self.core.reach,
             clock=trio.current_time,
         )
-        self._timers = TimerQueue(lambda tokens: self.feed(Together(tuple(map(TimerFired, tokens)))))
+        self._timers = TimerQueue(lambda tokens: self.feed(EventBatch(tuple(map(TimerFired, tokens)))))
 
     def _create_monitoring(self) -> None:
         """Create the event log and the components that report to users."""
@@ -451,7 +451,7 @@ class NodeParts(ABC):
         )
 
     async def _hear(self, news: ReceivedBeacon) -> None:
-        self.feed(gossip.Heard((news.address,), news.beacon.node))
+        self.feed(gossip.AddressesFound((news.address,), news.beacon.node))
 
     def _move(self, address: Address) -> None:
         """Handle a change of network. Peers now reach this node at `address`."""
@@ -473,7 +473,7 @@ class NodeParts(ABC):
     def _rate_with_other_sites(self) -> int:
         membership = self.core.membership
         me = membership.view(self.me)
-        near = set(membership.living_at(me.meta.site)) if me else set()
+        near = set(membership.live_in_site(me.meta.site)) if me else set()
         return sum(rate for node, rate in self._transport.rates().items() if node not in near)
 
     def _others(self) -> tuple[NodeId, ...]:
@@ -481,7 +481,7 @@ class NodeParts(ABC):
 
     def say(self, statement: Statement, *rest: Statement) -> None:
         """Add statements signed by an admin to the roster, which replicates them to every node."""
-        self.feed(roster.Say(statement, rest))
+        self.feed(roster.PublishStatement(statement, rest))
 
     def _dismissed(self, by: NodeId, proof: bytes) -> None:
         """Handle a peer's claim that this node was removed. The roster accepts it only if an admin signed
@@ -498,7 +498,7 @@ class NodeParts(ABC):
         await self.credentials.renew(certificate, issuer)
         self._keys.use(self.identity)
         self._transport.use(self.identity)
-        self.feed(gossip.Vouched())
+        self.feed(gossip.WarrantRenewed())
 
     def survived(self, of: object) -> AbstractContextManager[None]:
         """Report an exception in the block as an internal error, and continue."""

@@ -40,7 +40,7 @@ from mesh.system import resources
 from mesh.wire.effects import (
     BlobFailed,
     BlobReady,
-    Together,
+    EventBatch,
 )
 
 KEYS_SECONDS = 60
@@ -143,7 +143,7 @@ class Node(NodeParts):
         for effect in effects:
             with self._internal_errors.survived(effect):
                 self._dispatcher.carry_out(effect)
-        self._tell_listeners(event.events if isinstance(event, Together) else (event,))
+        self._tell_listeners(event.events if isinstance(event, EventBatch) else (event,))
 
     def _tell_listeners(self, events: Sequence[object]) -> None:
         for event in events:
@@ -161,7 +161,7 @@ class Node(NodeParts):
                 return
             case JobUnreadable():
                 self._stores.unreadable(news)
-            case gossip.Greet(address=address) | sites.DialNeighbour(address=address):
+            case gossip.DialAddress(address=address) | sites.DialNeighbour(address=address):
                 self.prober.greet(address)
                 return
             case gossip.LeftMesh():
@@ -175,7 +175,7 @@ class Node(NodeParts):
             case gossip.MemberDown(node=node):
                 self._transport.drop(node)
             case gossip.SiteLost(site=site):  # it may return at another address
-                self._transport.drop_all(set(self.core.membership.living_at(site)).__contains__)
+                self._transport.drop_all(set(self.core.membership.live_in_site(site)).__contains__)
             case gossip.MemberMoved(node=node):
                 self._transport.follow(node)
             case sites.ReachChanged():

@@ -146,7 +146,7 @@ class Orders:
                 self._on_timer(clock, now)
         return self._settle(now)
 
-    def begin_anew(self, now: float) -> list[Effect]:
+    def restart_after_error(self, now: float) -> list[Effect]:
         """Recover after `handle` has raised. The book is consistent at every step, and comparisons repair the rest."""
         self.book.rights_changed()
         self._compare_later(now)

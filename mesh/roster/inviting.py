@@ -5,11 +5,11 @@ from __future__ import annotations
 from mesh.identity.errors import InviteExpired, InviteSpent, NotInvited
 from mesh.identity.roles import Role
 from mesh.model.ids import NodeId
-from mesh.roster.standing import Standing
+from mesh.roster.standing import RosterState
 from mesh.wire.roster import Statement
 
 
-def check_invite(standing: Standing, key: bytes, joiner: NodeId, now_ms: int) -> Role:
+def check_invite(standing: RosterState, key: bytes, joiner: NodeId, now_ms: int) -> Role:
     """Returns the role that the invite with the public key `key` gives to `joiner`.
 
     A node that this invite has admitted before may join again without using it up further. Raises
@@ -26,7 +26,7 @@ def check_invite(standing: Standing, key: bytes, joiner: NodeId, now_ms: int) ->
     return Role(invite.role)
 
 
-def open_invites(standing: Standing, now_ms: int) -> list[Statement]:
+def open_invites(standing: RosterState, now_ms: int) -> list[Statement]:
     """The invites that have neither expired nor been used up, oldest first."""
     return [
         invite

@@ -23,14 +23,22 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.extensible import features_of
 from mesh.model.features import SUPPORTED, Feature
 from mesh.model.ids import NodeId
-from mesh.roster.standing import Standing, judge, name_of, unsigned
+from mesh.roster.standing import RosterState, evaluate, name_of, signed_bytes
 from mesh.wire.effects import Effect, MessageReceived, Notify, Send, SetTimer, TimerFired
-from mesh.wire.roster import MAX_STATEMENTS, MOST_TOLD, Deed, RosterKnown, RosterNews, RosterWanted, Statement
+from mesh.wire.roster import (
+    MAX_STATEMENTS,
+    MAX_STATEMENTS_PER_MESSAGE,
+    Deed,
+    RosterKnown,
+    RosterNews,
+    RosterWanted,
+    Statement,
+)
 
-_ROOM_FOR_ENDS = 1024
+_RESERVED_STATEMENTS = 1024
 """How many of the `MAX_STATEMENTS` are reserved for grants, removals and revocations, however many
 invites there are."""
-_MOST_VOID = 256
+_MAX_VOID = 256
 """How many void statements of one author are kept. The earliest are chosen, so that all nodes keep the
 same ones."""
 _KEEP_EXPIRED_MS = 7 * 24 * 3_600_000
@@ -65,7 +73,7 @@ class Today:
 
 
 @dataclass(frozen=True, slots=True)
-class Say:
+class PublishStatement:
     """This node, as an admin, has signed a statement that is to be published."""
 
     statement: Statement
@@ -75,7 +83,7 @@ class Say:
 
 
 @dataclass(frozen=True, slots=True)
-class Met:
+class PeerOnline:
     """`node` has come online, for the first time or again."""
 
     node: NodeId
@@ -88,17 +96,17 @@ class Met:
 class RosterChanged:
     """The roster has changed: store `statements`, and apply `standing` from now on."""
 
-    standing: Standing
+    standing: RosterState
     statements: tuple[Statement, ...]
     news: tuple[Statement, ...]
     """The new statements that are valid."""
-    out: tuple[NodeId, ...]
+    newly_removed: tuple[NodeId, ...]
     """The nodes that have just been removed."""
-    back: bool
+    has_reinstated: bool
     """Whether a node is a member again, because its removal has turned out to be void."""
 
 
-class Clock(Enum):
+class RosterTimer(Enum):
     COMPARE = "compare"
     REPEAT = "repeat"
 
@@ -132,7 +140,7 @@ class Roster:
         self._known: dict[bytes, Statement] = {}
         self._readable_by_all: dict[bytes, Statement] = {}
         """The known statements that 0.1.0 can read."""
-        self.standing = judge(root, {})
+        self.standing = evaluate(root, {})
         self._replace_statements({name_of(statement): statement for statement in kept})
 
     def handle(self, event: object, now: float) -> list[Effect]:
@@ -143,7 +151,7 @@ class Roster:
             case Today(unix_ms=unix_ms):
                 self._now_ms = unix_ms
                 return self._update_and_notify(self._known)
-            case Say(statement, rest):
+            case PublishStatement(statement, rest):
                 return self._learn([statement, *rest], None, now)
             case MessageReceived(sender=sender, message=RosterNews(statements=statements)):
                 return self._learn(statements, sender, now)
@@ -151,19 +159,19 @@ class Roster:
                 return self._answer_comparison(sender, theirs)
             case MessageReceived(sender=sender, message=RosterWanted(names=names)):
                 return self._send(sender, names)
-            case Met(node=node):
+            case PeerOnline(node=node):
                 return self._on_peer_met(node)
-            case TimerFired(Clock.REPEAT):
+            case TimerFired(RosterTimer.REPEAT):
                 repeated, self._repeat = self._repeat, {}
                 return self._forward(repeated, None)
-            case TimerFired(Clock.COMPARE):
+            case TimerFired(RosterTimer.COMPARE):
                 others = self._alive()
                 requests = [self._start_comparison(self._rng.choice(others))] if others else []
                 return [*requests, self._compare_later(now)]
             case _:
                 return []
 
-    def begin_anew(self, now: float) -> list[Effect]:
+    def restart_after_error(self, now: float) -> list[Effect]:
         """Recovers after `handle` has raised: evaluates the known statements again, and restarts
         anti-entropy."""
         self._replace_statements(self._known)
@@ -172,11 +180,11 @@ class Roster:
     @property
     def statements(self) -> tuple[Statement, ...]:
         """All valid statements."""
-        return tuple(statement for name, statement in self._known.items() if name in self.standing.counting)
+        return tuple(statement for name, statement in self._known.items() if name in self.standing.valid)
 
-    def signed_in_vain(self, author: bytes) -> tuple[bytes, ...]:
+    def void_statements_of(self, author: bytes) -> tuple[bytes, ...]:
         """The names of the void statements that the issuing key `author` has signed."""
-        counting = self.standing.counting
+        counting = self.standing.valid
         return tuple(
             name
             for name, statement in self._known.items()
@@ -199,8 +207,10 @@ class Roster:
 
     def check(self) -> None:
         """Raises AssertionError if an invariant is broken."""
-        assert self._known.keys() >= self.standing.counting, "something counts that is not known"
-        assert self.standing == judge(self._root, self._known), "the standing is not that of the statements"
+        assert self._known.keys() >= self.standing.valid, "something counts that is not known"
+        assert self.standing == evaluate(self._root, self._known), (
+            "the standing is not that of the statements"
+        )
         assert len(self._known) <= MAX_STATEMENTS, "more is remembered than can be told"
 
     def _on_peer_met(self, node: NodeId) -> list[Effect]:
@@ -230,7 +240,7 @@ class Roster:
         added = [name for name in genuine if name in self._known]
         if added:
             self._repeat |= dict.fromkeys(added)
-            repeat_timer = SetTimer(Clock.REPEAT, now + self._config.repeat_after)
+            repeat_timer = SetTimer(RosterTimer.REPEAT, now + self._config.repeat_after)
             effects += [*self._forward(added, sender), repeat_timer]
         # A new admin's statement may arrive before its grant. A comparison with the sender fetches both.
         authors = {self._root, *self.standing.issuers, *self.standing.ended}
@@ -246,13 +256,13 @@ class Roster:
         if self._known.keys() == old_known.keys():
             return []
         newly_removed = self.standing.removed.keys() - old_standing.removed.keys()
-        newly_valid = self.standing.counting - old_known.keys()
+        newly_valid = self.standing.valid - old_known.keys()
         changed = RosterChanged(
             self.standing,
             tuple(self._known.values()),
             tuple(statement for name, statement in self._known.items() if name in newly_valid),
             tuple(sorted(newly_removed)),
-            back=not old_standing.removed.keys() <= self.standing.removed.keys(),
+            has_reinstated=not old_standing.removed.keys() <= self.standing.removed.keys(),
         )
         return [Notify(changed)]
 
@@ -265,16 +275,16 @@ class Roster:
         recent = {
             name: statement for name, statement in statements.items() if not self._is_long_expired(statement)
         }
-        standing = judge(self._root, recent)
-        kept = {name: statement for name, statement in recent.items() if name in standing.counting}
+        standing = evaluate(self._root, recent)
+        kept = {name: statement for name, statement in recent.items() if name in standing.valid}
         void: dict[bytes, list[bytes]] = {}
         for name in sorted(recent.keys() - kept.keys(), key=lambda name: (recent[name].at_ms, name)):
             if recent[name].author in standing.issuers.keys() | standing.ended:
                 void.setdefault(recent[name].author, []).append(name)
-        kept |= {name: recent[name] for names in void.values() for name in names[:_MOST_VOID]}
-        if len(kept) > MAX_STATEMENTS - _ROOM_FOR_ENDS:
+        kept |= {name: recent[name] for names in void.values() for name in names[:_MAX_VOID]}
+        if len(kept) > MAX_STATEMENTS - _RESERVED_STATEMENTS:
             kept = self._trim_to_limit(kept)
-            standing = judge(self._root, kept)
+            standing = evaluate(self._root, kept)
         self._known, self.standing = kept, standing
         self._readable_by_all = {
             name: statement
@@ -290,7 +300,7 @@ class Roster:
         )
 
     def _is_genuine(self, statement: Statement) -> bool:
-        return self._is_signed(statement.author, unsigned(statement), statement.signature)
+        return self._is_signed(statement.author, signed_bytes(statement), statement.signature)
 
     def _trim_to_limit(self, kept: dict[bytes, Statement]) -> dict[bytes, Statement]:
         """Trims `kept` to the size limit. Statements that were known before always stay.
@@ -300,7 +310,7 @@ class Roster:
         """
         fitting = {name: statement for name, statement in kept.items() if name in self._known}
         new_names = [name for name in kept if name not in fitting]
-        for is_priority, limit in ((True, MAX_STATEMENTS), (False, MAX_STATEMENTS - _ROOM_FOR_ENDS)):
+        for is_priority, limit in ((True, MAX_STATEMENTS), (False, MAX_STATEMENTS - _RESERVED_STATEMENTS)):
             candidates = [name for name in new_names if (kept[name].deed in _PRIORITY_DEEDS) is is_priority]
             fitting |= {name: kept[name] for name in candidates[: max(0, limit - len(fitting))]}
         return fitting
@@ -339,7 +349,7 @@ class Roster:
         return [*effects, Send(sender, RosterWanted(lacking))] if lacking else effects
 
     def _compare_later(self, now: float) -> SetTimer:
-        return SetTimer(Clock.COMPARE, now + self._config.compare_every * self._rng.uniform(0.5, 1.5))
+        return SetTimer(RosterTimer.COMPARE, now + self._config.compare_every * self._rng.uniform(0.5, 1.5))
 
 
 def _messages(statements: Mapping[bytes, Statement], names: Iterable[bytes]) -> Iterator[RosterNews]:
@@ -348,7 +358,7 @@ def _messages(statements: Mapping[bytes, Statement], names: Iterable[bytes]) -> 
     found = [statement for name in names if (statement := statements.get(name)) is not None]
     found.sort(key=lambda statement: statement.deed is not Deed.GRANTED)
     rest = iter(found)
-    while batch := tuple(islice(rest, MOST_TOLD)):
+    while batch := tuple(islice(rest, MAX_STATEMENTS_PER_MESSAGE)):
         yield RosterNews(batch)
 
 

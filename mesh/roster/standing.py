@@ -32,10 +32,10 @@ _TERMINATING_DEEDS = (Deed.REMOVED, Deed.REVOKED)
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class RosterState:
     """The state of the mesh's membership, as derived from the statements."""
 
-    counting: frozenset[bytes]
+    valid: frozenset[bytes]
     """The names of the valid statements."""
     issuers: Mapping[bytes, NodeId]
     """The issuing keys that may sign for the mesh, and the admin node of each."""
@@ -70,14 +70,14 @@ class Standing:
         return sum(admission.invite == invite for admission in self.admitted.values())
 
 
-def unsigned(statement: Statement) -> bytes:
+def signed_bytes(statement: Statement) -> bytes:
     """The bytes that a statement's signature covers."""
     return b"render-mesh roster" + encode_record(replace(statement, signature=b""))
 
 
 def name_of(statement: Statement) -> bytes:
     """A statement's name: a 16-byte hash of all but its signature."""
-    return blake2b(unsigned(statement), digest_size=16).digest()
+    return blake2b(signed_bytes(statement), digest_size=16).digest()
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,7 +90,7 @@ class _Termination:
     """The names of the statements by those keys that stay valid."""
 
 
-def judge(root: bytes, statements: Mapping[bytes, Statement]) -> Standing:
+def evaluate(root: bytes, statements: Mapping[bytes, Statement]) -> RosterState:
     """Derives the admins, removed nodes, invites and admissions from a set of statements, by the rules above.
 
     `statements` are keyed by name, and their signatures have been verified. `root` is the public root key.
@@ -141,7 +141,7 @@ def judge(root: bytes, statements: Mapping[bytes, Statement]) -> Standing:
     withdrawn = {statement.subject for statement in valid(Deed.WITHDRAWN)}
     removed = {NodeId(statement.subject): statement for statement in reversed(valid(Deed.REMOVED))}
     removed_keys = {statement.key for statement in grants if statement.subject in removed}
-    return Standing(
+    return RosterState(
         frozenset(counting),
         {statement.key: NodeId(statement.subject) for statement in grants if statement.key not in ended},
         frozenset(ended),

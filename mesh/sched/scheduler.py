@@ -37,6 +37,7 @@ from mesh.wire.effects import (
     BlobReady,
     Compared,
     Effect,
+    EventBatch,
     MergeFailed,
     MessageReceived,
     Notify,
@@ -50,7 +51,6 @@ from mesh.wire.effects import (
     SetTimer,
     SumsMerged,
     TimerFired,
-    Together,
 )
 from mesh.wire.records import OF_MESH, ConvictionsRecord
 
@@ -137,22 +137,22 @@ class Scheduler:
         self._wishes = Wishes(core, components)
         self._settling = Settling(core, components)
 
-    def handle(self, event: SchedEvent | Together, now: float) -> list[Effect]:
+    def handle(self, event: SchedEvent | EventBatch, now: float) -> list[Effect]:
         """Process an event, or a batch of events, and return the effects that the caller must carry out.
 
-        An exception always means a bug in the scheduler. The caller can then recover with `begin_anew`.
+        An exception always means a bug in the scheduler. The caller can then recover with `restart_after_error`.
         """
         core = self._core
         self._previous_event_at, core.now = core.now, max(core.now, now)
         core.events += 1
-        for single_event in event.events if isinstance(event, Together) else (event,):
+        for single_event in event.events if isinstance(event, EventBatch) else (event,):
             self._dispatch(single_event)
         self._settling.settle()
         self._components.recorder.write_logs()
         effects, core.out = core.out, []
         return effects
 
-    def begin_anew(self, now: float) -> list[Effect]:
+    def restart_after_error(self, now: float) -> list[Effect]:
         """Restart the scheduler from its stored records after `handle` has raised (`recovery/sifting.py`).
 
         The engine continues with its units, and the effects from before the error are still returned. If the

@@ -171,7 +171,7 @@ class Administration:
         if key is None:
             raise UnknownNode(text, ())
         ends = [one for one in roster.statements if one.deed is Deed.REVOKED and one.subject == key]
-        takes_back = (*map(name_of, ends), *roster.signed_in_vain(key))
+        takes_back = (*map(name_of, ends), *roster.void_statements_of(key))
         self._node.say(deeds.grant(self._node.identity, key, subject.name, takes_back))
         return subject.name
 

@@ -94,7 +94,7 @@ class PeerAway:
 
 
 @dataclass(frozen=True, slots=True)
-class Met:
+class PeerDialled:
     """This node has dialled `node` at `address`, which may differ from the address in its record."""
 
     node: NodeId
@@ -140,7 +140,7 @@ class ReachedAt:
 
 
 @dataclass(frozen=True, slots=True)
-class Seen:
+class ReachabilityResult:
     """The result of a reachability check: `by` saw this node connect from `host`, and could dial it back at
     `dialled`.
 
@@ -156,7 +156,7 @@ class Seen:
 
 
 @dataclass(frozen=True, slots=True)
-class Unseen:
+class ReachabilityCheckFailed:
     """A reachability check failed, because `by` could not be reached."""
 
     by: NodeId
@@ -166,9 +166,9 @@ class Unseen:
 
 
 @dataclass(frozen=True, slots=True)
-class AskToDial:
-    """Run a reachability check: ask `node` to dial this node back, also at `places`. `Seen` or `Unseen`
-    follows."""
+class RunReachabilityCheck:
+    """Run a reachability check: ask `node` to dial this node back, also at `places`. `ReachabilityResult` or
+    `ReachabilityCheckFailed` follows."""
 
     node: NodeId
     places: tuple[Address, ...]

@@ -15,7 +15,7 @@ from functools import lru_cache
 from mesh.config.settings import RelayDuty
 from mesh.model.sites import ALWAYS, NEVER
 
-OPEN, UPTIME, RATE, NEAR, IDLE, OFFICE = 96, 44, 40, 28, 20, 24
+OPEN, UPTIME, RATE, NEAR, IDLE, RELAY_BONUS = 96, 44, 40, 28, 20, 24
 """The maximum points for each factor. With the one point that every node gets, they stay below ALWAYS."""
 FULL_UPTIME = 7 * 86_400.0
 """The uptime in seconds that earns all points."""
@@ -46,7 +46,7 @@ def fitness(
     """
     if duty is not RelayDuty.AUTO:
         return ALWAYS if duty is RelayDuty.ALWAYS else NEVER
-    points = 1.0 + OPEN * is_open + OFFICE * in_office + IDLE * (1 - load)
+    points = 1.0 + OPEN * is_open + RELAY_BONUS * in_office + IDLE * (1 - load)
     points += UPTIME * min(1.0, math.log1p(uptime / 60) / math.log1p(FULL_UPTIME / 60))
     points += RATE * _log_scale(rate, *RATES)
     points += NEAR * (0.0 if round_trip is None else _log_scale(round_trip, *ROUND_TRIPS))
@@ -74,7 +74,7 @@ def merits(*, uptime: float, rate: float, round_trip: float | None, load: float)
 
 
 @lru_cache(maxsize=256)
-def in_words(flags: int, *, is_open: bool, in_office: bool) -> tuple[tuple[str, ...], tuple[str, ...]]:
+def describe_merits(flags: int, *, is_open: bool, in_office: bool) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """Describe a node's merits as a relay. Returns the points in its favour and those against it."""
     facts = (
         (is_open, "accepts outside connections", "no connection from outside yet"),
@@ -101,7 +101,7 @@ def _log_scale(value: float, worst: float, best: float) -> float:
     return min(1.0, max(0.0, math.log(value / worst) / math.log(best / worst)))
 
 
-def to_tell(published: int, measured: int) -> int:
+def fitness_to_publish(published: int, measured: int) -> int:
     """Return the fitness to publish. A small change is ignored, unless it is to or from NEVER or ALWAYS."""
     if NEVER in (published, measured) or ALWAYS in (published, measured) or abs(measured - published) >= STEP:
         return measured

@@ -28,28 +28,28 @@ from mesh.sites.address_book import AddressBook
 from mesh.sites.addresses import is_private, site_behind
 from mesh.sites.events import (
     NOWHERE,
-    AskToDial,
     DialNeighbour,
-    Met,
     Moved,
     PeerAway,
+    PeerDialled,
     PeerGone,
     PeerSeen,
+    ReachabilityCheckFailed,
+    ReachabilityResult,
     ReachChanged,
     ReachedAt,
-    Seen,
+    RunReachabilityCheck,
     Start,
-    Unseen,
 )
 from mesh.sites.local_site import LocalSite
 from mesh.wire.effects import Address, Notify, SetTimer, TimerFired
-from mesh.wire.relays import MOST_PLACES
+from mesh.wire.relays import MAX_PLACES
 
 KEPT_RELAYS = 2
 """How many relays a node stays connected to. There are two because one may die."""
-MOST_WITNESSES = 8
+MAX_WITNESSES = 8
 """How many results of reachability checks are remembered."""
-_MAX_CHECKED_ADDRESSES = MOST_PLACES - 1
+_MAX_CHECKED_ADDRESSES = MAX_PLACES - 1
 """How many addresses a witness is asked to dial. One more is left for the address that the user has
 configured."""
 _BACKOFF_FACTOR = 4
@@ -65,16 +65,27 @@ class ReachConfig:
     same few witnesses."""
     retry: float = 15.0
     """The delay after a check that failed or had a new result. It is longer than a check takes."""
-    again: float = 600.0
+    max_pause: float = 600.0
     """The longest pause between checks, which repeat because routers get reconfigured. The pause grows to
     this while results stay the same. It starts short, because early witnesses may know little about
     this node or themselves."""
-    asked_each_second: float = 20.0
+    max_checks_per_second: float = 20.0
     """The maximum number of checks per second, for all nodes together."""
 
 
-Event = Start | Moved | PeerSeen | PeerAway | PeerGone | Met | ReachedAt | Seen | Unseen | TimerFired
-Effect = AskToDial | Notify | SetTimer
+Event = (
+    Start
+    | Moved
+    | PeerSeen
+    | PeerAway
+    | PeerGone
+    | PeerDialled
+    | ReachedAt
+    | ReachabilityResult
+    | ReachabilityCheckFailed
+    | TimerFired
+)
+Effect = RunReachabilityCheck | Notify | SetTimer
 
 
 class Reachability:
@@ -97,11 +108,11 @@ class Reachability:
         self._inbound_addresses: dict[NodeId, Address] = {}
         """The address at which each apparent neighbour has dialled us. It counts once the peer turns out to
         be outside, which a newcomer learns only from our answer."""
-        self._results: dict[NodeId, Seen] = {}
+        self._results: dict[NodeId, ReachabilityResult] = {}
         """Each outside witness's latest result since this machine last changed its network, the newest last."""
         self._got_through: dict[NodeId, bool] = {}
         """Whether the last check reached each peer without a relay."""
-        self._neighbour_result: Seen | None = None
+        self._neighbour_result: ReachabilityResult | None = None
         """The result from a witness on our own network. It shows whether our advertised address can be
         dialled."""
         self._outside = NOWHERE
@@ -142,17 +153,19 @@ class Reachability:
                 self._away.add(node)
             case PeerGone(node=node):
                 self._forget_peer(node)
-            case Met(node=node, address=address) if node in self._peers:
+            case PeerDialled(node=node, address=address) if node in self._peers:
                 self._local.met(self._peers[node], address)
             case ReachedAt(by=by, address=address) if by in self._peers:
                 self._on_inbound_call(by, address)
-            case Seen(by=by) if (peer := self._peers.get(by)) is not None and not self._is_outside(peer):
+            case ReachabilityResult(by=by) if (
+                peer := self._peers.get(by)
+            ) is not None and not self._is_outside(peer):
                 self._neighbour_result = event
-            case Seen():
+            case ReachabilityResult():
                 self._note_attempt(event.by, got_through=bool(event.host))
                 self._on_outside_result(event)
                 self._timer = 0  # it was only a fallback in case no result came
-            case Unseen(by=by):
+            case ReachabilityCheckFailed(by=by):
                 self._note_attempt(by, got_through=False)
                 self._has_failed_outbound |= self.seems_outside(by)
                 self._last_witness = None if by == self._last_witness else self._last_witness
@@ -165,7 +178,7 @@ class Reachability:
         self._choose_relays()
         return effects + self._announce_changes() + self._schedule_check(event, now)
 
-    def begin_anew(self, now: float) -> list[Effect]:
+    def restart_after_error(self, now: float) -> list[Effect]:
         """Recovers after `handle` has raised: forgets the results of checks, and schedules a new one."""
         self._results.clear()
         self._neighbour_result = None
@@ -220,7 +233,7 @@ class Reachability:
     def _on_timer(self) -> list[Effect]:
         """Starts the next check, and dials one random peer whose site this node might take."""
         self._timer = 0
-        effects: list[Effect] = [*self.questions()]
+        effects: list[Effect] = [*self.next_checks()]
         if candidates := list(filter(self._local.is_candidate, self._peers.values())):
             effects.append(Notify(DialNeighbour(self._rng.choice(candidates).address)))
         return effects
@@ -281,7 +294,7 @@ class Reachability:
 
     # --- this node's site and outside address ---------------------------------------------------------
 
-    def _on_outside_result(self, seen: Seen) -> None:
+    def _on_outside_result(self, seen: ReachabilityResult) -> None:
         """Stores an outside witness's result, and updates our outside address and the pause until the next
         check.
 
@@ -293,10 +306,10 @@ class Reachability:
         is_inside = self._is_inside_route(seen.by, seen.dialled)
         self._results.pop(seen.by, None)
         self._results[seen.by] = seen
-        while len(self._results) > MOST_WITNESSES:
+        while len(self._results) > MAX_WITNESSES:
             del self._results[next(iter(self._results))]
         backed_off = _BACKOFF_FACTOR * self._pause if is_inside or seen.dialled == self._outside else 0.0
-        self._pause = min(max(backed_off, self._config.retry), self._config.again)
+        self._pause = min(max(backed_off, self._config.retry), self._config.max_pause)
         if is_inside:
             return
         if seen.dialled != NOWHERE or self._is_outside_in_doubt:
@@ -483,23 +496,23 @@ class Reachability:
         if self._timer or not self._peers:
             return []
         candidates: Iterable[PeerSeen] = self._peers.values()
-        if isinstance(event, PeerSeen | Met):
+        if isinstance(event, PeerSeen | PeerDialled):
             candidates = [self._peers[event.node]] if event.node in self._peers else []
         if (self._neighbour_result or self._results) and not any(map(self._is_outside, candidates)):
             return []
         config = self._config
-        if isinstance(event, Unseen | TimerFired):  # a check has failed, or has just begun
+        if isinstance(event, ReachabilityCheckFailed | TimerFired):  # a check has failed, or has just begun
             wait = config.retry
         elif self._results:
             wait = self._pause
         else:
             wait = config.first
-        wait = max(wait, len(self._peers) / config.asked_each_second) * self._rng.uniform(0.5, 1.5)
+        wait = max(wait, len(self._peers) / config.max_checks_per_second) * self._rng.uniform(0.5, 1.5)
         self._serial += 1
         self._timer = self._serial
         return [SetTimer(self._timer, now + wait)]
 
-    def questions(self) -> list[AskToDial]:
+    def next_checks(self) -> list[RunReachabilityCheck]:
         """Chooses the witness for the next reachability check, and the addresses that it should dial. Returns
         at most one check.
 
@@ -510,7 +523,9 @@ class Reachability:
         outside = [peer for peer in self._peers.values() if self._is_outside(peer)]
         if not outside:
             neighbours = list(self._peers) if self._neighbour_result is None else []
-            return [AskToDial(self._rng.choice(neighbours), (self._address,))] if neighbours else []
+            return (
+                [RunReachabilityCheck(self._rng.choice(neighbours), (self._address,))] if neighbours else []
+            )
         outside = [peer for peer in outside if peer.node not in self._away] or outside
         dialable = [peer for peer in outside if self._can_dial(peer)] or outside
         preferred = [peer for peer in dialable if peer.node not in self._results] or dialable
@@ -526,7 +541,7 @@ class Reachability:
         site_hosts = (peer.outside[0] for peer in self._peers.values() if peer.site == self._announced.site)
         places = dict.fromkeys((self._outside, *((host, self._address[1]) for host in site_hosts)))
         addresses = tuple(place for place in places if place[0])
-        return [AskToDial(self._rng.choice(preferred).node, addresses[:_MAX_CHECKED_ADDRESSES])]
+        return [RunReachabilityCheck(self._rng.choice(preferred).node, addresses[:_MAX_CHECKED_ADDRESSES])]
 
     def _is_outside(self, peer: PeerSeen) -> bool:
         """Whether the peer sees us as nodes of other sites do: it is in another site, only one of us has a
@@ -550,7 +565,7 @@ class Reachability:
         """Raises AssertionError if an invariant is broken."""
         assert self._me not in self._peers, "nobody is his own peer"
         assert self._away <= self._peers.keys()
-        assert len(self._results) <= MOST_WITNESSES
+        assert len(self._results) <= MAX_WITNESSES
         assert len(self._via) <= KEPT_RELAYS
         assert self._announced.via == self._via, "relays that nobody is told of"
         assert not self._via or not _is_public(self._outside), "relays for a node that all can dial"

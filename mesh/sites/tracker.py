@@ -24,10 +24,10 @@ from mesh.sites.events import (
     DialFailed,
     InterfacesChanged,
     LinkMeasured,
-    Met,
     Moved,
     PacketHeard,
     PeerAway,
+    PeerDialled,
     PeerGone,
     PeerSeen,
     PeersRemoved,
@@ -56,7 +56,7 @@ AddressEvent = (
     | PeerAway
     | PeerGone
     | PeersRemoved
-    | Met
+    | PeerDialled
     | DialFailed
     | RelayTried
     | LinkMeasured
@@ -112,7 +112,7 @@ class AddressTracker:
                 for node in nodes:
                     self._forget(node)
                 return self._review_soon(now)
-            case Met(node=node, address=address) if node != self._me:
+            case PeerDialled(node=node, address=address) if node != self._me:
                 self.book.record(node, address, DialOutcome.CONNECTED, now)
                 return self._send_own_list(node)
             case DialFailed(node=None, address=address, outcome=outcome):
@@ -134,7 +134,7 @@ class AddressTracker:
                 pass
         return []
 
-    def begin_anew(self, now: float) -> list[AddressEffect]:
+    def restart_after_error(self, now: float) -> list[AddressEffect]:
         """Recover after `handle` has raised. The book is kept, because it holds only hints."""
         self._is_review_due = False
         return self._review_soon(now)

@@ -29,8 +29,8 @@ from mesh.wire.scalars import (
     boolean,
     enumerated,
     exact_bytes,
-    formed,
     integer,
+    matching_text,
     misfit,
     real,
     text,
@@ -161,7 +161,7 @@ def _scalar_check(hint: Any, bound: AtMost | Range | None) -> Check:
     if hint is bytes:
         return at_most_bytes(_length(bound))
     if isinstance(bound, AtMost) and bound.form:
-        return formed(bound.length, bound.form)
+        return matching_text(bound.length, bound.form)
     return text(_length(bound))
 
 

@@ -45,7 +45,7 @@ class DatagramReceived:
 
     source: Address
     messages: tuple[Message, ...]
-    old_seal: bool = False
+    has_old_key: bool = False
     """It was encrypted with a key that is no longer in use."""
 
 
@@ -224,7 +224,7 @@ class MergeFailed:
 
 
 @dataclass(frozen=True, slots=True)
-class Together:
+class EventBatch:
     """A batch of events, in order. A machine applies them one by one, and works out their consequences only
     once."""
 
@@ -247,7 +247,7 @@ Event = (
     | Compared
     | SumsMerged
     | MergeFailed
-    | Together
+    | EventBatch
 )
 
 RenderEvent = RenderProgress | RenderWorking | RenderEnded | RenderDone | RenderFailed
@@ -380,16 +380,16 @@ class Compare:
     """Audit a result: check whether two blobs on this disk agree on the buckets `piece`, within `tolerance`.
 
     `renderer` published the blob `pixels` for `unit`, and `piece` is a part of that unit. This node
-    rendered the blob `again`. Answered by Compared, unless one of the blobs is gone.
+    rendered the blob `rerendered`. Answered by Compared, unless one of the blobs is gone.
     """
 
     job: JobId
     renderer: NodeId
     pixels: Digest
     unit: Unit
-    again: Digest
+    rerendered: Digest
     piece: Unit
-    most: int
+    max_bytes: int
     """The maximum size in bytes of a correct result."""
     tolerance: Tolerance = EXACT
 

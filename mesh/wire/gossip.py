@@ -28,11 +28,11 @@ ENTRY_SIZE = 12
 MAX_CLAIM = 960
 """The maximum bytes of an encoded claim, chosen so that its record fits into one datagram."""
 
-MOST_BUILDS = 16
+MAX_BUILDS = 16
 """The maximum number of renderer builds on one node."""
 
-MOST_VIA = 3
-MOST_CUT_OFF = 16
+MAX_VIA = 3
+MAX_CUT_OFF = 16
 
 SYNC_RECORDS = 256
 """The maximum number of records in one `SyncRecords` or `Bulletin`."""
@@ -109,7 +109,7 @@ class Meta:
 
     site: Annotated[str, AtMost(96, SITE_FORM)] = ""
     tags: Annotated[tuple[Annotated[str, AtMost(32)], ...], AtMost(8)] = ()
-    engines: Annotated[tuple[EngineBuild, ...], AtMost(MOST_BUILDS)] = ()
+    engines: Annotated[tuple[EngineBuild, ...], AtMost(MAX_BUILDS)] = ()
     slots: Annotated[int, Range(0, 4096)] = 0
     """The number of render threads that it offers."""
     load: Byte = 0
@@ -128,11 +128,11 @@ class Meta:
     outside: HostPort = ("", 0)
     """The address at which a node of another site has dialled it. The port is 0 if other sites cannot
     dial it."""
-    via: Annotated[tuple[AnyHandle, ...], AtMost(MOST_VIA)] = ()
+    via: Annotated[tuple[AnyHandle, ...], AtMost(MAX_VIA)] = ()
     """The relays that it stays connected to, through which others reach it."""
     fitness: Byte = 0
     """Its own rating of itself as a relay (`mesh/sites/fitness.py`), or 0 if it declines to be one."""
-    cut_off: Annotated[tuple[Annotated[bytes, AtMost(4)], ...], AtMost(MOST_CUT_OFF)] = ()
+    cut_off: Annotated[tuple[Annotated[bytes, AtMost(4)], ...], AtMost(MAX_CUT_OFF)] = ()
     """As a relay: the hashes (`mark_of` in `mesh/model/sites.py`) of the groups that it cannot reach."""
     root_key: bool = False
     """The root key is on its disk. This is published so that the last such machine is not removed."""

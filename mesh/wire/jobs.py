@@ -16,7 +16,7 @@ from mesh.wire.base import Message
 from mesh.wire.fields import Counter, Key, Nodes
 
 MAX_EDITS = 1024
-MOST_REPLACED = 32
+MAX_REPLACED = 32
 """How many superseded edits of a job a node keeps for the job's history."""
 UNSIGNED = b"format 1"
 """Stands for the signature of a job or edit that this node migrated from data format 1. It is never sent or accepted."""

@@ -24,7 +24,7 @@ MAX_RUN = 512
 """The maximum number of entries in one run of a delta."""
 MAX_ENTRY = 6 << 10
 """The maximum bytes of an entry. The longest ones list unreachable results and their holders."""
-NOTHING = Digest(bytes(32))
+EMPTY_LOG_DIGEST = Digest(bytes(32))
 """The digest of a log without entries."""
 MAX_RUNS = 512
 MAX_UPLOADS = 16
@@ -119,7 +119,7 @@ class FailureFact:
     author leaves the job, and older nodes treat that like a full disk."""
 
     @property
-    def of_scene(self) -> bool:
+    def is_scene_too_large(self) -> bool:
         """Whether the scene does not fit the author's disk or memory. That is no failure of the unit."""
         return self.no_room or self.memory > 0
 
@@ -247,7 +247,7 @@ class LogRun:
     boot: Boot
     first: Annotated[int, Range(1, 2**48)]
     entries: Annotated[tuple[Annotated[bytes, AtMost(MAX_ENTRY)], ...], AtMost(MAX_RUN)]
-    before: Digest = NOTHING
+    before: Digest = EMPTY_LOG_DIGEST
     """The digest of the log before `first`."""
     proof: Annotated[bytes, AtMost(169)] = b""
     """The author's signature of the `LogHead` at the last of these entries. It is empty until they are

@@ -17,7 +17,7 @@ from mesh.model.ids import NodeId
 from mesh.model.installs import MAX_INSTALLS, InstallReport
 from mesh.wire.base import Message
 from mesh.wire.fields import Counter
-from mesh.wire.gossip import MOST_BUILDS, EngineBuild, Signature
+from mesh.wire.gossip import MAX_BUILDS, EngineBuild, Signature
 
 SHARDS = 256
 """Records are compared in groups, by the first byte of their machine's id."""
@@ -109,7 +109,7 @@ class MachineProfile(Extensible):
     """For each author, the start of its key and the highest serial received."""
     refused: Annotated[tuple[ShortHash, ...], AtMost(MAX_REFUSED)] = ()
     """The latest orders that it did not obey."""
-    engines: Annotated[tuple[EngineBuild, ...], AtMost(MOST_BUILDS)] = ()
+    engines: Annotated[tuple[EngineBuild, ...], AtMost(MAX_BUILDS)] = ()
     """Its renderers, so that a job can be queued while it is off."""
     signature: Signature = b""
     installs: Annotated[tuple[InstallReport, ...], AtMost(MAX_INSTALLS)] = added(())
@@ -117,7 +117,7 @@ class MachineProfile(Extensible):
     """It downloads the Blender that a waiting job needs."""
     processor: Annotated[str, AtMost(16, r"[a-z0-9_]*")] = added("")
     """With `auto_install`, how the names of those builds would end, such as `arm64`."""
-    more_offers: Annotated[tuple[_Offers, ...], AtMost(MOST_BUILDS)] = added(())
+    more_offers: Annotated[tuple[_Offers, ...], AtMost(MAX_BUILDS)] = added(())
     """The `more_offers` of each of `engines`. Release 0.2.0 would drop them there, and then reject the
     signature."""
     cards: Annotated[tuple[Annotated[str, AtMost(MAX_CARD_NAME)], ...], AtMost(MAX_CARD_NAMES)] = added(())

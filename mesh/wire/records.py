@@ -15,7 +15,7 @@ from mesh.model.previews import NO_PHASES, UnitPhases
 from mesh.model.reuse import FrameReuse
 from mesh.model.units import Unit
 from mesh.wire.fields import Counter, Seconds, Size
-from mesh.wire.jobs import MOST_REPLACED, Edit, Edits
+from mesh.wire.jobs import MAX_REPLACED, Edit, Edits
 from mesh.wire.ledger import BuildName, LogRun, MergedSum, PieceNames, ResultFact
 from mesh.wire.trust import MAX_CONVICTIONS, Conviction
 
@@ -34,7 +34,7 @@ class JobRecord:
 @dataclass(frozen=True, slots=True)
 class EditsRecord:
     edits: Edits
-    replaced: Annotated[tuple[Edit, ...], AtMost(MOST_REPLACED)] = ()
+    replaced: Annotated[tuple[Edit, ...], AtMost(MAX_REPLACED)] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -26,10 +26,10 @@ from mesh.wire.base import Message
 from mesh.wire.fields import Host, HostPort
 
 CALL_SIZE = 16
-MOST_HOPS = 4
+MAX_HOPS = 4
 """The maximum number of relays between two nodes."""
 
-MOST_PLACES = 4
+MAX_PLACES = 4
 MAX_LISTED = 8
 
 CallNumber = Annotated[bytes, AtMost(CALL_SIZE)]
@@ -40,7 +40,7 @@ CallNumber = Annotated[bytes, AtMost(CALL_SIZE)]
 class CallThrough(Message):
     call: CallNumber
     to: NodeId
-    hops: Annotated[int, Range(0, MOST_HOPS)]
+    hops: Annotated[int, Range(0, MAX_HOPS)]
     """How many further relays the route may use."""
 
 
@@ -53,7 +53,7 @@ class Called(Message):
 class LookAtMe(Message):
     """Requests a reachability check: the receiver tries to dial the sender back, and answers with `Sight`."""
 
-    places: Annotated[tuple[HostPort, ...], AtMost(MOST_PLACES)]
+    places: Annotated[tuple[HostPort, ...], AtMost(MAX_PLACES)]
     """The addresses to try: the one that the user has configured, and those derived from other nodes of
     the sender's site."""
     port: Annotated[int, Range(0, 65535)]

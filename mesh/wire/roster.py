@@ -15,9 +15,9 @@ from mesh.wire.base import Message
 
 MAX_STATEMENTS = 8192
 """The maximum number of statements in a mesh. One message can name them all."""
-MOST_TOLD = 32
+MAX_STATEMENTS_PER_MESSAGE = 32
 """The maximum number of statements in one message, which fits a connection's limit however long they are."""
-MOST_STANDING = 1024
+MAX_STANDING = 1024
 
 Id = Annotated[bytes, AtMost(32)]
 """A NodeId or a public key."""
@@ -55,7 +55,7 @@ class Statement(Extensible):
     until_ms: Time = 0
     certificate: Annotated[bytes, AtMost(4096)] = b""
     """X.509, DER."""
-    standing: Annotated[tuple[Name, ...], AtMost(MOST_STANDING)] = ()
+    standing: Annotated[tuple[Name, ...], AtMost(MAX_STANDING)] = ()
     """If this terminates an issuing key: the statements by that key that the author knew, which stay
     valid. In a grant: the revocations that it cancels, and the void statements that the key signed
     meanwhile."""
@@ -74,7 +74,7 @@ class Statement(Extensible):
 class RosterNews(Message):
     """Statements that the receiver may lack. It verifies each one."""
 
-    statements: Annotated[tuple[Statement, ...], AtMost(MOST_TOLD)]
+    statements: Annotated[tuple[Statement, ...], AtMost(MAX_STATEMENTS_PER_MESSAGE)]
 
 
 @dataclass(frozen=True, slots=True)

@@ -110,7 +110,7 @@ def text(length: int) -> Check:
     return check
 
 
-def formed(length: int, form: str) -> Check:
+def matching_text(length: int, form: str) -> Check:
     """A check for text of at most `length` bytes that matches the regular expression `form`."""
     bounded, matches = text(length), re.compile(form).fullmatch
 
@@ -122,7 +122,7 @@ def formed(length: int, form: str) -> Check:
     return check
 
 
-_open_value = formed(32, "[a-z][a-z0-9-]*")
+_open_value = matching_text(32, "[a-z][a-z0-9-]*")
 
 
 def enumerated(cls: type[Enum]) -> Coder:

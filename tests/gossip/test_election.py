@@ -6,9 +6,9 @@ from collections.abc import Iterable
 
 import pytest
 
-from mesh.gossip.claims import Known, open_record
 from mesh.gossip.election import elect
 from mesh.gossip.events import Relays, UpdateMeta
+from mesh.gossip.signatures import VerifiedRecord, verify_record
 from mesh.model.ids import NodeId
 from mesh.sites.fitness import ALWAYS, NEVER
 from mesh.wire.gossip import Handle, Meta
@@ -16,8 +16,8 @@ from tests.support.gossip_lab import Lab, accusation, handle, keys_of, lab, node
 from tools.sim.host import place
 
 
-def candidate(number: int, fitness: int) -> Known:
-    known = open_record(record_of(number, meta=Meta(fitness=fitness)), keys_of(place(number)))
+def candidate(number: int, fitness: int) -> VerifiedRecord:
+    known = verify_record(record_of(number, meta=Meta(fitness=fitness)), keys_of(place(number)))
     assert known is not None
     return known
 
@@ -84,9 +84,9 @@ def test_the_relays_of_a_higher_group_are_the_fittest_of_those_below() -> None:
 
 
 def test_a_node_knows_its_offices() -> None:
-    assert three_sites("berlin", fitness=60).machine.offices() == ("berlin/", "berlin")
-    assert three_sites("paris/floor1").machine.offices() == ()
-    assert three_sites("paris/floor1", fitness=200).machine.offices() == (
+    assert three_sites("berlin", fitness=60).machine.relayed_groups() == ("berlin/", "berlin")
+    assert three_sites("paris/floor1").machine.relayed_groups() == ()
+    assert three_sites("paris/floor1", fitness=200).machine.relayed_groups() == (
         "paris/floor1/",
         "paris/floor1",
         "paris",
@@ -95,7 +95,7 @@ def test_a_node_knows_its_offices() -> None:
 
 
 def test_where_all_are_of_one_site_nobody_holds_an_office() -> None:
-    assert lab(5, start=True).machine.offices() == ()
+    assert lab(5, start=True).machine.relayed_groups() == ()
 
 
 def test_the_reserve_replaces_a_relay_that_is_suspected_and_nobody_else_moves() -> None:

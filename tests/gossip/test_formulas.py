@@ -9,7 +9,7 @@ import pytest
 from mesh.gossip import formulas
 from mesh.gossip.awareness import Awareness
 from mesh.gossip.config import LAN, WAN, GossipConfig
-from mesh.gossip.states import TRANSITIONS, Fact, IllegalTransition, after
+from mesh.gossip.states import TRANSITIONS, IllegalTransition, MemberFact, next_state
 from mesh.model.status import NodeState
 
 
@@ -58,8 +58,8 @@ def test_push_pull_slows_with_every_doubling_beyond_32(nodes: int, seconds: floa
 
 
 def test_the_sum_of_all_metadata_rumours_stops_growing() -> None:
-    assert formulas.shared_interval(1.0, 3, 10) == 1.0
-    assert formulas.shared_interval(1.0, 1000, 10) == 100.0
+    assert formulas.scaled_interval(1.0, 3, 10) == 1.0
+    assert formulas.scaled_interval(1.0, 1000, 10) == 100.0
 
 
 @pytest.mark.parametrize(("others", "accusers"), [(1, 2), (2, 2), (5, 2), (6, 3), (8, 4), (1000, 4)])
@@ -73,8 +73,8 @@ def test_patience_for_a_direct_answer_follows_the_known_round_trip(rtt: float | 
 
 
 def test_round_trips_are_smoothed() -> None:
-    assert formulas.smoothed(None, 0.8) == 0.8
-    assert formulas.smoothed(0.8, 1.6) == pytest.approx(0.9)
+    assert formulas.smoothed_rtt(None, 0.8) == 0.8
+    assert formulas.smoothed_rtt(0.8, 1.6) == pytest.approx(0.9)
 
 
 def test_health_stays_in_its_range_and_scales_time() -> None:
@@ -92,13 +92,13 @@ def test_a_link_is_wide_where_the_sites_differ() -> None:
 
 
 @pytest.mark.parametrize("state", [None, *NodeState])
-@pytest.mark.parametrize("fact", list(Fact))
-def test_every_state_takes_exactly_the_facts_of_the_table(state: NodeState | None, fact: Fact) -> None:
+@pytest.mark.parametrize("fact", list(MemberFact))
+def test_every_state_takes_exactly_the_facts_of_the_table(state: NodeState | None, fact: MemberFact) -> None:
     if (state, fact) in TRANSITIONS:
-        assert after(state, fact) is TRANSITIONS[state, fact]
+        assert next_state(state, fact) is TRANSITIONS[state, fact]
     else:
         with pytest.raises(IllegalTransition):
-            after(state, fact)
+            next_state(state, fact)
 
 
 def test_only_its_own_word_brings_a_member_back_from_the_dead() -> None:
@@ -107,4 +107,4 @@ def test_only_its_own_word_brings_a_member_back_from_the_dead() -> None:
         for (state, fact), new in TRANSITIONS.items()
         if state is NodeState.DEAD and new is NodeState.ALIVE
     ]
-    assert back == [Fact.NEWER_CLAIM]
+    assert back == [MemberFact.NEWER_CLAIM]

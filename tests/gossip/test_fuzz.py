@@ -8,10 +8,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from mesh.gossip.claims import open_record, sign_claim
 from mesh.gossip.config import GossipConfig
-from mesh.gossip.events import Heard, Leave, Moved, UpdateMeta, Woke
+from mesh.gossip.events import AddressesFound, Leave, Moved, UpdateMeta, Woke
 from mesh.gossip.rumours import RumourQueue
+from mesh.gossip.signatures import sign_claim, verify_record
 from mesh.model.ids import Boot
 from mesh.wire.codec import BadMessage
 from mesh.wire.effects import MessageReceived, SendFailed
@@ -70,7 +70,7 @@ steps = st.one_of(
                 Woke(),
                 Moved(("10.0.0.9", 1)),
                 UpdateMeta(Meta(load=3)),
-                Heard((("10.0.0.3", 1),), keep=True),
+                AddressesFound((("10.0.0.3", 1),), keep=True),
                 Leave(),
             ]
         ),
@@ -129,7 +129,7 @@ def test_a_claim_of_whatever_size_goes_into_one_datagram() -> None:
     greedy = Meta("s" * 96, ("t" * 32,) * 8, engines, 2**12, 255, (activity,) * 4)
     record = sign_claim(Claim("n" * 64, ("h" * 64, 1), Boot(1), 0, meta=greedy), keys_of(ME))
     assert len(encode(record)) + len(encode(Ping(2**32 - 1, handle(1), handle(2), Boot(2**62)))) <= 1170
-    known = open_record(record, keys_of(ME))
+    known = verify_record(record, keys_of(ME))
     assert known is not None
     assert known.claim.meta.engines == engines
     assert known.claim.meta.doing == ()
@@ -142,7 +142,7 @@ def test_no_datagram_ever_exceeds_the_packet() -> None:
         bench.until(bench.now + 0.05)
     for effect in bench.effects:
         sent = getattr(effect, "messages", None)
-        assert sent is None or len(encode_all(sent)) <= GossipConfig().packet
+        assert sent is None or len(encode_all(sent)) <= GossipConfig().max_packet_bytes
     assert any(len(getattr(effect, "messages", ())) > 1 for effect in bench.effects)
 
 
@@ -168,4 +168,4 @@ def test_nobody_is_told_a_rumour_again_before_all_others_were() -> None:
 
 
 def test_records_of_the_maximum_fit_the_wire() -> None:
-    assert len(encode(Record(bytes(960), bytes(32), bytes(72), bytes(64)))) <= GossipConfig().packet
+    assert len(encode(Record(bytes(960), bytes(32), bytes(72), bytes(64)))) <= GossipConfig().max_packet_bytes

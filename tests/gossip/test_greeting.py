@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from mesh.gossip.events import Greet, Heard, Met
+from mesh.gossip.events import AddressesFound, DialAddress, MemberAnswered
 from mesh.wire.effects import Address
 from mesh.wire.gossip import Meta, Sync
 from tests.support.gossip_lab import ME, lab, node, record_of
@@ -14,32 +14,32 @@ DOOR: Address = ("render.paris.example.com", 443)
 
 def test_an_address_whose_datagrams_stay_unanswered_is_dialled() -> None:
     bench = lab(start=True)
-    bench.tell(Heard((DOOR,), keep=True))
-    assert bench.told(Greet) == []  # an answer may be under way
+    bench.tell(AddressesFound((DOOR,), keep=True))
+    assert bench.told(DialAddress) == []  # an answer may be under way
     bench.until(2.5)
-    assert bench.told(Greet) == [Greet(DOOR)]
+    assert bench.told(DialAddress) == [DialAddress(DOOR)]
 
 
 def test_a_beacon_that_is_heard_again_is_dialled() -> None:
     bench = lab(start=True)
     for second in (0.0, 0.5, 5.0):
         bench.until(second)
-        bench.tell(Heard((DOOR,), node(1)))
-    assert bench.told(Greet) == [Greet(DOOR)]
+        bench.tell(AddressesFound((DOOR,), node(1)))
+    assert bench.told(DialAddress) == [DialAddress(DOOR)]
 
 
 def test_a_node_that_answers_its_own_greeting_sends_nothing() -> None:
     bench = lab(start=True)
-    bench.tell(Met(ME.node, DOOR))
+    bench.tell(MemberAnswered(ME.node, DOOR))
     assert bench.sends() == []
 
 
 def test_tables_are_compared_with_whoever_answers_and_nobody_is_dialled_there_again() -> None:
     # Given a member that others know by another address than the one that leads to it
     bench = lab(start=True)
-    bench.tell(Heard((DOOR,), keep=True))
+    bench.tell(AddressesFound((DOOR,), keep=True))
     bench.until(2.5)
-    bench.tell(Met(node(1), DOOR))
+    bench.tell(MemberAnswered(node(1), DOOR))
     assert [(send.to, type(send.message)) for send in bench.sends()] == [(node(1), Sync)]
 
     bench.hear(record_of(1, meta=Meta(site="paris")))
@@ -48,10 +48,10 @@ def test_tables_are_compared_with_whoever_answers_and_nobody_is_dialled_there_ag
 
     assert bench.machine.view(node(1)) is not None
     assert place(1).address != DOOR
-    assert bench.told(Greet) == []
+    assert bench.told(DialAddress) == []
     # but where the site is out of reach, the address is as good as any other way back
     bench.until(60.0)
-    assert Greet(DOOR) in bench.told(Greet)
+    assert DialAddress(DOOR) in bench.told(DialAddress)
 
 
 def test_two_sites_with_nothing_but_tcp_between_them_become_one_mesh() -> None:

@@ -11,9 +11,9 @@ from mesh.gossip.keyring import (
     KeyLearned,
     Keyring,
     KeyringConfig,
-    MembersCompared,
     OlderKeys,
-    OldSeal,
+    OldKeySeen,
+    PushPullStarted,
     RotateKey,
     precedence,
 )
@@ -133,11 +133,11 @@ def test_who_was_away_is_reminded_when_heard_under_the_old_key_and_not_too_often
     assert mesh.rings[4].newest == key(1)
     mesh.away.clear()
     before = mesh.sent
-    mesh.tell(1, OldSeal(node(4)))
+    mesh.tell(1, OldKeySeen(node(4)))
     assert mesh.rings[4].newest == key(2)
     mesh.until(105.0)
     passed_on = mesh.sent
-    mesh.tell(1, OldSeal(node(4)))
+    mesh.tell(1, OldKeySeen(node(4)))
     assert mesh.sent == passed_on, "reminded again within seconds"
     assert passed_on > before
 
@@ -148,10 +148,10 @@ def test_who_slept_until_the_old_key_was_forgotten_gets_the_new_one_when_it_comp
     mesh.until(2 * CONFIG.forget_after)
     mesh.away.clear()
     # whoever of the two begins
-    mesh.tell(1, MembersCompared(node(4)))
+    mesh.tell(1, PushPullStarted(node(4)))
     assert mesh.rings[4].newest == key(2)
     mesh.rings[4] = Ring(5).rings[4]
-    mesh.tell(4, MembersCompared(node(2)))
+    mesh.tell(4, PushPullStarted(node(2)))
     assert mesh.rings[4].newest == key(2)
 
 
@@ -184,7 +184,7 @@ def test_of_two_keys_made_at_once_everyone_keeps_the_same() -> None:
     mesh.away.clear()
     mesh.until(200.0)
     for number in range(40):
-        mesh.tell((number + 1) % 40, OldSeal(node(number)))
+        mesh.tell((number + 1) % 40, OldKeySeen(node(number)))
     # Then one of the keys is everyone's
     assert {ring.newest for ring in mesh.rings} == {other}
     assert {ring.in_use for ring in mesh.rings} == {2}

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from mesh.gossip.claims import open_record, sign_claim
-from mesh.gossip.events import Heard, MemberChanged, MemberMoved, Moved, Woke
+from mesh.gossip.events import AddressesFound, MemberChanged, MemberMoved, Moved, Woke
+from mesh.gossip.signatures import sign_claim, verify_record
 from mesh.model.status import NodeState
 from mesh.wire.effects import Address, SendDatagram
 from mesh.wire.gossip import Ping, Record
@@ -19,7 +19,7 @@ SILENT: Address = ("192.0.2.99", 7401)
 def told_of_me(made: Lab) -> list[Address]:
     """The addresses that others were told of this node, oldest first."""
     records = [message for message in made.datagrams() if isinstance(message, Record)]
-    known = [open_record(record, keys_of(ME)) for record in records]
+    known = [verify_record(record, keys_of(ME)) for record in records]
     return [one.claim.address for one in known if one is not None and one.node == ME.node]
 
 
@@ -49,7 +49,7 @@ def test_who_is_reached_elsewhere_tells_so_at_once() -> None:
 def test_who_comes_into_reach_is_looked_for_at_once() -> None:
     # Given an address that has been silent for so long that it is asked rarely
     made = lab(start=True)
-    made.tell(Heard((SILENT,), keep=True))
+    made.tell(AddressesFound((SILENT,), keep=True))
     made.until(100.0)
     made.effects.clear()
     # When the network changes
@@ -74,7 +74,7 @@ def test_those_who_seemed_dead_are_asked_at_once() -> None:
 
 def test_others_follow_whoever_moves() -> None:
     made = lab(1, start=True)
-    known = open_record(record_of(1, 1), keys_of(place(1)))
+    known = verify_record(record_of(1, 1), keys_of(place(1)))
     assert known is not None
     moved = sign_claim(replace(known.claim, address=ELSEWHERE), keys_of(place(1)))
     made.hear(moved)

@@ -8,9 +8,9 @@ import pytest
 
 from mesh.gossip.config import GossipConfig
 from mesh.gossip.events import (
-    Clock,
+    AddressesFound,
     GossipTimer,
-    Heard,
+    GossipTimerKind,
     Leave,
     LeftMesh,
     MemberDown,
@@ -18,7 +18,7 @@ from mesh.gossip.events import (
     MemberReleased,
     Start,
     UpdateMeta,
-    Vouched,
+    WarrantRenewed,
 )
 from mesh.gossip.timers import Firing, Timers
 from mesh.model.ids import Boot
@@ -225,7 +225,7 @@ def test_who_takes_us_for_an_older_life_is_told_of_the_present_one() -> None:
 
 
 def test_a_suspect_is_told_of_the_suspicion_in_every_first_probe_of_it() -> None:
-    bench = lab(1, GossipConfig(quorum=3, piggyback=0), start=True)  # no rumour rides on a probe
+    bench = lab(1, GossipConfig(quorum=3, max_piggyback_bytes=0), start=True)  # no rumour rides on a probe
     bench.hear(record_of(2))
     charge = accusation(2, 1)
     bench.hear(charge)
@@ -241,20 +241,20 @@ def test_a_suspect_is_told_of_the_suspicion_in_every_first_probe_of_it() -> None
 
 def test_a_moved_timer_fires_once_at_its_new_time() -> None:
     timers, effects = Timers(late=0.25), list[Effect]()
-    token = GossipTimer(Clock.SYNC)
-    timers.set(Clock.SYNC, 1.0, effects)
-    timers.set(Clock.SYNC, 5.0, effects)
+    token = GossipTimer(GossipTimerKind.SYNC)
+    timers.set(GossipTimerKind.SYNC, 1.0, effects)
+    timers.set(GossipTimerKind.SYNC, 5.0, effects)
     assert effects == [SetTimer(token, 1.0), SetTimer(token, 5.0)]
     assert timers.fired(token, 1.0) is Firing.STALE
     assert timers.fired(token, 5.0) is Firing.DUE
     assert timers.fired(token, 5.0) is Firing.STALE
-    timers.set(Clock.SYNC, 6.0, effects)
+    timers.set(GossipTimerKind.SYNC, 6.0, effects)
     assert timers.fired(token, 6.3) is Firing.LATE
 
 
 def test_a_stranger_is_asked_who_it_is_and_then_pulled_from() -> None:
     bench = lab()
-    bench.tell(Heard((place(1).address,)))
+    bench.tell(AddressesFound((place(1).address,)))
     asked = bench.datagrams(to=1)
     assert asked == [Ping(0, handle(0), Handle(b""), Boot(0)), bench.machine.record]
     bench.hear(Ack(0, handle(1), Boot(1)), record_of(1))
@@ -267,7 +267,7 @@ def test_a_stranger_is_asked_who_it_is_and_then_pulled_from() -> None:
 @pytest.mark.parametrize(("keep", "again"), [(True, True), (False, False)])
 def test_a_seed_is_asked_again_until_somebody_lives_there(keep: bool, again: bool) -> None:
     bench = lab()
-    bench.tell(Heard((place(1).address,), keep=keep))
+    bench.tell(AddressesFound((place(1).address,), keep=keep))
     bench.effects.clear()
     bench.until(20.0)
     assert bool(bench.datagrams(to=1)) is again
@@ -297,7 +297,7 @@ def test_push_pull_makes_two_tables_equal_whoever_opens_it() -> None:
 
 def _digest(bench: Lab) -> bytes:
     """What the machine says of its table when it opens a push-pull."""
-    bench.tell(Heard((place(9).address,)))
+    bench.tell(AddressesFound((place(9).address,)))
     bench.hear(Ack(0, handle(3), Boot(1)))
     sync = bench.sends()[-1].message
     assert isinstance(sync, Sync)
@@ -358,8 +358,8 @@ def test_a_node_that_is_alone_does_not_wake_up_for_rumours() -> None:
     bench.effects.clear()
     bench.until(10.0)
     timers = [effect.token for effect in bench.effects if isinstance(effect, SetTimer)]
-    assert GossipTimer(Clock.PROBE) in timers
-    assert GossipTimer(Clock.GOSSIP) not in timers
+    assert GossipTimer(GossipTimerKind.PROBE) in timers
+    assert GossipTimer(GossipTimerKind.GOSSIP) not in timers
 
 
 def test_a_new_warrant_is_told_though_nothing_else_is_new() -> None:
@@ -368,7 +368,7 @@ def test_a_new_warrant_is_told_though_nothing_else_is_new() -> None:
     before = bench.machine.record
     bench.effects.clear()
 
-    bench.tell(Vouched())
+    bench.tell(WarrantRenewed())
     bench.until(4.0)
 
     assert bench.machine.record != before

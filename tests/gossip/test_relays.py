@@ -6,9 +6,9 @@ from collections.abc import Iterable
 
 import pytest
 
-from mesh.gossip.claims import open_record
 from mesh.gossip.config import GossipConfig
 from mesh.gossip.events import MemberCleared, SiteBack, SiteLost, UpdateMeta
+from mesh.gossip.signatures import verify_record
 from mesh.model.ids import Boot, NodeId
 from mesh.model.sites import NEVER, mark_of, site_group
 from mesh.model.status import NodeState
@@ -54,7 +54,7 @@ def bulletins(bench: Lab) -> list[tuple[int, Bulletin]]:
 
 def told_of(some: Iterable[tuple[int, Bulletin]]) -> list[Handle]:
     known = [
-        open_record(record, keys_of(place(number)))
+        verify_record(record, keys_of(place(number)))
         for _, bulletin in some
         for record in bulletin.records
         for number in range(50)
@@ -127,7 +127,7 @@ def test_a_group_that_is_silent_is_asked_and_then_given_up() -> None:
     bench.until(40.0)
 
     assert [send for send in bench.sends() if isinstance(send.message, Ping) and send.to != node(7)]
-    known = open_record(bench.machine.record, keys_of(ME))
+    known = verify_record(bench.machine.record, keys_of(ME))
     assert known is not None
     assert known.claim.meta.cut_off == (mark_of(""),)  # it reaches none of the others
     assert bench.told(SiteLost) == [SiteLost("paris")]
@@ -181,7 +181,7 @@ def test_an_objection_has_time_to_cross_a_slow_link() -> None:
 def test_who_is_asked_from_elsewhere_whether_it_is_dead_says_no() -> None:
     bench = relay()
     before = bench.machine.record
-    known = open_record(before, keys_of(ME))
+    known = verify_record(before, keys_of(ME))
     assert known is not None
     charge = accusation(7, 0, known.claim.incarnation)
     bench.tell(MessageReceived(node(1), charge))
@@ -194,7 +194,7 @@ def test_who_is_asked_from_elsewhere_whether_it_is_dead_says_no() -> None:
 def test_who_was_forgotten_does_not_come_back_by_what_others_remember(
     newer: bool, state: NodeState | None
 ) -> None:
-    bench = lab(6, GossipConfig(reap_dead=30.0, knock_interval=1e9), start=True)
+    bench = lab(6, GossipConfig(reap_dead=30.0, dead_ping_interval=1e9), start=True)
     for accuser in (2, 3, 4):
         bench.hear(accusation(accuser, 1))
     bench.until(8.0)
@@ -214,7 +214,7 @@ def test_the_reserve_of_a_site_says_what_its_relays_say_for_the_groups_above() -
     for number in (7, 8):
         bench.hear(record_of(number, 1, meta=Meta(site="berlin", fitness=250, cut_off=lost)))
     bench.until(bench.now + 1.5)
-    known = open_record(bench.machine.record, keys_of(ME))
+    known = verify_record(bench.machine.record, keys_of(ME))
     assert known is not None
     assert known.claim.meta.cut_off == lost
 
@@ -258,7 +258,7 @@ def test_whom_one_accuser_alone_would_have_dead_at_another_site_is_asked_also_by
         bench.hear(record_of(number, meta=Meta(fitness=200)))
     for number in (1, 2, 3):
         bench.hear(record_of(number, meta=Meta(site="paris")))
-    assert not bench.machine.offices()
+    assert not bench.machine.relayed_groups()
     bench.hear(accusation(3, 1), accusation(3, 2))
     while bench.state(1) is NodeState.SUSPECT:
         for number in (7, 8):

@@ -21,8 +21,8 @@ def told(neighbours: Siblings, origin: str) -> list[str]:
     heard, ahead = [], [(origin, origin)]
     while ahead:
         group, source = ahead.pop()
-        for each in neighbours.told_by(group, source):
-            if neighbours.joined(group, each):
+        for each in neighbours.forward_targets(group, source):
+            if neighbours.is_link_up(group, each):
                 heard.append(each)
                 if heard.count(each) == 1:
                     ahead.append((each, group))
@@ -58,24 +58,24 @@ def test_two_that_do_not_reach_each_other_hear_of_each_other_through_a_third(
     neighbours = Siblings(groups(count), frozenset({cut}))
     for origin in neighbours.groups:
         assert sorted(told(neighbours, origin)) == sorted(set(neighbours.groups) - {origin})
-        assert neighbours.reached(origin) == set(neighbours.groups)
+        assert neighbours.connected_to(origin) == set(neighbours.groups)
 
 
 def test_who_reaches_nobody_is_out_of_reach_for_all() -> None:
     cut = frozenset(("office0", f"office{number}") for number in range(1, 5))
     neighbours = Siblings(groups(5), cut)
-    assert neighbours.reached("office1") == {"office1", "office2", "office3", "office4"}
-    assert neighbours.reached("office0") == {"office0"}
+    assert neighbours.connected_to("office1") == {"office1", "office2", "office3", "office4"}
+    assert neighbours.connected_to("office0") == {"office0"}
 
 
 def test_a_small_site_is_told_by_its_other_warden_where_one_does_not_reach_it() -> None:
     whole = Siblings(groups(20))
     ward = whole.groups[-1]
-    first, second = whole.wardens(ward)
+    first, second = whole.hubs_of(ward)
     parted = Siblings(whole.groups, frozenset({(first, ward)}))
-    assert ward in whole.told_by(first, first)
-    assert ward not in parted.told_by(first, first)
-    assert ward in parted.told_by(second, first)
+    assert ward in whole.forward_targets(first, first)
+    assert ward not in parted.forward_targets(first, first)
+    assert ward in parted.forward_targets(second, first)
 
 
 @pytest.mark.parametrize(

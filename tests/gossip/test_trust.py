@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from mesh.gossip.claims import sign_claim
 from mesh.gossip.config import GossipConfig
 from mesh.gossip.events import DownReason, IdentityClash, MemberCleared, MemberDown, MemberSuspected, MemberUp
+from mesh.gossip.signatures import sign_claim
 from mesh.model.ids import Boot
 from mesh.model.status import NodeState
 from mesh.wire.effects import DatagramReceived

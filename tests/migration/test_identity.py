@@ -28,7 +28,7 @@ from mesh.node.membership import statements
 from mesh.node.membership.local_member import root_of
 from mesh.node.membership.trust import Trust
 from mesh.roster.inviting import open_invites
-from mesh.roster.standing import judge
+from mesh.roster.standing import evaluate
 from mesh.services.requests.store import RequestShelf
 from tests.support.recorded_farms import contents, states_during
 from tools.harness.office import Office
@@ -59,7 +59,7 @@ def role_seen(trust, identity):
 
 def without_roster(member):
     root = root_of(member)
-    standing = judge(root, {})
+    standing = evaluate(root, {})
     return Trust(root, lambda: standing, member.format1_issuer)
 
 

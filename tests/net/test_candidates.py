@@ -11,8 +11,8 @@ from mesh.model.ids import NodeId
 from mesh.net.links.speed_test import SPEED_PROTOCOL, measure_speed
 from mesh.net.transport.tls import connected
 from mesh.sites.candidates import DialOutcome
-from mesh.sites.events import DialFailed, Met, RelayTried
-from mesh.sites.ways import Directions
+from mesh.sites.dial_routes import Directions
+from mesh.sites.events import DialFailed, PeerDialled, RelayTried
 from tests.support.net_nodes import control, make_mesh, network, run
 from tools.harness.ports import free_port
 
@@ -31,7 +31,7 @@ def test_each_attempt_is_reported_with_how_far_it_came(tmp_path):
             assert reports == [
                 DialFailed(bob.id, closed, DialOutcome.REFUSED),
                 DialFailed(bob.id, cat.address, DialOutcome.WRONG_NODE),
-                Met(bob.id, bob.address),
+                PeerDialled(bob.id, bob.address),
             ]
             assert ann.links.dialled_addresses(bob.id) == [bob.address]
             ann.links.leave(bob.id, bob.address)

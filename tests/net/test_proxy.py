@@ -14,7 +14,7 @@ from mesh.config.values import Proxy
 from mesh.net.services.reachability import ReachabilityEndpoint, look
 from mesh.net.transport.tls import dial
 from mesh.net.transport.websocket import Broken
-from mesh.sites.ways import Directions
+from mesh.sites.dial_routes import Directions
 from tests.support.clocks import IdleClock
 from tests.support.net_nodes import control, make_mesh, network, run
 

@@ -12,7 +12,7 @@ import trio.testing
 from mesh.config.settings import LinkConfig, SiteConfig
 from mesh.config.values import read_hours
 from mesh.net.links.rate_limit import RateLimiter
-from mesh.sites.events import Met
+from mesh.sites.events import PeerDialled
 from mesh.sites.tracker import AddressTracker
 from mesh.wire.blocks import BlockRequest
 from mesh.wire.gossip import Meta
@@ -90,7 +90,7 @@ def test_the_limits_of_one_link_are_not_those_of_another() -> None:
     bench, addresses = lab(), AddressTracker(node(0))
     for number, link in enumerate(links, start=1):
         bench.hear(record_of(number, meta=Meta(site=link.url[0])))
-        addresses.handle(Met(node(number), link.url), 0.0)
+        addresses.handle(PeerDialled(node(number), link.url), 0.0)
     routing = routing_of(bench.machine, addresses, SiteConfig(links=links))
     assert routing.pace(node(1)) is not None
     assert routing.pace(node(2)) is None

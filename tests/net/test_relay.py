@@ -17,7 +17,7 @@ from mesh.net.relaying import relay
 from mesh.net.relaying.rendezvous import CALL, GO, PROBE, show
 from mesh.net.services.reachability import ReachabilityEndpoint, look
 from mesh.net.transport.tls import dial
-from mesh.sites.ways import Directions
+from mesh.sites.dial_routes import Directions
 from mesh.wire.effects import Address
 from mesh.wire.relays import CALL_SIZE, Called, CallThrough, Sight
 from tests.support.net_nodes import Network, Node, block, control, make_mesh, network, run

@@ -17,7 +17,7 @@ from mesh.net.links.acceptor import MemberCheck
 from mesh.net.links.connection import Timing
 from mesh.net.transport.endpoint import open_endpoint
 from mesh.net.transport.tls_stream import TlsStream
-from mesh.sites.ways import Directions
+from mesh.sites.dial_routes import Directions
 from mesh.wire import codec
 from mesh.wire.messages import encode
 from tests.support.net_nodes import Node, control, make_mesh, network, raw_connection, run

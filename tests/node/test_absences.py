@@ -59,7 +59,7 @@ class Desk:
     def node_of(self, handle):
         return next((node for node in self.known if handle_of(node) == handle), None)
 
-    def living_at(self, site):
+    def live_in_site(self, site):
         return [one.node for one in self.members() if one.meta.site == site]
 
     @property

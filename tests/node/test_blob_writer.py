@@ -13,7 +13,7 @@ from mesh.blocks.recipe import digest_of, inline_recipe
 from mesh.blocks.store import BlockStore
 from mesh.model.ids import Digest, JobId
 from mesh.node.storage.blob_writer import BlobNotStored, BlobStored, BlobWriter, Outcome
-from mesh.wire.effects import Together
+from mesh.wire.effects import EventBatch
 from tests.support.counting_disk import CountingDisk
 from tests.support.real_nodes import PATIENCE
 
@@ -33,7 +33,7 @@ class Bench:
         self.gathering = BlobWriter(self.store, limiter, self._told, self.refusals.append)
 
     def _told(self, event: object) -> None:
-        assert isinstance(event, Together)
+        assert isinstance(event, EventBatch)
         self.batches.append(event.events)
         self._send.send_nowait(None)
 

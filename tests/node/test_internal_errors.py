@@ -40,7 +40,7 @@ def survive(bench: Bench, event: object) -> list[Effect]:
     try:
         return bench.tell(event)  # type: ignore[arg-type]  # events, all of them
     except ZeroDivisionError:
-        effects = bench.machine.begin_anew(bench.now)
+        effects = bench.machine.restart_after_error(bench.now)
         bench.effects += effects
         return effects
 
@@ -89,7 +89,7 @@ def test_a_job_that_we_fail_at_is_set_aside_and_the_others_go_on(monkeypatch: py
     # When somebody submits a job that we fail at whenever we look at it
     with pytest.raises(ZeroDivisionError):
         bench.submit(bad)
-    effects = bench.machine.begin_anew(bench.now)
+    effects = bench.machine.restart_after_error(bench.now)
     # then people are told, and it is not taken up again in this life
     assert [news.job for news in told(effects, JobUnreadable)] == [job_id(bad)]
     assert bench.machine.views.jobs() == (job_id(good),)

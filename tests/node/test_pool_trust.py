@@ -20,7 +20,7 @@ from mesh.node.membership.renewal import CertificateRenewer
 from mesh.node.membership.rights import NodeRights
 from mesh.node.membership.trust import Trust
 from mesh.node.monitoring.event_log import EventLog
-from mesh.roster.standing import judge, name_of
+from mesh.roster.standing import evaluate, name_of
 from mesh.sched.ledger.edits import Edits
 from mesh.wire.jobs import EditName
 from mesh.wire.ledger import AuditFact, LogHead, LogRun, WorkerFact
@@ -47,7 +47,7 @@ class Farm:
             self.pool,
         ]
         self.trust = Trust(
-            root_of(ada), lambda: judge(root_of(ada), {name_of(one): one for one in self.roster})
+            root_of(ada), lambda: evaluate(root_of(ada), {name_of(one): one for one in self.roster})
         )
         self.rights = self.rights_of(ada)
         self.authority, key = parse_der(self.pool.certificate), own_key(folder / "w")

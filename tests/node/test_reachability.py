@@ -19,8 +19,8 @@ from mesh.net.transport.websocket import Broken
 from mesh.node.monitoring.event_log import EventLog
 from mesh.node.network.reachability import ReachabilityProber
 from mesh.sites.candidates import DialOutcome
-from mesh.sites.events import NOWHERE, AskToDial, DialFailed, Unseen
-from mesh.sites.ways import Directions
+from mesh.sites.dial_routes import Directions
+from mesh.sites.events import NOWHERE, DialFailed, ReachabilityCheckFailed, RunReachabilityCheck
 from mesh.wire.effects import Address
 
 PEER = NodeId(b"p" * 32)
@@ -50,7 +50,7 @@ def test_a_damaged_key_file_fails_the_checks_and_does_not_stop_the_node(tmp_path
         async with trio.open_nursery() as nursery:
             nursery.start_soon(prober.run)
             prober.greet(address)
-            prober.ask(AskToDial(PEER, ()))
+            prober.ask(RunReachabilityCheck(PEER, ()))
             await trio.testing.wait_all_tasks_blocked()
             nursery.cancel_scope.cancel()
         assert await ReachabilityEndpoint(lambda: identity, print)._dial_back(PEER, [address]) == NOWHERE
@@ -58,7 +58,7 @@ def test_a_damaged_key_file_fails_the_checks_and_does_not_stop_the_node(tmp_path
     with socket.create_server(("127.0.0.1", 0)) as peer:
         address = peer.getsockname()
         trio.run(main, address)
-    assert set(events) == {Unseen(PEER), DialFailed(None, address, DialOutcome.REJECTED)}
+    assert set(events) == {ReachabilityCheckFailed(PEER), DialFailed(None, address, DialOutcome.REJECTED)}
 
 
 def test_a_bug_in_one_check_does_not_stop_the_next():
@@ -85,10 +85,10 @@ def test_a_bug_in_one_check_does_not_stop_the_next():
             nursery.start_soon(prober.run)
             for _ in range(2):
                 prober.greet(("192.0.2.1", 1))
-                prober.ask(AskToDial(PEER, ()))
+                prober.ask(RunReachabilityCheck(PEER, ()))
                 await trio.testing.wait_all_tasks_blocked()
             nursery.cancel_scope.cancel()
 
     trio.run(main)
-    assert events == [Unseen(PEER)] * 2
+    assert events == [ReachabilityCheckFailed(PEER)] * 2
     assert greeted.count(("192.0.2.1", 1)) == 2

@@ -31,7 +31,7 @@ from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.free_space import FreeSpaceMonitor
 from mesh.sched.events import SetRenderers
 from mesh.system import files
-from mesh.wire.effects import Attempt, Render, RenderFailed, RenderWorking, Together
+from mesh.wire.effects import Attempt, EventBatch, Render, RenderFailed, RenderWorking
 from tests.support.engine_lab import hears, sleeping_job
 
 JOB = JobId(b"j" * 32)
@@ -112,8 +112,8 @@ def test_that_files_are_written_and_that_a_scene_is_being_opened_are_signs_of_wo
     sign = RenderWorking(JOB, UNIT, Attempt(1))
     step = replace(sign, is_progress=True)
     assert heard(tmp_path) == [step]
-    assert heard(tmp_path, EngineWorking(Attempt(1))) == [step, Together((sign,))]
-    assert heard(tmp_path, EngineWorking(Attempt(1), is_progress=True)) == [step, Together((step,))]
+    assert heard(tmp_path, EngineWorking(Attempt(1))) == [step, EventBatch((sign,))]
+    assert heard(tmp_path, EngineWorking(Attempt(1), is_progress=True)) == [step, EventBatch((step,))]
 
 
 @pytest.mark.parametrize(
@@ -236,7 +236,7 @@ def test_a_frame_that_fails_beside_others_is_rendered_again_alone_and_does_not_c
                 hears(made.host._hosts[0], Failed(attempt, "too large", needs=7))
 
     trio.run(main)
-    beside, alone = [event for event in events if isinstance(event, Together | RenderFailed)]
+    beside, alone = [event for event in events if isinstance(event, EventBatch | RenderFailed)]
     assert (beside.events[0].unstored, beside.events[0].unit_needs, beside.events[1]) == (
         True,
         0,

@@ -20,7 +20,7 @@ from mesh.node.monitoring.progress import ProgressSmoother
 from mesh.node.runtime import Node
 from mesh.node.status.report import mesh_status, pace
 from mesh.node.status.time_left import fraction_done
-from mesh.roster.standing import judge
+from mesh.roster.standing import evaluate
 from mesh.sched.ledger.layout import Layout
 from mesh.wire.effects import RenderEnded, RenderFailed, RenderProgress
 from mesh.wire.gossip import Meta
@@ -67,11 +67,11 @@ class DeskNode:
                 members=lambda: (me,),
                 view=lambda _node: me,
                 alive=lambda: (ME,),
-                living_in_stage=lambda _stage: [],
+                live_in_stage=lambda _stage: [],
             ),
         )
         self.order_book, self.engine_discovery = self.core.orders.book, SimpleNamespace(found=())
-        nobody = judge(b"", {})
+        nobody = evaluate(b"", {})
         self.members, self.roster = self.core.membership, SimpleNamespace(standing=nobody)
         self.trust = Trust(b"", lambda: nobody)
         self.directory = Directory(ME, me.name, self.core.membership, bench.machine.views, self.trust)

@@ -66,8 +66,8 @@ def test_whom_an_admin_let_in_stays_when_that_is_none_any_more(studio: Studio, r
 def test_nothing_that_an_admin_did_is_forgotten_for_being_much(
     studio: Studio, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("mesh.node.membership.statements.MOST_STANDING", 2)
-    monkeypatch.setattr("mesh.roster.roster._MOST_VOID", 1)
+    monkeypatch.setattr("mesh.node.membership.statements.MAX_STANDING", 2)
+    monkeypatch.setattr("mesh.roster.roster._MAX_VOID", 1)
     out = {NodeId(bytes([number]) * 32) for number in range(5)}
     for node in out:
         studio.office.say(*removal(studio.bob, node, "somebody", ()))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 
 from mesh.model.features import SUPPORTED
-from mesh.roster.roster import Met, Roster, RosterConfig
+from mesh.roster.roster import PeerOnline, Roster, RosterConfig
 from mesh.roster.standing import name_of
 from mesh.wire.cbor import dumps
 from mesh.wire.effects import MessageReceived
@@ -46,7 +46,7 @@ def test_a_node_of_0_1_0_does_not_get_them_by_comparing_or_asking():
 
 
 def test_a_node_of_0_1_0_that_has_all_it_can_read_is_in_step():
-    (greeting,) = sent(roster(REMOVAL).handle(Met(SAME), 0.0), RosterKnown)
+    (greeting,) = sent(roster(REMOVAL).handle(PeerOnline(SAME), 0.0), RosterKnown)
     mine = roster(NEW_DEED, REMOVAL)
     assert mine.handle(MessageReceived(OLD, greeting), 0.0) == []
     assert mine.handle(MessageReceived(SAME, greeting), 0.0) != []

@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 
 from mesh.model.ids import NodeId
 from mesh.roster.inviting import open_invites
-from mesh.roster.roster import Met, Roster, RosterChanged, RosterConfig, Say, Start, Today
+from mesh.roster.roster import PeerOnline, PublishStatement, Roster, RosterChanged, RosterConfig, Start, Today
 from mesh.roster.standing import name_of
 from mesh.wire.effects import Effect, MessageReceived, Notify, Send, SetTimer, TimerFired
 from mesh.wire.roster import Deed, RosterNews, Statement
@@ -85,7 +85,7 @@ EVE_OUT = signed("ada's issuer", Deed.REMOVED, node("eve"))
 def test_a_thousand_nodes_know_of_a_removal_within_three_seconds(seed: int) -> None:
     mesh = Mesh(1000, seed)
     mesh.run(40)
-    mesh.tell(next(iter(mesh.rosters)), Say(EVE_OUT))
+    mesh.tell(next(iter(mesh.rosters)), PublishStatement(EVE_OUT))
     began = mesh.now
     mesh.run(3)
     assert sum(at - began <= 3 for at in mesh.knew.values()) >= 990
@@ -95,11 +95,11 @@ def test_who_was_away_for_a_week_hears_of_it_when_it_meets_somebody() -> None:
     mesh = Mesh(5)
     first, *_, last = mesh.rosters
     mesh.away = {last}
-    mesh.tell(first, Say(EVE_OUT))
+    mesh.tell(first, PublishStatement(EVE_OUT))
     mesh.run(7 * 24 * 3600)
     assert last not in mesh.knew
     mesh.away = set()
-    mesh.tell(last, Met(first))
+    mesh.tell(last, PeerOnline(first))
     mesh.run(1)
     assert last in mesh.knew
 
@@ -109,10 +109,10 @@ def test_what_a_new_admin_signs_counts_even_where_word_of_the_grant_comes_later(
     first, second = mesh.rosters
     carl = signed("root", Deed.GRANTED, node("carl"), key=public("carl's issuer"))
     mesh.away = {second}
-    mesh.tell(first, Say(carl))
+    mesh.tell(first, PublishStatement(carl))
     mesh.run(2)
     mesh.away = set()
-    mesh.tell(first, Say(signed("carl's issuer", Deed.REMOVED, node("eve"))))
+    mesh.tell(first, PublishStatement(signed("carl's issuer", Deed.REMOVED, node("eve"))))
     mesh.run(1)
     assert second in mesh.knew
 
@@ -127,13 +127,13 @@ def test_what_an_admin_is_only_said_to_have_signed_is_nothing() -> None:
 
 def test_a_full_roster_still_takes_in_who_is_out(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("mesh.roster.roster.MAX_STATEMENTS", 10)
-    monkeypatch.setattr("mesh.roster.roster._ROOM_FOR_ENDS", 4)
+    monkeypatch.setattr("mesh.roster.roster._RESERVED_STATEMENTS", 4)
     mesh = Mesh(1)
     (only,) = mesh.rosters
     for number in range(20):
-        mesh.tell(only, Say(signed("ada's issuer", Deed.INVITED, bytes([number]) * 32)))
+        mesh.tell(only, PublishStatement(signed("ada's issuer", Deed.INVITED, bytes([number]) * 32)))
     assert len(mesh.rosters[only].standing.invites) == 4
-    mesh.tell(only, Say(EVE_OUT))
+    mesh.tell(only, PublishStatement(EVE_OUT))
     assert mesh.rosters[only].standing.removed.keys() == {node("eve")}
 
 
@@ -190,7 +190,7 @@ def test_in_every_order_the_same_comes_of_it(
     for order in permutations(said):
         roster = Roster(RosterConfig(), ROOT, (ADA, BOB, CARL), tuple, believed, random.Random(0))
         for one in order:
-            roster.handle(Say(one), 0.0)
+            roster.handle(PublishStatement(one), 0.0)
             roster.check()
         assert roster.standing.removed.keys() == set(map(node, removed)), order
         assert len(roster.standing.invites) == invites, order
@@ -200,14 +200,14 @@ def test_a_thief_who_fills_the_roster_cannot_keep_out_that_it_is_removed(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr("mesh.roster.roster.MAX_STATEMENTS", 30)
-    monkeypatch.setattr("mesh.roster.roster._ROOM_FOR_ENDS", 20)
-    monkeypatch.setattr("mesh.roster.roster._MOST_VOID", 5)
+    monkeypatch.setattr("mesh.roster.roster._RESERVED_STATEMENTS", 20)
+    monkeypatch.setattr("mesh.roster.roster._MAX_VOID", 5)
     mesh = Mesh(1)
     (only,) = mesh.rosters
     for number in range(40):
-        mesh.tell(only, Say(signed("ada's issuer", Deed.REMOVED, bytes([number]) * 32)))
+        mesh.tell(only, PublishStatement(signed("ada's issuer", Deed.REMOVED, bytes([number]) * 32)))
     assert len(mesh.rosters[only].statements) == 30
-    mesh.tell(only, Say(signed("bob's issuer", Deed.REMOVED, node("ada"))))
+    mesh.tell(only, PublishStatement(signed("bob's issuer", Deed.REMOVED, node("ada"))))
     assert mesh.rosters[only].standing.removed.keys() == {node("ada")}
 
 
@@ -220,7 +220,7 @@ def test_invites_are_forgotten_when_nobody_could_use_them_whoever_still_tells_of
     for order in permutations((invite, withdrawn, Today(9 * DAY))):
         roster = Roster(RosterConfig(), ROOT, (ADA, BOB), tuple, believed, random.Random(0))
         for event in order:
-            roster.handle(event if isinstance(event, Today) else Say(event), 0.0)
+            roster.handle(event if isinstance(event, Today) else PublishStatement(event), 0.0)
             assert not open_invites(roster.standing, 9 * DAY)
         assert set(roster.statements) == {ADA, BOB}
     # a node whose clock is a day ahead keeps what may still be used
@@ -252,7 +252,7 @@ def test_whatever_the_order_all_nodes_end_with_the_same_standing(
 ) -> None:
     mesh = Mesh(3, seed=chance.randrange(1000))
     for one in said:
-        mesh.tell(chance.choice(list(mesh.rosters)), Say(one))
+        mesh.tell(chance.choice(list(mesh.rosters)), PublishStatement(one))
         mesh.run(chance.random())
     mesh.run(600)
     for roster in mesh.rosters.values():

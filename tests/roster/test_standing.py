@@ -8,8 +8,8 @@ from itertools import permutations, product
 import pytest
 
 from mesh.model.ids import NodeId
-from mesh.roster.roster import Roster, RosterConfig, Say
-from mesh.roster.standing import judge, name_of
+from mesh.roster.roster import PublishStatement, Roster, RosterConfig
+from mesh.roster.standing import evaluate, name_of
 from mesh.wire.roster import Deed, Statement
 from tests.support.signed_statements import ADA, BOB, CARL, ROOT, believed, node, public, signed
 
@@ -19,7 +19,7 @@ def by_name(*statements: Statement) -> dict[bytes, Statement]:
 
 
 def out(*statements: Statement) -> set[NodeId]:
-    return set(judge(ROOT, by_name(*statements)).removed)
+    return set(evaluate(ROOT, by_name(*statements)).removed)
 
 
 def test_an_admin_removes_a_member_and_nothing_brings_it_back() -> None:
@@ -35,7 +35,7 @@ def test_who_was_never_granted_anything_removes_nobody() -> None:
 
 def test_only_the_root_key_grants() -> None:
     by_an_admin = signed("ada's issuer", Deed.GRANTED, node("eve"), key=public("eve's issuer"))
-    standing = judge(ROOT, by_name(ADA, by_an_admin))
+    standing = evaluate(ROOT, by_name(ADA, by_an_admin))
     assert standing.issuers == {public("ada's issuer"): node("ada")}
 
 
@@ -48,7 +48,7 @@ def test_a_stolen_issuing_key_does_nothing_more_and_what_its_owner_did_stays() -
 
 def admins(*statements: Statement) -> set[str]:
     """Who is one, of the three that were made admins."""
-    standing = judge(ROOT, by_name(ADA, BOB, CARL, *statements))
+    standing = evaluate(ROOT, by_name(ADA, BOB, CARL, *statements))
     return {who for who in ("ada", "bob", "carl") if node(who) in standing.issuers.values()}
 
 
@@ -103,13 +103,13 @@ def test_of_admins_who_end_each_other_the_one_stays_whom_the_root_key_made_first
         for order in permutations(said):
             roster = Roster(RosterConfig(), ROOT, (ADA, BOB, CARL), tuple, believed, random.Random(0))
             for one in order:
-                roster.handle(Say(one), 0.0)
+                roster.handle(PublishStatement(one), 0.0)
             issuers = roster.standing.issuers.values()
             assert {who for who in ("ada", "bob", "carl") if node(who) in issuers} == left, order
 
 
 def test_an_admin_whose_right_is_revoked_stays_a_member() -> None:
-    standing = judge(ROOT, by_name(ADA, BOB, signed("bob's issuer", Deed.REVOKED, public("ada's issuer"))))
+    standing = evaluate(ROOT, by_name(ADA, BOB, signed("bob's issuer", Deed.REVOKED, public("ada's issuer"))))
     assert not standing.removed
     assert set(standing.issuers.values()) == {node("bob")}
 
@@ -119,13 +119,13 @@ def test_the_root_key_gives_a_revoked_admin_its_right_back_and_a_removed_one_not
     again = signed(
         "root", Deed.GRANTED, node("bob"), 1, key=public("bob's issuer"), standing=(name_of(revoked),)
     )
-    assert node("bob") in judge(ROOT, by_name(ADA, BOB, revoked, again)).issuers.values()
+    assert node("bob") in evaluate(ROOT, by_name(ADA, BOB, revoked, again)).issuers.values()
 
     removed = signed("ada's issuer", Deed.REMOVED, node("bob"))
     again = signed(
         "root", Deed.GRANTED, node("bob"), 1, key=public("bob's issuer"), standing=(name_of(removed),)
     )
-    standing = judge(ROOT, by_name(ADA, BOB, removed, again))
+    standing = evaluate(ROOT, by_name(ADA, BOB, removed, again))
     assert set(standing.issuers.values()) == {node("ada")}
     assert standing.ended == {public("bob's issuer")}
 
@@ -135,7 +135,7 @@ def test_an_invite_that_was_withdrawn_lets_nobody_in() -> None:
     other = signed("ada's issuer", Deed.INVITED, public("other code"), uses=3)
     withdrawn = signed("bob's issuer", Deed.WITHDRAWN, public("code"))
     used = signed("bob's issuer", Deed.ADMITTED, node("dan"), invite=public("other code"))
-    standing = judge(ROOT, by_name(ADA, BOB, invite, other, withdrawn, used))
+    standing = evaluate(ROOT, by_name(ADA, BOB, invite, other, withdrawn, used))
     assert list(standing.invites) == [public("other code")]
     assert standing.uses(public("other code")) == 1
 

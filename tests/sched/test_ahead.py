@@ -15,6 +15,7 @@ from mesh.wire.copies import CopyPixels, PixelsCopied
 from mesh.wire.effects import (
     BlobFailed,
     BlobReady,
+    EventBatch,
     Fetch,
     MessageReceived,
     Persist,
@@ -24,7 +25,6 @@ from mesh.wire.effects import (
     SendFailed,
     StopRender,
     StoreBlob,
-    Together,
 )
 from mesh.wire.ledger import LogRun
 from tests.support.sched_bench import ME, A, B, Bench, sent
@@ -199,7 +199,7 @@ def test_small_results_do_not_wait_for_places_that_fetching_takes() -> None:
     bench.peer(A)
     for _ in range(30):
         at = bench.render()
-        bench.tell(Together((RenderEnded(at.job, at.unit, at.attempt, 100), rendered(at, 1.0, b"root"))))
+        bench.tell(EventBatch((RenderEnded(at.job, at.unit, at.attempt, 100), rendered(at, 1.0, b"root"))))
     assert len(sent(bench.effects, CopyPixels, to=A)) == 30
 
 
@@ -226,7 +226,7 @@ def test_results_that_are_published_together_are_one_record() -> None:
     for _ in range(3):
         bench.tell(rendered(bench.render(), 1.0))
     kept = [PixelsCopied(job, keep.pixels, copied=True) for keep in sent(bench.effects, CopyPixels, to=A)]
-    effects = bench.tell(Together(tuple(MessageReceived(A, one) for one in kept)))
+    effects = bench.tell(EventBatch(tuple(MessageReceived(A, one) for one in kept)))
     runs = [one.record for one in effects if isinstance(one, Persist) and isinstance(one.record, LogRun)]
     (run,) = [run for run in runs if run.author == ME]
     assert [entry.result.unit for entry in map(read, run.entries) if entry.result] == [

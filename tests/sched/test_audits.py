@@ -60,7 +60,7 @@ def test_a_piece_of_another_s_result_is_rendered_again_compared_and_told(auditor
     effects = auditor.tell(RenderDone(auditor.job, render.unit, render.attempt, again, 10, 0.1))
     assert [effect.root for effect in effects if isinstance(effect, Fetch)] == [PIXELS]
     (compare,) = (e for e in auditor.tell(BlobReady(PIXELS)) if isinstance(e, Compare))
-    assert compare == Compare(auditor.job, A, PIXELS, Unit(1, 0, 4), again, render.unit, compare.most)
+    assert compare == Compare(auditor.job, A, PIXELS, Unit(1, 0, 4), again, render.unit, compare.max_bytes)
 
     auditor.tell(Compared(auditor.job, A, PIXELS, render.unit, equal=True))
     view = auditor.machine.views.job(auditor.job)

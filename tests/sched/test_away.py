@@ -82,7 +82,7 @@ class Machine:
         self.heard.append(event)
         return self.answer
 
-    def living_at(self, _site: str) -> list[NodeId]:
+    def live_in_site(self, _site: str) -> list[NodeId]:
         return [A, B]
 
 

@@ -16,7 +16,7 @@ from mesh.sched.events import ActOnJob, PeerInfo, PeerUp
 from mesh.sched.state.peers import key_of, node_of
 from mesh.sched.sync.broadcast_tree import subtrees_of
 from mesh.wire.copies import CopyPixels, PixelsCopied
-from mesh.wire.effects import BlobReady, Effect, RenderDone, Send, SendFailed, Together
+from mesh.wire.effects import BlobReady, Effect, EventBatch, RenderDone, Send, SendFailed
 from mesh.wire.jobs import Edit, EditName, JobEdits, JobOffer
 from mesh.wire.ledger import ClaimSet, Hint, JobSummary, LedgerDelta
 from mesh.wire.stealing import StealGrant, StealRefused, StealRequest, Want, WorkHint
@@ -197,7 +197,7 @@ def test_the_parts_of_one_edit_travel_in_one_message() -> None:
         ActOnJob(job, EditName.MAX_NODES, number=1),
     )
 
-    (message,) = sent(bench.tell(Together(parts)), JobEdits)
+    (message,) = sent(bench.tell(EventBatch(parts)), JobEdits)
 
     assert {EditName.SCOUT, EditName.MAX_NODES} <= {edit.name for edit in message.edits}
 

@@ -49,5 +49,5 @@ def test_a_scene_is_asked_for_again_after_a_mistake_of_ours() -> None:
     bench.peer(ADA)
     of = manifest(frames=1, buckets=1)
     bench.hear(ADA, JobOffer(job_id(of), of, JobPolicy(), ADA, b"", (KEEPERS,)))
-    effects = bench.machine.begin_anew(bench.now) + bench.wait(1.0)
+    effects = bench.machine.restart_after_error(bench.now) + bench.wait(1.0)
     assert any(isinstance(effect, Fetch) for effect in effects)

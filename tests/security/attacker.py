@@ -28,7 +28,7 @@ from mesh.net.services.join_client import join_mesh
 from mesh.net.transport.frames import FrameKind
 from mesh.net.transport.websocket import HungUp, NodeRemoved
 from mesh.node.membership.local_member import kept_statements
-from mesh.roster.standing import unsigned
+from mesh.roster.standing import signed_bytes
 from mesh.sched.ledger.logs import digests_of, last_of
 from mesh.wire.base import Message
 from mesh.wire.codec import encode_record, job_id
@@ -190,4 +190,4 @@ def written(who: Identity, job: str, *entries: Entry, as_if: Identity | None = N
 
 def stated(who: Identity, *statements: Statement) -> RosterNews:
     """Signed by `who`, whatever author they name."""
-    return RosterNews(tuple(replace(one, signature=who.sign(unsigned(one))) for one in statements))
+    return RosterNews(tuple(replace(one, signature=who.sign(signed_bytes(one))) for one in statements))

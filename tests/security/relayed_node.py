@@ -17,7 +17,7 @@ from mesh.cli import main
 from mesh.model.ids import NodeId
 from mesh.net.relaying import relay
 from mesh.node.network.routing import Routing
-from mesh.sites.ways import Directions
+from mesh.sites.dial_routes import Directions
 
 _MUCH = 100_000
 _straight, _join = Routing.to, relay._join_streams

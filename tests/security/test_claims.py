@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from mesh.gossip.claims import open_record, sign_claim
+from mesh.gossip.signatures import sign_claim, verify_record
 from mesh.model.ids import Boot
 from mesh.net.discovery.advertised import source_address
 from mesh.net.discovery.saved import save_addresses, saved_addresses
@@ -31,9 +31,9 @@ from tools.sim.forger import Forger
 def test_a_claim_with_what_is_no_host_or_no_site_is_not_learned(usual: bytes, odd: bytes) -> None:
     keys = keys_of(ME)
     record = sign_claim(Claim("eve", ("::1%aa", 9), Boot(1), 1, meta=Meta(site="paris")), keys)
-    assert open_record(record, keys) is not None
+    assert verify_record(record, keys) is not None
     claim = record.claim.replace(usual, odd)
-    assert open_record(replace(record, claim=claim, signature=keys.sign(b"claim" + claim)), keys) is None
+    assert verify_record(replace(record, claim=claim, signature=keys.sign(b"claim" + claim)), keys) is None
 
 
 @pytest.mark.parametrize("host", ["", "a..b", "::1%" + "9" * 50, "::1%-", "::1%a..b", "fe80::1%" + "x" * 56])

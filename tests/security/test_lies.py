@@ -16,7 +16,7 @@ from mesh.engines import rounding, sleep
 from mesh.engines.contract import File
 from mesh.engines.output.writer_client import WriterClient
 from mesh.engines.payloads import finished
-from mesh.gossip.claims import accusation_bytes
+from mesh.gossip.signatures import accusation_bytes
 from mesh.identity.identity import Identity
 from mesh.jobs.results.collection import Collector, Looked
 from mesh.jobs.results.outputs import parse_output, work_folder

@@ -14,7 +14,7 @@ from mesh.model.status import JobState
 from mesh.net.links.acceptor import ADMIN_PATH, REACHABILITY_PATH
 from mesh.net.transport.websocket import NodeRemoved
 from mesh.system.linux.sandbox import confinement
-from mesh.wire.jobs import MOST_REPLACED
+from mesh.wire.jobs import MAX_REPLACED
 from tests.integration.test_processes import submit_naps
 from tests.security.people import CONTROL, address_of, does, ended, knocks, log_of, make_admin, steal, types
 from tests.support.real_nodes import job_in, wait_for
@@ -229,7 +229,7 @@ def test_silent_strangers_from_one_address_keep_no_other_out(tmp_path: Path) -> 
 def test_the_log_tells_of_edits_that_others_have_replaced_also_after_a_start(tmp_path: Path) -> None:
     with running_mesh(tmp_path, ("ada",)) as nodes, nodes["ada"].connect() as client:
         job = submit_naps(client, tmp_path, frames=1000, milliseconds=1000)
-        for priority in range(2, 2 * MOST_REPLACED):
+        for priority in range(2, 2 * MAX_REPLACED):
             client.change(job, JobChange(priority=priority))
         for action in (JobAction.PAUSE, JobAction.RESUME, JobAction.CANCEL):
             client.act(job, action)
@@ -239,4 +239,4 @@ def test_the_log_tells_of_edits_that_others_have_replaced_also_after_a_start(tmp
     finally:
         again.end()
     assert log.index("ada paused naps") < log.index("ada resumed naps") < log.index("ada cancelled naps")
-    assert log.count("priority") == MOST_REPLACED
+    assert log.count("priority") == MAX_REPLACED

@@ -2,7 +2,7 @@
 
 import pytest
 
-from mesh.gossip.claims import sign_accusation
+from mesh.gossip.signatures import sign_accusation
 from mesh.model.status import JobState, NodeState
 from mesh.sched.events import ActOnJob
 from mesh.wire.effects import DatagramReceived, MessageReceived
@@ -14,7 +14,7 @@ from tools.sim.gossip import SimKeys
 from tools.sim.pools import PoolFarm
 
 WAVE = scaled(2, 1)
-LATEST_ONLY = {"Courier", "Reachability", "Seen", "Speculation"}
+LATEST_ONLY = {"BulletinSender", "Reachability", "ReachabilityResult", "Speculation"}
 """These keep the latest news, witnesses of this node's address, and stragglers until newer ones replace them."""
 
 
@@ -61,7 +61,7 @@ def test_the_state_stays_bounded_while_workers_come_and_go(record_property):
 
     assert max(sizes) < scaled(1.15, 1.5) * sizes[0]
     assert set(views(farm, before[0]).jobs()) <= {paused, job}
-    assert "Table" in traces(farm, 0, before)
+    assert "MemberTable" in traces(farm, 0, before)
     assert traces(farm, 0, range(3, waves * WAVE // 3)) <= LATEST_ONLY
     farm.stop(before)
     farm.wait(300)
@@ -193,7 +193,7 @@ def test_only_a_permanent_member_can_accuse_another(accuser, state):
     farm.start(1)
     farm.wait(5)
     at, judge = farm.mesh.hosts[accuser].place, farm.mesh.core(0).membership
-    target = farm.mesh.memory.open_record(farm.mesh.core(1).membership.record)
+    target = farm.mesh.memory.verify_record(farm.mesh.core(1).membership.record)
     accusation = sign_accusation(target, handle_of(at.node), SimKeys(at.public_key))
 
     judge.handle(DatagramReceived(at.address, (accusation,)), farm.simulation.now)

@@ -11,7 +11,7 @@ from mesh.sites.address_book import MAX_CANDIDATES, MAX_FALLBACKS, MAX_SAVED, Ad
 from mesh.sites.addresses import LocalAddress
 from mesh.sites.candidates import HEARD_SECONDS, REFUSAL_SECONDS, AddressSource, DialOutcome, SavedAddress
 from mesh.sites.diagnosis import FailureCause, diagnose
-from mesh.sites.events import Met, PeerSeen
+from mesh.sites.events import PeerDialled, PeerSeen
 from mesh.sites.tracker import AddressTracker
 from mesh.wire.effects import MessageReceived
 from mesh.wire.relays import AddressList
@@ -114,7 +114,7 @@ def test_former_addresses_never_displace_those_that_a_peer_has_now():
         tracker.handle(MessageReceived(ANN, AddressList((CABLE,))), day)
 
         assert tracker.book.find(ANN, outside) and tracker.book.find(ANN, WIFI)
-        tracker.handle(Met(ANN, outside), day)
+        tracker.handle(PeerDialled(ANN, outside), day)
 
 
 def test_a_flood_of_beacons_displaces_no_better_address():

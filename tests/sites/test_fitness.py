@@ -6,7 +6,7 @@ import pytest
 
 from mesh.config.settings import RelayDuty
 from mesh.model.sites import ALWAYS, NEVER
-from mesh.sites.fitness import STEP, fitness, in_words, merits, to_tell
+from mesh.sites.fitness import STEP, describe_merits, fitness, fitness_to_publish, merits
 
 ORDINARY = {
     "is_open": False,
@@ -52,9 +52,9 @@ def test_owners_have_the_last_word() -> None:
 
 
 def test_small_changes_are_not_told() -> None:
-    assert to_tell(100, 100 + STEP - 1) == 100
-    assert to_tell(100, 100 + STEP) == 100 + STEP
-    assert to_tell(5, NEVER) == NEVER
+    assert fitness_to_publish(100, 100 + STEP - 1) == 100
+    assert fitness_to_publish(100, 100 + STEP) == 100 + STEP
+    assert fitness_to_publish(5, NEVER) == NEVER
 
 
 @pytest.mark.parametrize(
@@ -78,4 +78,4 @@ def test_small_changes_are_not_told() -> None:
     ],
 )
 def test_what_it_is_made_of_is_said_in_words(told: int, good: bool, words: str) -> None:
-    assert "; ".join(map(", ".join, in_words(told, is_open=good, in_office=good))) == words
+    assert "; ".join(map(", ".join, describe_merits(told, is_open=good, in_office=good))) == words

@@ -10,12 +10,12 @@ from mesh.net.discovery.interfaces import subnet_of
 from mesh.sites.events import (
     NOWHERE,
     DialNeighbour,
-    Met,
     Moved,
+    PeerDialled,
     PeerGone,
+    ReachabilityResult,
     ReachChanged,
     ReachedAt,
-    Seen,
     Start,
 )
 from mesh.sites.reachability import Reachability, ReachConfig
@@ -49,17 +49,17 @@ class Desk:
 
 def in_paris():
     desk = Desk()
-    desk.feed(peer(ANN, NEAR, "paris"), Met(ANN, NEAR))
+    desk.feed(peer(ANN, NEAR, "paris"), PeerDialled(ANN, NEAR))
     return desk
 
 
 def test_a_member_counts_only_once_it_has_answered_at_its_own_address():
     desk = Desk()
-    desk.feed(peer(ANN, NEAR, "paris"), peer(BOB, ALSO_NEAR, "paris"), Met(ANN, CLOUD))
+    desk.feed(peer(ANN, NEAR, "paris"), peer(BOB, ALSO_NEAR, "paris"), PeerDialled(ANN, CLOUD))
     assert (desk.dialled, desk.told.site) == ([NEAR], "")
     desk.feed(desk.timer)
     assert len(desk.dialled) == 2
-    desk.feed(Met(BOB, ALSO_NEAR))
+    desk.feed(PeerDialled(BOB, ALSO_NEAR))
     assert desk.told == ReachChanged("paris", NOWHERE, ())
 
 
@@ -70,14 +70,14 @@ def test_a_member_counts_only_once_it_has_answered_at_its_own_address():
 )
 def test_other_members_change_nothing(own, address, site):
     desk = Desk(own)
-    desk.feed(peer(ANN, address, site), Met(ANN, address))
+    desk.feed(peer(ANN, address, site), PeerDialled(ANN, address))
     assert (desk.dialled, desk.told.site) == ([], own)
 
 
 def test_the_site_outlasts_its_members_the_router_and_a_second_site_and_follows_a_new_name():
     desk = in_paris()
-    desk.feed(PeerGone(ANN), peer(BOB, ALSO_NEAR, "lab"), Met(BOB, ALSO_NEAR))
-    desk.feed(peer(CAT, CLOUD, "cloud"), Seen(CAT, ROUTER, NOWHERE, 0.04))
+    desk.feed(PeerGone(ANN), peer(BOB, ALSO_NEAR, "lab"), PeerDialled(BOB, ALSO_NEAR))
+    desk.feed(peer(CAT, CLOUD, "cloud"), ReachabilityResult(CAT, ROUTER, NOWHERE, 0.04))
     assert desk.told.site == "paris"
     desk.feed(peer(ANN, NEAR, "lyon"))
     assert desk.told.site == "lyon"
@@ -93,10 +93,10 @@ def test_a_laptop_leaves_the_site_with_its_network_even_if_the_addresses_look_al
 
 def test_what_neighbours_saw_before_they_shared_a_site_is_no_way_in_from_outside():
     newcomer, member = Desk(), Desk("paris")
-    newcomer.feed(peer(ANN, NEAR, "paris"), Seen(ANN, HOME[0], HOME, 0.001))
-    member.feed(peer(ANN, NEAR), ReachedAt(ANN, HOME), Seen(ANN, HOME[0], HOME, 0.001))
+    newcomer.feed(peer(ANN, NEAR, "paris"), ReachabilityResult(ANN, HOME[0], HOME, 0.001))
+    member.feed(peer(ANN, NEAR), ReachedAt(ANN, HOME), ReachabilityResult(ANN, HOME[0], HOME, 0.001))
     assert newcomer.told.outside == member.told.outside == HOME
-    newcomer.feed(Met(ANN, NEAR))
+    newcomer.feed(PeerDialled(ANN, NEAR))
     member.feed(peer(ANN, NEAR, "paris"))
     assert newcomer.told == member.told == ReachChanged("paris", NOWHERE, ())
 

@@ -14,7 +14,7 @@ from mesh.sites.events import (
     AddressesKnown,
     DialFailed,
     InterfacesChanged,
-    Met,
+    PeerDialled,
     PeerGone,
     PeerSeen,
     PeersRemoved,
@@ -54,7 +54,7 @@ def tracker():
 
 def test_lists_are_exchanged_once_and_only_with_peers_in_contact(tracker):
     assert feed(tracker, peer(ANN), peer(BOB)) == []
-    assert feed(tracker, Met(ANN, WIFI), Met(ANN, WIFI)) == [Send(ANN, AddressList(OWN))]
+    assert feed(tracker, PeerDialled(ANN, WIFI), PeerDialled(ANN, WIFI)) == [Send(ANN, AddressList(OWN))]
     theirs = AddressList((CABLE, ("127.0.0.1", 22), ("169.254.3.4", 7401), ("169.254.169.254", 80)))
     assert feed(tracker, MessageReceived(ANN, theirs)) == []
     assert feed(tracker, MessageReceived(BOB, AddressList(()))) == [Send(BOB, AddressList(OWN))]
@@ -62,14 +62,14 @@ def test_lists_are_exchanged_once_and_only_with_peers_in_contact(tracker):
 
 
 def test_a_list_is_sent_again_if_it_was_lost_or_has_changed(tracker):
-    feed(tracker, peer(ANN), Met(ANN, WIFI))
+    feed(tracker, peer(ANN), PeerDialled(ANN, WIFI))
     assert feed(tracker, SendFailed(ANN, AddressList(OWN))) == []
-    assert feed(tracker, Met(ANN, WIFI)) == [Send(ANN, AddressList(OWN))]
+    assert feed(tracker, PeerDialled(ANN, WIFI)) == [Send(ANN, AddressList(OWN))]
     assert feed(tracker, InterfacesChanged(LOCAL, OWN, offered=OWN[:1])) == [Send(ANN, AddressList(OWN[:1]))]
 
 
 def test_an_earlier_release_gets_neither_a_list_nor_a_speed_test(tracker):
-    assert feed(tracker, peer(ANN, features=0), Met(ANN, WIFI)) == []
+    assert feed(tracker, peer(ANN, features=0), PeerDialled(ANN, WIFI)) == []
     assert not tracker.should_measure(ANN, carries_blocks=True)
 
 
@@ -104,7 +104,7 @@ def test_a_contact_with_several_networks_is_guessed_first_and_every_willing_one_
         feed(
             tracker,
             peer(contact, address, fitness=NEVER if contact == contacts[0] else 1),
-            Met(contact, address),
+            PeerDialled(contact, address),
         )
     feed(tracker, peer(ANN, ("10.7.0.2", 7401)), peer(BOB))
     feed(tracker, MessageReceived(contacts[3], AddressList((("10.7.0.1", 7401),))))
@@ -124,7 +124,7 @@ def test_relays_are_guessed_only_after_the_direct_route_has_failed_and_one_that_
         feed(tracker, peer(node(number), bench.machine.view(node(number)).address))
     target, relay = (bench.machine.view(node(number)) for number in (1, 2))
     routing = routing_of(bench.machine, tracker)
-    feed(tracker, Met(relay.node, relay.address))
+    feed(tracker, PeerDialled(relay.node, relay.address))
     assert routing.to(target.node).guessed_relays == ()
 
     feed(tracker, DialFailed(target.node, target.address, DialOutcome.NO_ANSWER))
@@ -138,7 +138,12 @@ def test_relays_are_guessed_only_after_the_direct_route_has_failed_and_one_that_
 def test_a_large_farm_gets_neither_a_burst_of_lists_nor_speed_tests_without_transfers(tracker):
     for number in range(100):
         other, address = NodeId(number.to_bytes(32)), (f"10.9.0.{number}", 7401)
-        feed(tracker, peer(other, address), Met(other, address), MessageReceived(other, AddressList(())))
+        feed(
+            tracker,
+            peer(other, address),
+            PeerDialled(other, address),
+            MessageReceived(other, AddressList(())),
+        )
     assert len(feed(tracker, InterfacesChanged(LOCAL, OWN, offered=OWN[:1]))) == SMALL_FARM
     assert [tracker.should_measure(other, carries_blocks=busy) for busy in (False, True)] == [False, True]
 
@@ -149,5 +154,5 @@ def test_the_links_to_a_peer_with_an_advertised_address_are_not_compared(tracker
 
 
 def test_a_relay_for_a_neighbour_can_be_kept_to_its_site(tracker):
-    feed(tracker, peer(ANN, site="paris"), peer(BOB, PUBLIC, site="berlin"), Met(BOB, PUBLIC))
+    feed(tracker, peer(ANN, site="paris"), peer(BOB, PUBLIC, site="berlin"), PeerDialled(BOB, PUBLIC))
     assert [tracker.guess_relays(ANN, "paris", (), only_there=flag) for flag in (False, True)] == [(BOB,), ()]

@@ -6,10 +6,10 @@ import heapq
 import random
 from dataclasses import dataclass, field
 
-from mesh.gossip.claims import open_record, sign_accusation, sign_claim
 from mesh.gossip.config import GossipConfig
 from mesh.gossip.events import Start
 from mesh.gossip.membership import Membership
+from mesh.gossip.signatures import sign_accusation, sign_claim, verify_record
 from mesh.model.ids import Boot, NodeId
 from mesh.model.status import NodeState
 from mesh.wire.base import Message
@@ -37,7 +37,7 @@ def record_of(
 def accusation(accuser: int, target: int, incarnation: int = 0, boot: int = 1) -> Accusation:
     """Peer `accuser` truly accuses peer `target`."""
     record = record_of(target, incarnation, boot)
-    known = open_record(record, keys_of(place(target)))
+    known = verify_record(record, keys_of(place(target)))
     assert known is not None
     return sign_accusation(known, handle(accuser), keys_of(place(accuser)))
 

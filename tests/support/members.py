@@ -10,7 +10,7 @@ from mesh.identity.identity import Identity
 from mesh.node.membership.local_member import kept_statements, root_of
 from mesh.node.membership.rights import NodeRights
 from mesh.node.membership.trust import Trust
-from mesh.roster.standing import judge, name_of
+from mesh.roster.standing import evaluate, name_of
 from mesh.wire.codec import encode_record
 from mesh.wire.roster import RosterRecord
 
@@ -23,7 +23,7 @@ def roster_of(founder: Identity) -> bytes:
 def trust_of(identity: Identity) -> Trust:
     """What a node trusts that has heard of nothing since it joined."""
     root = root_of(identity)
-    standing = judge(root, {name_of(one): one for one in kept_statements(identity)})
+    standing = evaluate(root, {name_of(one): one for one in kept_statements(identity)})
     return Trust(root, lambda: standing)
 
 

@@ -26,8 +26,8 @@ from mesh.net.transport.frames import Frames
 from mesh.net.transport.tls import connected
 from mesh.net.transport.tls_stream import TlsStream
 from mesh.node.network.routing import Routing
+from mesh.sites.dial_routes import Directions
 from mesh.sites.reachability import Reachability, ReachConfig
-from mesh.sites.ways import Directions
 from mesh.wire.base import Message
 from mesh.wire.blocks import BLOCK_DATA_MAX, BlockData, BlockForm, BlockMissing, BlockRequest
 from mesh.wire.effects import Address

@@ -31,7 +31,7 @@ from mesh.wire.effects import (
     TimerFired,
 )
 from mesh.wire.jobs import Edit, EditName, JobOffer
-from mesh.wire.ledger import NOTHING, Entry, Hint, LedgerDelta, LogHead, LogRun
+from mesh.wire.ledger import EMPTY_LOG_DIGEST, Entry, Hint, LedgerDelta, LogHead, LogRun
 from mesh.wire.messages import encode
 from mesh.wire.stealing import StealRequest, Want, WorkHint
 from tools.sim.farm import ENGINE, job_id, manifest
@@ -62,7 +62,7 @@ class Authors:
 
     def _sign(self, job: JobId, run: LogRun) -> LogRun:
         log, height = (job, run.author, run.boot), run.first - 1 + len(run.entries)
-        run = replace(run, before=self._digests.get((*log, run.first - 1), NOTHING))
+        run = replace(run, before=self._digests.get((*log, run.first - 1), EMPTY_LOG_DIGEST))
         digest = self._digests[*log, height] = last_of(digests_of(run))
         return replace(run, proof=AllowAll(run.author).sign_log(LogHead(job, run.boot, height, digest)))
 

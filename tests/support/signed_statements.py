@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from mesh.identity.certificates import node_id_of, raw_public
 from mesh.identity.identity import is_signed
 from mesh.model.ids import NodeId
-from mesh.roster.standing import unsigned
+from mesh.roster.standing import signed_bytes
 from mesh.wire.roster import Deed, Statement
 
 
@@ -29,7 +29,7 @@ def node(who: str) -> NodeId:
 
 def signed(by: str, deed: Deed, subject: bytes, at_ms: int = 0, **more: object) -> Statement:
     plain = Statement(deed, subject, public(by), at_ms, **more)  # type: ignore[arg-type]
-    return replace(plain, signature=key_of(by).sign(unsigned(plain)))
+    return replace(plain, signature=key_of(by).sign(signed_bytes(plain)))
 
 
 ROOT = public("root")

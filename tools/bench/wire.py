@@ -28,7 +28,7 @@ from mesh.net.links.manager import Links
 from mesh.net.services.join_client import join_mesh
 from mesh.net.services.join_endpoint import JoinEndpoint
 from mesh.net.transport.endpoint import open_endpoint
-from mesh.sites.ways import Directions
+from mesh.sites.dial_routes import Directions
 from mesh.wire.base import Message
 from mesh.wire.blocks import BLOCK_DATA_MAX, BlockData, BlockForm, BlockMissing, BlockRequest
 from tools.bench.report import Case, cost, rate

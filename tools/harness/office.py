@@ -16,7 +16,7 @@ from mesh.node.membership.admission import Admission
 from mesh.node.membership.local_member import kept_statements, root_of
 from mesh.node.membership.statements import invitation
 from mesh.node.membership.trust import Trust
-from mesh.roster.roster import Roster, RosterConfig, Say
+from mesh.roster.roster import PublishStatement, Roster, RosterConfig
 from mesh.wire.admission import Peer
 from mesh.wire.roster import Statement
 
@@ -36,7 +36,7 @@ class Office:
         self.admitting = Admission(lambda: identity, self.roster, self.say, tuple, _nobody, lambda: peers)
 
     def say(self, statement: Statement, *rest: Statement) -> None:
-        self.roster.handle(Say(statement, rest), 0.0)
+        self.roster.handle(PublishStatement(statement, rest), 0.0)
 
     def invite(self, role: Role, uses: int, until_ms: int) -> InviteCode:
         code = new_code(self.identity.fingerprint)

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from mesh.node.machines.core import NodeCore
-from mesh.wire.effects import MessageReceived, Send, Together
+from mesh.wire.effects import EventBatch, MessageReceived, Send
 from mesh.wire.stealing import StealGrant, StealRequest
 from tools.harness.own_core import run_with
 
@@ -25,7 +25,7 @@ class WatchedCore(NodeCore):
         self._asked: dict[int, float] = {}
 
     def handle(self, event: object, now: float) -> list[Any]:
-        for one in event.events if isinstance(event, Together) else (event,):
+        for one in event.events if isinstance(event, EventBatch) else (event,):
             if isinstance(one, MessageReceived) and isinstance(one.message, StealGrant):
                 self._granted(one.message.request)
         effects = super().handle(event, now)

@@ -25,7 +25,7 @@ from mesh.sched.ledger.intervals import Interval, IntervalSet, from_numbers
 from mesh.sched.ledger.layout import Layout
 from mesh.wire.blocks import BlockData
 from mesh.wire.copies import CopyPixels, PixelsCopied
-from mesh.wire.effects import BlobReady, MessageReceived, Notify, RenderDone, Send, Together
+from mesh.wire.effects import BlobReady, EventBatch, MessageReceived, Notify, RenderDone, Send
 from mesh.wire.ledger import LedgerDelta
 from mesh.wire.stealing import StealGrant
 from tools.harness.own_core import run_with
@@ -92,7 +92,7 @@ class Witness(NodeCore):
         """Of the newest claims written down."""
 
     def handle(self, event: object, now: float) -> list[Any]:
-        for one in event.events if isinstance(event, Together) else (event,):
+        for one in event.events if isinstance(event, EventBatch) else (event,):
             self._happened(one)
         effects = super().handle(event, now)
         for effect in effects:

@@ -15,8 +15,8 @@ _RELAYS = "tests/gossip/test_relays.py"
 MUTANTS = (
     Mutant(
         "forgotten-sites-seem-back",
-        "gossip/lookout",
-        "remaining < 2 * self._config.silence",
+        "gossip/link_monitor",
+        "remaining < 2 * self._config.link_timeout",
         "False",
         "tests/gossip/test_sites.py -k cut-for-good",
     ),
@@ -92,7 +92,7 @@ MUTANTS = (
     Mutant(
         "office-counts-for-nothing",
         "sites/fitness",
-        " + OFFICE * in_office",
+        " + RELAY_BONUS * in_office",
         "",
         "tests/sites/test_fitness.py",
     ),

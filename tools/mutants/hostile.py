@@ -102,7 +102,7 @@ MUTANTS = (
     Mutant(
         "half-changed-after-a-mistake",
         "node/machines/core",
-        "effects = machine.begin_anew(now)",
+        "effects = machine.restart_after_error(now)",
         "effects: list[Any] = []",
         "tests/node/test_internal_errors.py -k wherever",
     ),

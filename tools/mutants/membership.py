@@ -30,7 +30,7 @@ MUTANTS = (
         "and False",
         _ROSTER,
     ),
-    Mutant("void-deeds-forgotten", "roster/roster", "in names[:_MOST_VOID]}", "in names[:0]}", _ROSTER),
+    Mutant("void-deeds-forgotten", "roster/roster", "in names[:_MAX_VOID]}", "in names[:0]}", _ROSTER),
     Mutant(
         "expired-invites-stay",
         "roster/roster",
@@ -63,7 +63,7 @@ MUTANTS = (
     Mutant(
         "signatures-unchecked",
         "roster/roster",
-        "return self._is_signed(statement.author, unsigned(statement), statement.signature)",
+        "return self._is_signed(statement.author, signed_bytes(statement), statement.signature)",
         "return True",
         _ROSTER,
     ),

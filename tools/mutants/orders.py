@@ -87,7 +87,7 @@ MUTANTS = (
     ),
     Mutant(
         "goodbye-taken-back",
-        "gossip/myself",
+        "gossip/local_node",
         "if not self.leaving:  # a timer",
         "if True:  # a timer",
         "tests/gossip/test_probing.py -k take_it_back",

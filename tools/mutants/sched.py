@@ -228,7 +228,13 @@ MUTANTS = (
         "(0, 0)",
         _TOO_LARGE,
     ),
-    Mutant("too-small-counts-as-failed", "sched/ledger/failures", " and not fact.of_scene\n", "\n", _FACTS),
+    Mutant(
+        "too-small-counts-as-failed",
+        "sched/ledger/failures",
+        " and not fact.is_scene_too_large\n",
+        "\n",
+        _FACTS,
+    ),
     Mutant(
         "too-large-against-its-own-account",
         "sched/running/failing",

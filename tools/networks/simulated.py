@@ -17,12 +17,12 @@ from mesh.sites import events as sites
 from mesh.sites.addresses import LocalAddress
 from mesh.sites.candidates import AddressSource, SavedAddress
 from mesh.sites.diagnosis import diagnose
+from mesh.sites.dial_routes import Dial, ViaRelay
 from mesh.sites.fitness import OPEN
 from mesh.sites.link_choice import MAX_ACTIONS, LinkAction, next_action
-from mesh.sites.ways import Dial, Through
 from mesh.wire.effects import Address, Effect
 from mesh.wire.gossip import handle_of
-from mesh.wire.relays import MOST_HOPS
+from mesh.wire.relays import MAX_HOPS
 from tools.networks.generator import Join
 from tools.networks.model import DOCKER_HOST, INTERNET, PORT, Topology
 from tools.networks.sockets import LATENCY, Link, RoutedSimulation, core_of
@@ -41,8 +41,8 @@ _SETTLE_SECONDS = 45.0
 
 
 class _Simulation(RoutedSimulation):
-    def _carry_out(self, host: Host, effect: Effect | sites.AskToDial) -> None:
-        if isinstance(effect, sites.AskToDial):
+    def _carry_out(self, host: Host, effect: Effect | sites.RunReachabilityCheck) -> None:
+        if isinstance(effect, sites.RunReachabilityCheck):
             self._check_reachability(host, self.host_of(effect.node), effect.places)
         else:
             super()._carry_out(host, effect)
@@ -56,16 +56,18 @@ class _Simulation(RoutedSimulation):
             seconds = max(seconds, attempt.seconds)
             if attempt.legs:
                 seen, seconds = attempt.legs[0].path.source_host, 1.0
-                self.deliver(host, sites.Met(node, address), seconds)
+                self.deliver(host, sites.PeerDialled(node, address), seconds)
                 self.deliver(witness, sites.ReachedAt(host.place.node, address), seconds)
                 break
-        if not seen and not self.connect(host, witness, MOST_HOPS).legs:
-            self.deliver(host, sites.Unseen(node), seconds + 10.0)
+        if not seen and not self.connect(host, witness, MAX_HOPS).legs:
+            self.deliver(host, sites.ReachabilityCheckFailed(node), seconds + 10.0)
             return
         named = [address for address in places if leads_outside(address[0]) or address[0] == seen]
         tried = (*named, *([(seen, PORT)] if seen else []))
         dialled = next((address for address in tried if self.dial(witness, address) is host), sites.NOWHERE)
-        self.deliver(host, sites.Seen(node, seen, dialled, LATENCY if seen else math.inf), seconds + 4.0)
+        self.deliver(
+            host, sites.ReachabilityResult(node, seen, dialled, LATENCY if seen else math.inf), seconds + 4.0
+        )
 
 
 class SimulatedFarm:
@@ -236,7 +238,7 @@ class SimulatedFarm:
                 self._watch_network(host)
                 for name, address in self._topology.beacons(host.place.name):
                     if (sender := simulation.named(name)).running:
-                        simulation.deliver(host, gossip.Heard((address,), sender.place.node))
+                        simulation.deliver(host, gossip.AddressesFound((address,), sender.place.node))
                 for relay in core_of(host).reach.via:
                     simulation.link(host, simulation.host_of(relay)).used_at = simulation.now
         for pair, link in simulation.links.items():
@@ -266,7 +268,7 @@ class SimulatedFarm:
         if not (actions_left and link.legs and simulation.links.get(pair) is link):
             return
         host, peer = link.dialler, simulation.named(*(pair - {link.dialler.place.name}))
-        if isinstance(link.way, Through):
+        if isinstance(link.way, ViaRelay):
             if (direct := simulation.connect(host, peer, 0)).legs:
                 link.legs, link.way = direct.legs, direct.way
             return
@@ -282,7 +284,7 @@ class SimulatedFarm:
                 if not attempt.legs:
                     simulation.deliver(host, sites.DialFailed(peer.place.node, address, attempt.outcome))
                     return
-                simulation.deliver(host, sites.Met(peer.place.node, address))
+                simulation.deliver(host, sites.PeerDialled(peer.place.node, address))
                 if action is LinkAction.MEASURE:
                     simulation.deliver(
                         host, sites.LinkMeasured(peer.place.node, address, attempt.legs[0].path.rate)
@@ -291,11 +293,11 @@ class SimulatedFarm:
     def _notice(self, host: Host, news: object, _now: float) -> None:
         simulation = self._simulation
         match news:
-            case gossip.Greet(address=address) | sites.DialNeighbour(address=address):
+            case gossip.DialAddress(address=address) | sites.DialNeighbour(address=address):
                 attempt = simulation.dial_address(host, address)
                 if attempt.legs:
                     simulation.deliver(
-                        host, sites.Met(simulation.named(attempt.legs[0].path.to).place.node, address)
+                        host, sites.PeerDialled(simulation.named(attempt.legs[0].path.to).place.node, address)
                     )
                 else:
                     simulation.deliver(

@@ -16,11 +16,11 @@ from mesh.net.transport.tls import CONNECT_SECONDS
 from mesh.node.machines.core import NodeCore
 from mesh.node.network.routing import Routing
 from mesh.sites.candidates import DialOutcome
-from mesh.sites.events import DialFailed, Met, RelayTried
-from mesh.sites.ways import CallBack, Dial, Directions, Through, Way, ways_to
+from mesh.sites.dial_routes import CallBack, Dial, DialRoute, Directions, ViaRelay, routes_to
+from mesh.sites.events import DialFailed, PeerDialled, RelayTried
 from mesh.wire.base import Message
 from mesh.wire.effects import Address, DatagramReceived, MessageReceived, SendDatagram, SendFailed
-from mesh.wire.relays import MOST_HOPS
+from mesh.wire.relays import MAX_HOPS
 from tools.networks.model import PORT, Failure, Path, Topology
 from tools.sim.host import Host
 from tools.sim.simulation import Simulation
@@ -49,7 +49,7 @@ class Attempt:
     legs: tuple[Leg, ...] = ()
     """Empty if it failed."""
     outcome: DialOutcome = DialOutcome.NO_ANSWER
-    way: Way | None = None
+    way: DialRoute | None = None
 
 
 @dataclass
@@ -59,7 +59,7 @@ class Link:
     dialler: Host
     ready_at: float
     legs: tuple[Leg, ...] = ()
-    way: Way | None = None
+    way: DialRoute | None = None
     used_at: float = 0.0
     free_at: dict[str, float] = field(default_factory=dict)
 
@@ -158,7 +158,7 @@ class RoutedSimulation(Simulation):
         if names in self._dialling:  # the dial needs a relay that can be reached only through its target
             return Link(source, self.now + MEET_SECONDS)
         self._dialling.add(names)
-        attempt = self.connect(source, target, MOST_HOPS)
+        attempt = self.connect(source, target, MAX_HOPS)
         self._dialling.remove(names)
         link = Link(source, self.now + max(attempt.seconds, 0.1), attempt.legs, attempt.way, self.now)
         self.links[frozenset(names if link.legs else (f"{names[0]} dials", names[1]))] = link
@@ -168,8 +168,8 @@ class RoutedSimulation(Simulation):
         """As `Dialer.connected`."""
         attempt, node = self._race(source, target, hops), target.place.node
         if isinstance(attempt.way, Dial):
-            self.deliver(source, Met(node, attempt.way.address), attempt.seconds)
-        elif isinstance(attempt.way, Through):
+            self.deliver(source, PeerDialled(node, attempt.way.address), attempt.seconds)
+        elif isinstance(attempt.way, ViaRelay):
             self.deliver(source, RelayTried(node, attempt.way.relay, has_worked=True), attempt.seconds)
         return attempt
 
@@ -183,11 +183,11 @@ class RoutedSimulation(Simulation):
             return Attempt(0.0)
         is_connected = not is_answer and self.open_link(source, target) is not None
         has_dialled_us = self._has_dialled(target, source)
-        ways, decisive = ways_to(
+        ways, decisive = routes_to(
             node, source.place.node, known, hops, has_dialled_us=has_dialled_us, is_connected=is_connected
         )
         starts_at = 0.0
-        failures: list[tuple[float, Way, DialOutcome]] = []
+        failures: list[tuple[float, DialRoute, DialOutcome]] = []
         result = Attempt(0.0)
         for way in ways:
             attempt = self._go(way, source, target)
@@ -204,17 +204,17 @@ class RoutedSimulation(Simulation):
         for ends_at, way, outcome in failures:
             if isinstance(way, Dial):
                 self.deliver(source, DialFailed(node, way.address, outcome), min(ends_at, result.seconds))
-            elif isinstance(way, Through) and ends_at <= result.seconds:
+            elif isinstance(way, ViaRelay) and ends_at <= result.seconds:
                 self.deliver(source, RelayTried(node, way.relay, has_worked=False), ends_at)
         return result
 
-    def _go(self, way: Way, source: Host, target: Host) -> Attempt:
+    def _go(self, way: DialRoute, source: Host, target: Host) -> Attempt:
         match way:
             case Dial():
                 return self.dial_address(source, way.address, target)
             case CallBack():
                 return _in_time(self._race(target, source, 0, is_answer=True))
-            case Through():
+            case ViaRelay():
                 return self._through(self.host_of(way.relay), source, target, way.hops)
 
     def _through(self, relay: Host, source: Host, target: Host, hops: int) -> Attempt:

@@ -35,7 +35,7 @@ class ErrorInjector:
         """Patch the methods of all classes in these packages, for the duration of the context."""
         methods = list(_methods(packages))
         for cls, name, function in methods:
-            if name in ("handle", "begin_anew"):
+            if name in ("handle", "restart_after_error"):
                 setattr(cls, name, self._watched(function, handling=name == "handle"))
             else:
                 setattr(cls, name, self._sabotaged(function))

@@ -12,10 +12,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from mesh.gossip.claims import Known, open_record
 from mesh.gossip.config import GossipConfig
-from mesh.gossip.events import Greet, Heard, Met, Start
+from mesh.gossip.events import AddressesFound, DialAddress, MemberAnswered, Start
 from mesh.gossip.membership import Membership
+from mesh.gossip.signatures import VerifiedRecord, verify_record
 from mesh.model.ids import Boot, NodeId
 from mesh.model.pools import POOL_WORKER, is_pooled
 from mesh.model.status import NodeState
@@ -58,7 +58,7 @@ class SimKeys:
         role = POOL_WORKER if self.pooled else b"a"
         return role + hashlib.blake2b(self.public_key, key=b"issuer").digest() + bytes(7)
 
-    def vouches(self, public_key: bytes, warrant: bytes) -> bool:
+    def is_warranted(self, public_key: bytes, warrant: bytes) -> bool:
         return warrant == SimKeys(public_key, is_pooled(warrant)).warrant
 
 
@@ -66,7 +66,7 @@ class SimKeys:
 class VerificationCache:
     """Caches the results that all nodes would compute identically."""
 
-    _opened: dict[Record, Known | None] = field(default_factory=dict)
+    _opened: dict[Record, VerifiedRecord | None] = field(default_factory=dict)
     _sizes: dict[Message, int] = field(default_factory=dict)
     _small: dict[tuple[type[Message], bool], int] = field(default_factory=dict)
 
@@ -74,9 +74,9 @@ class VerificationCache:
         self._opened.clear()
         self._sizes.clear()
 
-    def open_record(self, record: Record) -> Known | None:
+    def verify_record(self, record: Record) -> VerifiedRecord | None:
         if record not in self._opened:
-            self._opened[record] = open_record(record, SimKeys(record.public_key))
+            self._opened[record] = verify_record(record, SimKeys(record.public_key))
         return self._opened[record]
 
     def size_of(self, message: Message) -> int:
@@ -98,12 +98,12 @@ class VerificationCache:
 
 
 def answer_greetings(simulation: Simulation) -> None:
-    """Make the simulation dial an address whenever a node emits `Greet`, and report which node answered."""
+    """Make the simulation dial an address whenever a node emits `DialAddress`, and report which node answered."""
 
     def on_notify(host: Host, event: object, _now: float) -> None:
-        if isinstance(event, Greet) and (peer := simulation.dial(host, event.address)) is not None:
+        if isinstance(event, DialAddress) and (peer := simulation.dial(host, event.address)) is not None:
             delay = sum(simulation.network.segment(host.place.index, peer.place.index) for _ in range(4))
-            simulation.deliver(host, Met(peer.place.node, event.address), delay)
+            simulation.deliver(host, MemberAnswered(peer.place.node, event.address), delay)
 
     simulation.on_notify.append(on_notify)
 
@@ -144,7 +144,7 @@ class GossipMesh:
         """Boot all nodes, or the first `count`, with member tables that have already converged."""
         for index in range(len(self.hosts) if count is None else count):
             self.simulation.boot(index)
-        opened = [self.memory.open_record(machine.record) for machine in self.running()]
+        opened = [self.memory.verify_record(machine.record) for machine in self.running()]
         everyone = [known for known in opened if known is not None]
         for machine in self.running():
             machine.load(everyone, self.simulation.now)
@@ -196,10 +196,10 @@ def gossip_mesh(
             rng,
             SimKeys(at.public_key),
             size_of=memory.size_of,
-            open_record=memory.open_record,
+            verify_record=memory.verify_record,
         )
         seed_addresses = tuple(other.address for other in places[:seeds] if other.index != at.index)
-        return BootedMachine(machine, (Start(), Heard(seed_addresses, keep=True)))
+        return BootedMachine(machine, (Start(), AddressesFound(seed_addresses, keep=True)))
 
     size_of = memory.size_of if count_traffic else None
     simulation = Simulation(seed, birth, size_of=size_of, log=log, check_every=check_every)

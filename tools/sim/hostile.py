@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, fields, is_dataclass, replace
 from itertools import cycle
 from typing import Any
 
-from mesh.gossip.claims import accusation_bytes, sign_claim
+from mesh.gossip.signatures import accusation_bytes, sign_claim
 from mesh.model.ids import Boot, JobId
 from mesh.net.links.connection import ConnectionKind
 from mesh.node.machines.core import NodeCore

@@ -46,7 +46,7 @@ class NoisePictures:
         return pixels
 
     def alike(self, compare: Compare, /) -> bool:
-        published, again = self.payloads[compare.pixels], self.payloads[compare.again]
+        published, again = self.payloads[compare.pixels], self.payloads[compare.rerendered]
         same = same_piece(published, compare.unit, again, compare.piece, compare.tolerance)
         self.forgiven += same and not same_piece(published, compare.unit, again, compare.piece)
         return same

@@ -15,7 +15,7 @@ from mesh.identity.warrants import make_warrant
 from mesh.model.ids import NodeId
 from mesh.node.membership.rights import NodeRights
 from mesh.node.membership.trust import Trust
-from mesh.roster.standing import Standing
+from mesh.roster.standing import RosterState
 from tools.sim.host import Place, place
 
 _FOR_EVER = 2**40
@@ -81,5 +81,5 @@ class SimMember:
         return Place(self.index, self.public_key, self.node_id, usual.name, usual.address)
 
 
-_STANDING = Standing(frozenset(), {SimMember(0).public_key: SimMember(0).node_id}, frozenset(), {}, {}, {})
+_STANDING = RosterState(frozenset(), {SimMember(0).public_key: SimMember(0).node_id}, frozenset(), {}, {}, {})
 _TRUST = Trust(bytes(32), lambda: _STANDING)

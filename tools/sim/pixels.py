@@ -51,7 +51,7 @@ class HashedPictures:
 
     def alike(self, compare: Compare, /) -> bool:
         whole_is_true = compare.pixels == _pixels_of(compare.job, compare.unit)
-        return whole_is_true and compare.again == _pixels_of(compare.job, compare.piece)
+        return whole_is_true and compare.rerendered == _pixels_of(compare.job, compare.piece)
 
     def is_true(self, job: JobId, job_manifest: Manifest, unit: Unit, pixels: Digest, /) -> bool:
         finished = job_manifest.picture.has_last_step and unit.stop == job_manifest.picture.positions

@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from mesh.gossip.detector import Detector
 from mesh.gossip.membership import Membership
-from mesh.gossip.states import Fact
-from mesh.gossip.suspicions import Outcome
+from mesh.gossip.states import MemberFact
+from mesh.gossip.suspicions import SuspicionOutcome
 from mesh.model.status import NodeState
 from mesh.wire.gossip import Accusation, Handle
 
@@ -19,23 +19,23 @@ _NOBODY = Handle(b"")
 
 
 class _PlainDetector(Detector):
-    def accused(self, accusation: Accusation, now: float) -> None:
+    def on_accusation(self, accusation: Accusation, now: float) -> None:
         target = self._table.get(accusation.target)
         if accusation.accuser != _NOBODY or accusation.target == self._table.me or target is None:
-            super().accused(accusation, now)
+            super().on_accusation(accusation, now)
             return
         state = self._table.state(target.handle)
         confirmed = (accusation.boot, accusation.incarnation) == target.version
         if confirmed and state in (NodeState.ALIVE, NodeState.SUSPECT):
             self._suspicions.dismiss(target.handle)
-            self._table.apply(target.handle, Fact.ACCUSED, now)
-            self._table.apply(target.handle, Fact.DECLARED_DEAD, now)
-            self._outcome(target.handle, Outcome.DECLARED_DEAD, now)
+            self._table.apply(target.handle, MemberFact.ACCUSED, now)
+            self._table.apply(target.handle, MemberFact.DECLARED_DEAD, now)
+            self._report_outcome(target.handle, SuspicionOutcome.DECLARED_DEAD, now)
 
-    def _outcome(self, handle: Handle, outcome: Outcome, now: float) -> None:
-        super()._outcome(handle, outcome, now)
-        if outcome is Outcome.DECLARED_DEAD:
-            self._outbox.rumour(Accusation(handle, *self._table[handle].version, _NOBODY, b""), now)
+    def _report_outcome(self, handle: Handle, outcome: SuspicionOutcome, now: float) -> None:
+        super()._report_outcome(handle, outcome, now)
+        if outcome is SuspicionOutcome.DECLARED_DEAD:
+            self._outbox.queue_rumour(Accusation(handle, *self._table[handle].version, _NOBODY, b""), now)
 
 
 class PlainSwim(Membership):

@@ -1,7 +1,7 @@
 """Routers between the sites of complete nodes. Nodes advertise how they can be reached, and connections
 use those routes.
 
-The real code chooses the routes and relays (`mesh/node/network/routing.py`, `mesh/sites/ways.py`). This
+The real code chooses the routes and relays (`mesh/node/network/routing.py`, `mesh/sites/dial_routes.py`). This
 module simulates the connection attempts that `mesh/net` makes with sockets.
 """
 
@@ -10,13 +10,13 @@ from __future__ import annotations
 from dataclasses import replace
 
 from mesh.config.settings import SiteConfig
-from mesh.gossip.events import Greet, UpdateMeta
+from mesh.gossip.events import DialAddress, UpdateMeta
 from mesh.node.network.routing import Routing
-from mesh.sites.events import NOWHERE, Met, ReachChanged
+from mesh.sites.dial_routes import CallBack, Dial, ViaRelay, routes_to
+from mesh.sites.events import NOWHERE, PeerDialled, ReachChanged
 from mesh.sites.fitness import OPEN
-from mesh.sites.ways import CallBack, Dial, Through, ways_to
 from mesh.wire.gossip import handle_of
-from mesh.wire.relays import MOST_HOPS
+from mesh.wire.relays import MAX_HOPS
 from tools.sim.host import Host
 from tools.sim.whole import WholeMesh
 
@@ -26,7 +26,7 @@ def put_routers(mesh: WholeMesh, closed: set[int], walled_in: set[int]) -> None:
     sites."""
     simulation, network = mesh.simulation, mesh.simulation.network
     network.closed, network.walled_in, network.datagrams_between_sites = closed, walled_in, False
-    simulation.find_route = lambda source, to: _find_route(mesh, source, to, MOST_HOPS)
+    simulation.find_route = lambda source, to: _find_route(mesh, source, to, MAX_HOPS)
 
     def announce(host: Host, news: object, _now: float) -> None:
         me = mesh.core(host.place.index).membership.view(host.place.node)
@@ -36,8 +36,8 @@ def put_routers(mesh: WholeMesh, closed: set[int], walled_in: set[int]) -> None:
             simulation.deliver(host, UpdateMeta(meta))
 
     def remember(host: Host, news: object, _now: float) -> None:
-        if isinstance(news, Greet) and (there := simulation.dial(host, news.address)):
-            simulation.deliver(host, Met(there.place.node, news.address))
+        if isinstance(news, DialAddress) and (there := simulation.dial(host, news.address)):
+            simulation.deliver(host, PeerDialled(there.place.node, news.address))
 
     simulation.on_notify += (announce, remember)
 
@@ -50,14 +50,14 @@ def _find_route(mesh: WholeMesh, source: Host, to: Host, hops: int) -> tuple[int
     if directions is None or not to.running:
         return None
     calls = source.place.node in mesh.core(to.place.index).reach.via
-    routes, _ = ways_to(to.place.node, source.place.node, directions, hops, has_dialled_us=calls)
+    routes, _ = routes_to(to.place.node, source.place.node, directions, hops, has_dialled_us=calls)
     for route in routes:
         match route:
             case Dial() if simulation.dial(source, route.address) is to:
                 return ()
             case CallBack() if simulation.dial(to, source.place.address):
                 return ()
-            case Through():
+            case ViaRelay():
                 relay = simulation.host_of(route.relay)
                 to_relay = _find_route(mesh, source, relay, route.hops)
                 from_relay = None if to_relay is None else _find_route(mesh, relay, to, route.hops)

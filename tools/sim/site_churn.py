@@ -51,7 +51,9 @@ def churn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
                 continue
             # A node that is a relay at more levels is killed more often.
             running = [host.place.index for host in mesh.hosts if host.running]
-            dead.append(rng.choice([index for index in running for _ in mesh.machine(index).offices()]))
+            dead.append(
+                rng.choice([index for index in running for _ in mesh.machine(index).relayed_groups()])
+            )
             simulation.kill(dead[-1])
         last = simulation.now
         while simulation.now < last + _CALM:

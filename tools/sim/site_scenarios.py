@@ -63,7 +63,7 @@ def keep_presence(mesh: GossipMesh, *, busy: bool = False) -> None:
     def advertise() -> None:
         for index, host in enumerate(mesh.hosts):
             if host.running and not host.paused:
-                fit = fitness_of(index, in_office=bool(mesh.machine(index).offices()))
+                fit = fitness_of(index, in_office=bool(mesh.machine(index).relayed_groups()))
                 meta = replace(USUAL_META, site=host.place.site, fitness=fit)
                 if busy:
                     tags = tuple(rng.randbytes(16).hex() for _ in range(8))  # as large as claims get
@@ -262,7 +262,7 @@ def wardens_off(seed: int, nodes: int, log: Log | None, check_every: int) -> Fig
     lost_sites = _LostSites(mesh)
     mesh.start_warm()
     mesh.simulation.run(10.0)
-    off = Siblings(sites).wardens(sites[-1])
+    off = Siblings(sites).hubs_of(sites[-1])
     for site in off:
         mesh.simulation.kill(sites.index(site))
     mesh.simulation.run(70.0)

@@ -63,7 +63,7 @@ class WholeWorld(FarmWorld):
         self,
         simulation: Simulation,
         host: Host,
-        effect: Effect | blocks.CheckStore | blocks.SaveBlock | sites.AskToDial,
+        effect: Effect | blocks.CheckStore | blocks.SaveBlock | sites.RunReachabilityCheck,
     ) -> None:
         disk = self.disk(host)
         match effect:
@@ -77,7 +77,7 @@ class WholeWorld(FarmWorld):
                 else:
                     disk.blobs[part.digest] = None
                 simulation.deliver(host, answer, DISK_SECONDS)
-            case sites.AskToDial(node):
+            case sites.RunReachabilityCheck(node):
                 simulation.deliver(
                     host, _check_reachability(simulation, host, simulation.host_of(node)), DIAL_SECONDS
                 )
@@ -85,16 +85,18 @@ class WholeWorld(FarmWorld):
                 super().perform(simulation, host, effect)
 
 
-def _check_reachability(simulation: Simulation, host: Host, witness: Host) -> sites.Seen | sites.Unseen:
+def _check_reachability(
+    simulation: Simulation, host: Host, witness: Host
+) -> sites.ReachabilityResult | sites.ReachabilityCheckFailed:
     """Return the result of a reachability check of `host` by `witness`. No address translation is
     simulated."""
     node, mine = witness.place.node, host.place.address
     dialled = mine if simulation.dial(witness, mine) else sites.NOWHERE
     if simulation.dial(host, witness.place.address):
-        return sites.Seen(node, mine[0], dialled, DIAL_SECONDS)
+        return sites.ReachabilityResult(node, mine[0], dialled, DIAL_SECONDS)
     if witness.running and simulation.find_route(host, witness):
-        return sites.Seen(node, "", dialled, math.inf)
-    return sites.Unseen(node)
+        return sites.ReachabilityResult(node, "", dialled, math.inf)
+    return sites.ReachabilityCheckFailed(node)
 
 
 FIRST_KEY = MeshKeyNews(1, bytes(32), bytes(64))
@@ -217,7 +219,7 @@ def whole(
     def seek_first_three(at: Place) -> tuple[object, ...]:
         seeds = tuple(other.address for other in places[:3] if other.index != at.index)
         start = sites.Start(at.address, at.site), gossip.Start(), sched.Start(others=bool(seeds))
-        return (*start, gossip.Heard(seeds, keep=True))
+        return (*start, gossip.AddressesFound(seeds, keep=True))
 
     def birth(at: Place, boot: Boot, rng: random.Random) -> BootedMachine:
         engines = (ENGINE,) if renders(at) else ()
@@ -241,7 +243,7 @@ def whole(
             rng,
             SimKeys(at.public_key, pooled),
             size_of=memory.size_of,
-            open_record=memory.open_record,
+            verify_record=memory.verify_record,
             locate=addresses.book.for_datagrams,
         )
         host = simulation.hosts[at.index]

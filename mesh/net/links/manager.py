@@ -36,7 +36,7 @@ from mesh.net.relaying.rendezvous import Rendezvous
 from mesh.net.transport.endpoint import Endpoint
 from mesh.net.transport.frames import Frames
 from mesh.net.transport.websocket import Broken, Refused, WebSocket, dialled
-from mesh.sites.ways import Dial, Directions, Through, Way
+from mesh.sites.dial_routes import Dial, DialRoute, Directions, ViaRelay
 from mesh.wire import codec
 from mesh.wire.base import Message
 from mesh.wire.effects import Address
@@ -320,7 +320,7 @@ class Links:
                 if not self._gate.belongs(reached.certificate):
                     raise Broken("its certificate is no longer valid")
                 is_open, queue.dialling = True, False
-                await self._run(queue, self._me, frames, reached.way)
+                await self._run(queue, self._me, frames, reached.route)
         except Broken as error:
             if not is_open:
                 queue.dialling = False
@@ -334,7 +334,7 @@ class Links:
                 frames = await Frames.dialled(reached.stream)
                 if self._gate.dismissal(node) is None and self._gate.belongs(reached.certificate):
                     queue = self._queue_for(node, kind)
-                    await self._run(queue, self._me, frames, reached.way)
+                    await self._run(queue, self._me, frames, reached.route)
                     self._settle(queue)
 
     def _fail_to_reach(self, queue: SendQueue, error: Broken) -> None:
@@ -351,8 +351,10 @@ class Links:
         ):
             self._on_refused(queue.peer)
 
-    async def _run(self, queue: SendQueue, dialler: NodeId, frames: Frames, way: Way | None = None) -> None:
-        """Run a connection until it ends. `way` is its route, if this node has dialled it."""
+    async def _run(
+        self, queue: SendQueue, dialler: NodeId, frames: Frames, route: DialRoute | None = None
+    ) -> None:
+        """Run a connection until it ends. `route` is given if this node has dialled it."""
         pace = self._pace(queue.peer) if queue.kind is ConnectionKind.BULK else None
         connection = Connection(
             queue.peer,
@@ -360,10 +362,10 @@ class Links:
             dialler,
             frames,
             self._timing,
-            relay=way.relay if isinstance(way, Through) else None,
+            relay=route.relay if isinstance(route, ViaRelay) else None,
             pace=pace,
             passed=partial(self._meter.add, queue.peer),
-            address=way.address if isinstance(way, Dial) and way.proxy is None else None,
+            address=route.address if isinstance(route, Dial) and route.proxy is None else None,
         )
         queue.add(connection)
         try:

@@ -1,4 +1,4 @@
-"""Connects to a node by trying its routes (`mesh/sites/ways.py`): directly, by dial-back, or through
+"""Connects to a node by trying its routes (`mesh/sites/dial_routes.py`): directly, by dial-back, or through
 relays.
 
 As in Happy Eyeballs (RFC 8305), the next attempt starts when the previous one fails or after a short
@@ -26,16 +26,16 @@ from mesh.net.transport.tls import check_peer, client_handshake, dial
 from mesh.net.transport.tls_stream import TlsStream
 from mesh.net.transport.websocket import Broken, Refused
 from mesh.sites.candidates import DialOutcome
-from mesh.sites.events import DialFailed, Met, RelayTried
-from mesh.sites.ways import CallBack, Dial, Directions, Through, Way, shortcuts_for, ways_to
-from mesh.wire.relays import CALL_SIZE, MOST_HOPS, Called, CallThrough
+from mesh.sites.dial_routes import CallBack, Dial, DialRoute, Directions, ViaRelay, routes_to, shortcuts_for
+from mesh.sites.events import DialFailed, PeerDialled, RelayTried
+from mesh.wire.relays import CALL_SIZE, MAX_HOPS, Called, CallThrough
 
 T = TypeVar("T")
 
 
-Report = Callable[[Met | DialFailed | RelayTried], None]
+Report = Callable[[PeerDialled | DialFailed | RelayTried], None]
 """Receives the result of each attempt, for the address book."""
-_Routes = tuple[list[Way], list[Way]]
+_Routes = tuple[list[DialRoute], list[DialRoute]]
 """The routes to try, and those among them whose refusal ends the attempt."""
 
 
@@ -46,12 +46,12 @@ class Reached:
     stream: TlsStream
     certificate: bytes
     """In DER."""
-    way: Way
+    route: DialRoute
 
     @property
     def relay(self) -> NodeId | None:
         """The first relay on the route."""
-        return self.way.relay if isinstance(self.way, Through) else None
+        return self.route.relay if isinstance(self.route, ViaRelay) else None
 
 
 class Dialer:
@@ -85,11 +85,11 @@ class Dialer:
         Raises Refused if the node's machine refuses the connection, and Broken for other failures.
         """
         secured = partial(self._secured, node=node, context=context)
-        routes = self._routes(node, MOST_HOPS) if bypassing is None else self._bypasses(node, bypassing)
+        routes = self._routes(node, MAX_HOPS) if bypassing is None else self._bypasses(node, bypassing)
         reached = await self._race(node, routes, secured, lambda late: late.stream.close())
         with closing(reached.stream):
-            if isinstance(reached.way, Dial):
-                self._report(Met(node, reached.way.address))
+            if isinstance(reached.route, Dial):
+                self._report(PeerDialled(node, reached.route.address))
             elif reached.relay is not None:
                 self._report(RelayTried(node, reached.relay, has_worked=True))
             yield reached
@@ -102,48 +102,48 @@ class Dialer:
         self,
         node: NodeId,
         routes: _Routes,
-        attempt: Callable[[Way], Awaitable[T]],
+        attempt: Callable[[DialRoute], Awaitable[T]],
         dispose: Callable[[T], None],
     ) -> T:
         """Return the result of the first route on which `attempt` succeeds, and report the failures. Raises Broken."""
-        ways, decisive = routes
-        if not ways:
+        candidates, decisive = routes
+        if not candidates:
             raise Broken("no route to it is known")
 
-        async def try_way(way: Way) -> T:
+        async def try_route(route: DialRoute) -> T:
             try:
-                return await attempt(way)
+                return await attempt(route)
             except Broken as error:
-                if isinstance(error, Refused) and way in decisive:
+                if isinstance(error, Refused) and route in decisive:
                     race.cancel()  # other addresses would take seconds to time out
-                if isinstance(way, Dial):
-                    self._report(DialFailed(node, way.address, error.outcome))
-                elif isinstance(way, Through):
-                    self._report(RelayTried(node, way.relay, has_worked=False))
+                if isinstance(route, Dial):
+                    self._report(DialFailed(node, route.address, error.outcome))
+                elif isinstance(route, ViaRelay):
+                    self._report(RelayTried(node, route.relay, has_worked=False))
                 raise
 
         with trio.CancelScope() as race:
-            return await racing.first_of([partial(try_way, way) for way in ways], dispose)
+            return await racing.first_of([partial(try_route, route) for route in candidates], dispose)
         raise Refused("the connection was refused")
 
-    async def _secured(self, way: Way, node: NodeId, context: ssl.SSLContext) -> Reached:
-        stream, certificate = await client_handshake(await self._go(way, node), context)
+    async def _secured(self, route: DialRoute, node: NodeId, context: ssl.SSLContext) -> Reached:
+        stream, certificate = await client_handshake(await self._go(route, node), context)
         try:
             check_peer(certificate, node)
         except Broken:
             stream.close()
             raise
-        return Reached(stream, certificate, way)
+        return Reached(stream, certificate, route)
 
-    async def _plain(self, way: Way, node: NodeId, call: bytes = b"") -> trio.SocketStream:
+    async def _plain(self, route: DialRoute, node: NodeId, call: bytes = b"") -> trio.SocketStream:
         """Open a stream to `node`, and present `call` if given. Raises Broken.
 
         A dialled address is probed first. An unrelated service there must never receive bytes chosen by a
         member, such as a call id.
         """
-        stream = await self._go(way, node)
+        stream = await self._go(route, node)
         try:
-            if isinstance(way, Dial):
+            if isinstance(route, Dial):
                 await show(stream, PROBE + node)
             if call:
                 await show(stream, CALL + call)
@@ -163,7 +163,7 @@ class Dialer:
         known = self._known(node)
         # An answer must not ask for another dial-back, or two nodes that cannot dial each other would ask in turn for ever.
         is_connected = not is_answer and self._is_connected(node)
-        return ways_to(
+        return routes_to(
             node, self._me, known, hops, has_dialled_us=self._has_dialled_us(node), is_connected=is_connected
         )
 
@@ -172,23 +172,23 @@ class Dialer:
         direct, _ = self._routes(node, hops=0)
         return [*direct, *shortcuts_for(relay, self._known(node))], []
 
-    async def _go(self, way: Way, node: NodeId) -> trio.SocketStream:
-        match way:
+    async def _go(self, route: DialRoute, node: NodeId) -> trio.SocketStream:
+        match route:
             case Dial():
-                return await self._dial(way, node)
+                return await self._dial(route, node)
             case CallBack():
                 return await self._call(node)
-            case Through():
-                return await self._through(way.relay, node, way.hops)
+            case ViaRelay():
+                return await self._through(route.relay, node, route.hops)
 
-    async def _dial(self, way: Dial, node: NodeId) -> trio.SocketStream:
+    async def _dial(self, route: Dial, node: NodeId) -> trio.SocketStream:
         """An address that has not answered by the time a later route succeeds counts as failed, so it loses its place."""
         overdue_at = trio.current_time() + racing.ATTEMPT_DELAY
         try:
-            return await dial(way.address, way.proxy)
+            return await dial(route.address, route.proxy)
         except trio.Cancelled:
             if trio.current_time() >= overdue_at:
-                self._report(DialFailed(node, way.address, DialOutcome.NO_ANSWER))
+                self._report(DialFailed(node, route.address, DialOutcome.NO_ANSWER))
             raise
 
     async def _call(self, node: NodeId) -> trio.SocketStream:

@@ -41,7 +41,7 @@ from mesh.net.transport.websocket import Broken, WebSocket, dialled
 from mesh.sites.address_book import AddressBook
 from mesh.sites.candidates import AddressSource, DialOutcome
 from mesh.sites.diagnosis import Diagnosis, FailureCause, diagnose
-from mesh.sites.ways import Dial
+from mesh.sites.dial_routes import Dial
 from mesh.wire.admission import (
     JoinChallenge,
     JoinHello,

@@ -22,8 +22,8 @@ from mesh.net.services.join_endpoint import receive_message, send_message
 from mesh.net.transport.tls import check_peer, client_handshake, connected, dial
 from mesh.net.transport.websocket import Broken, WebSocket, dialled
 from mesh.sites.addresses import Scope, scope_of
+from mesh.sites.dial_routes import Directions
 from mesh.sites.events import NOWHERE
-from mesh.sites.ways import Directions
 from mesh.wire.effects import Address
 from mesh.wire.fields import MAX_HOST_BYTES
 from mesh.wire.relays import LookAtMe, Sight

@@ -13,7 +13,7 @@ import trio
 from mesh.config.releases import is_at_least
 from mesh.config.values import write_endpoint
 from mesh.errors import MeshError
-from mesh.gossip.events import Heard, Member
+from mesh.gossip.events import AddressesFound, Member
 from mesh.identity.certificates import utc_now
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.alerts import SendResult
@@ -103,7 +103,7 @@ class Doctor:
         match event:
             case DatagramReceived():
                 self._prober.hear(event)
-            case Heard(node=node) if node is not None:
+            case AddressesFound(node=node) if node is not None:
                 self._beacon_at = trio.current_time()
                 self._beacon.set()
             case MessageReceived(sender=sender, message=CheckupRequest() | DiskCheckRequest() as request):

@@ -72,7 +72,7 @@ class MachineWatch:
                 if (member := membership.view(node)) and member.is_expected:
                     self._losses[node] = _Loss(member, unix_ms())
             case gossip.SiteLost(site=site):
-                members = filter(None, map(membership.view, membership.living_at(site)))
+                members = filter(None, map(membership.view, membership.live_in_site(site)))
                 if member := next((one for one in members if one.is_expected), None):
                     self._losses[member.node] = _Loss(member, unix_ms(), site)
             case gossip.SiteBack():
@@ -193,7 +193,9 @@ class MachineWatch:
                 text = f"{name} stopped answering. Other machines take over its work. Check its power and its network."
                 self._raise(loss, f"{name} is lost", text, name)
             else:
-                names = _names(list(map(node.directory.node_name, node.core.membership.living_at(loss.site))))
+                names = _names(
+                    list(map(node.directory.node_name, node.core.membership.live_in_site(loss.site)))
+                )
                 site = site_words(loss.site)
                 text = f"The site {site}, with {names}, is unreachable. Check its power and its internet connection."
                 self._raise(loss, f"The site {site} is unreachable", text, names)

@@ -18,7 +18,7 @@ from typing import Any, Protocol
 from mesh.blocks import events as blocks
 from mesh.blocks.fetcher import Fetcher
 from mesh.gossip import events as gossip
-from mesh.gossip.keyring import Keyring, MembersCompared, OlderKeys, OldSeal, RotateKey
+from mesh.gossip.keyring import Keyring, OlderKeys, OldKeySeen, PushPullStarted, RotateKey
 from mesh.gossip.membership import Membership
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import NodeId
@@ -41,6 +41,7 @@ from mesh.wire.effects import (
     Compared,
     DatagramReceived,
     DropBlob,
+    EventBatch,
     Fetch,
     MergeFailed,
     MessageReceived,
@@ -55,7 +56,6 @@ from mesh.wire.effects import (
     SetTimer,
     SumsMerged,
     TimerFired,
-    Together,
     Token,
 )
 from mesh.wire.gossip import GOSSIP_MESSAGES, Ack, MeshKeyNews, Nack, Ping, PingRequest, Sync
@@ -89,7 +89,7 @@ class MachineTimer:
 class Machine(Protocol):
     def handle(self, event: Any, now: float) -> list[Any]: ...
 
-    def begin_anew(self, now: float) -> list[Any]:
+    def restart_after_error(self, now: float) -> list[Any]:
         """Recover after `handle` has raised."""
         ...
 
@@ -111,13 +111,13 @@ _MACHINE_OF_EVENT: dict[type[object], MachineKind] = {
         (
             DatagramReceived,
             gossip.Start,
-            gossip.Heard,
-            gossip.Met,
+            gossip.AddressesFound,
+            gossip.MemberAnswered,
             gossip.UpdateMeta,
             gossip.Leave,
             gossip.Woke,
             gossip.Moved,
-            gossip.Vouched,
+            gossip.WarrantRenewed,
         ),
         MachineKind.GOSSIP,
     ),
@@ -164,14 +164,17 @@ _MACHINE_OF_EVENT: dict[type[object], MachineKind] = {
             sites.AddressesKnown,
             sites.InterfacesChanged,
             sites.Moved,
-            sites.Met,
+            sites.PeerDialled,
             sites.DialFailed,
             sites.RelayTried,
             sites.LinkMeasured,
         ),
         MachineKind.ADDRESSES,
     ),
-    **dict.fromkeys((sites.Start, sites.ReachedAt, sites.Seen, sites.Unseen), MachineKind.SITES),
+    **dict.fromkeys(
+        (sites.Start, sites.ReachedAt, sites.ReachabilityResult, sites.ReachabilityCheckFailed),
+        MachineKind.SITES,
+    ),
     **dict.fromkeys(
         (orders.Start, orders.WallClock, orders.IssueOrders, orders.Whereabouts, orders.UsageSample),
         MachineKind.ORDERS,
@@ -183,7 +186,7 @@ _MACHINE_OF_EVENT: dict[type[object], MachineKind] = {
     OlderKeys: MachineKind.KEYS,
     roster.Start: MachineKind.ROSTER,
     roster.Today: MachineKind.ROSTER,
-    roster.Say: MachineKind.ROSTER,
+    roster.PublishStatement: MachineKind.ROSTER,
     **dict.fromkeys(
         (
             Fetch,
@@ -242,10 +245,10 @@ class NodeCore:
     def handle(self, event: object, now: float) -> list[Any]:
         """Return the effects of `event`, in the order in which they must be performed."""
         effects: list[Any] = []
-        for one in event.events if isinstance(event, Together) else (event,):
+        for one in event.events if isinstance(event, EventBatch) else (event,):
             self._inbox += self._address(one)
-            if isinstance(one, DatagramReceived) and one.old_seal:
-                self._inbox.extend((MachineKind.KEYS, OldSeal(node)) for node in self._senders(one))
+            if isinstance(one, DatagramReceived) and one.has_old_key:
+                self._inbox.extend((MachineKind.KEYS, OldKeySeen(node)) for node in self._senders(one))
         self._work_off(effects, now)
         if self.orders.awaits_work:
             views = self.scheduler.views
@@ -285,11 +288,11 @@ class NodeCore:
             return machine.handle(event, now)
         except Exception as error:  # noqa: BLE001  # any bug must cost only this event
             self._on_mistake(error, event)
-            effects = machine.begin_anew(now)
+            effects = machine.restart_after_error(now)
         if room is MachineKind.GOSSIP:
             self._introduce_all()
         if again and not isinstance(event, MessageReceived | DatagramReceived):
-            for one in event.events if isinstance(event, Together) else (event,):
+            for one in event.events if isinstance(event, EventBatch) else (event,):
                 effects += self._ask(room, one, now, again=False)
         return effects
 
@@ -306,7 +309,7 @@ class NodeCore:
         events = [first]
         while self._inbox and self._inbox[0][0] is room:
             events.append(self._inbox.popleft()[1])
-        return Together(tuple(events)) if len(events) > 1 else first
+        return EventBatch(tuple(events)) if len(events) > 1 else first
 
     def _senders(self, event: DatagramReceived) -> Iterator[NodeId]:
         """Yield the members that the datagram names as its senders."""
@@ -318,7 +321,7 @@ class NodeCore:
 
     def _packets(self, event: object) -> Iterator[sites.PacketHeard]:
         """Yield the source of a beacon, or of a datagram whose source is not acceptable as hearsay."""
-        if isinstance(event, gossip.Heard) and event.node is not None:
+        if isinstance(event, gossip.AddressesFound) and event.node is not None:
             yield from (sites.PacketHeard(event.node, address) for address in event.addresses)
         elif isinstance(event, DatagramReceived) and scope_of(event.source[0]) in (
             Scope.LINK,
@@ -344,11 +347,11 @@ class NodeCore:
             if room is not None:
                 yield room, event
             if isinstance(event, MessageReceived) and isinstance(event.message, Sync):
-                yield MachineKind.KEYS, MembersCompared(event.sender)
+                yield MachineKind.KEYS, PushPullStarted(event.sender)
         else:
             yield from ((MachineKind.ADDRESSES, packet) for packet in self._packets(event))
             yield _MACHINE_OF_EVENT[type(event)], event
-            if isinstance(event, sites.Moved | sites.Met):
+            if isinstance(event, sites.Moved | sites.PeerDialled):
                 yield MachineKind.SITES, event
             if isinstance(event, sched.Leave):
                 yield MachineKind.ORDERS, orders.Leave()
@@ -414,7 +417,7 @@ class NodeCore:
         match news:
             case gossip.MemberUp(node=node):
                 self._introduce(node, sched.PeerUp)
-                self._inbox.append((MachineKind.ROSTER, roster.Met(node)))
+                self._inbox.append((MachineKind.ROSTER, roster.PeerOnline(node)))
                 self._inbox.append((MachineKind.ORDERS, orders.Met(node)))
             case (
                 gossip.MemberChanged(node=node)
@@ -426,19 +429,19 @@ class NodeCore:
                 mine = blocks.PeerLocated(self.membership.me, site, outside != sites.NOWHERE)
                 self._inbox.append((MachineKind.BLOCKS, mine))
             case sites.SearchChanged(added=added, dropped=dropped):
-                self._inbox.append((MachineKind.GOSSIP, gossip.StopSeeking(dropped)))
-                self._inbox.append((MachineKind.GOSSIP, gossip.Heard(added, keep=True)))
+                self._inbox.append((MachineKind.GOSSIP, gossip.StopRetrying(dropped)))
+                self._inbox.append((MachineKind.GOSSIP, gossip.AddressesFound(added, keep=True)))
             case gossip.MemberDown(node=node):
                 self._forget(node)
             case gossip.SiteLost(site=site):
-                for node in self.membership.living_at(site):
+                for node in self.membership.live_in_site(site):
                     self._forget(node, away=True)
             case gossip.SiteBack(site=site):
-                for node in self.membership.living_at(site):
+                for node in self.membership.live_in_site(site):
                     self._introduce(node, sched.PeerUp)
             case BlobReady() | BlobComing() | BlobFailed():
                 self._inbox.append((MachineKind.SCHED, news))
-            case roster.RosterChanged(standing=standing, out=out, back=back):
+            case roster.RosterChanged(standing=standing, newly_removed=out, has_reinstated=back):
                 self._inbox.append((MachineKind.ORDERS, orders.RightsChanged()))
                 if out:
                     self._inbox.append((MachineKind.GOSSIP, gossip.Removed(out)))

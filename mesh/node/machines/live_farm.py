@@ -76,7 +76,7 @@ class CoreLiveFarm:
         if site == self._views.myself().site:
             return None
         relays = self._membership.relays(site_group(site))
-        candidates = (*relays.active, *relays.reserve, *self._membership.living_at(site))
+        candidates = (*relays.active, *relays.reserve, *self._membership.live_in_site(site))
         return next((node for node in candidates if self._membership.features(node) & Feature.LIVE), None)
 
     def may_submit(self, node: NodeId) -> bool:

@@ -16,7 +16,7 @@ from cryptography import x509
 from mesh.gossip.keyring import KeyForgotten, KeyInUse, KeyLearned
 from mesh.identity.identity import MAX_GOSSIP_KEYS, Identity, MeshKey
 from mesh.node.writes import BackgroundWrites
-from mesh.roster.standing import Standing
+from mesh.roster.standing import RosterState
 from mesh.wire.effects import Address
 from mesh.wire.gossip import MeshKeyNews
 from mesh.wire.seal import BadSeal, KeyId, Sealer
@@ -52,7 +52,7 @@ class Credentials:
             f"This node's role in {identity.folder}", partial(identity.with_issuer, own_issuer)
         )
 
-    def trust_pools(self, standing: Standing) -> bool:
+    def trust_pools(self, standing: RosterState) -> bool:
         """Return whether the pools have changed. Ended pools pass TLS too, so that their workers can learn of the end."""
         before, pools = self.identity.trusted_pools, tuple(one.certificate for one in standing.pools.values())
         self.identity = replace(self.identity, trusted_pools=pools)

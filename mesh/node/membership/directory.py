@@ -78,7 +78,7 @@ class Directory:
     def off_hours(self, among: Collection[NodeId]) -> list[str]:
         """Return the sites where a node is waiting for a link's transfer hours. `among` limits the nodes
         considered, unless it is empty."""
-        waiting = self._membership.living_in_stage(Stage.OFF_HOURS)
+        waiting = self._membership.live_in_stage(Stage.OFF_HOURS)
         return sorted({member.meta.site for member in waiting if not among or member.node in among})
 
     def out_of_reach(self) -> list[str]:

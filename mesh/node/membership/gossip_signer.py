@@ -25,7 +25,7 @@ class GossipSigner:
     def verify(self, node: NodeId, public_key: bytes, data: bytes, signature: bytes) -> bool:
         return verify(public_key, node, data, signature)
 
-    def vouches(self, public_key: bytes, warrant: bytes) -> bool:
+    def is_warranted(self, public_key: bytes, warrant: bytes) -> bool:
         """Return whether the key belongs to a member. Our own key always does, even before any admin is
         known."""
         return public_key == self.public_key or self._trust.role(public_key, warrant, time.time()) is not None

@@ -21,7 +21,7 @@ from mesh.node.membership.statements import founding
 from mesh.node.monitoring.event_log import EventLog
 from mesh.node.writes import BackgroundWrites
 from mesh.roster.roster import RosterChanged
-from mesh.roster.standing import Standing, judge, name_of
+from mesh.roster.standing import RosterState, evaluate, name_of
 from mesh.wire.codec import BadMessage, decode_record, encode_record
 from mesh.wire.roster import Deed, RosterRecord, Statement
 
@@ -110,13 +110,13 @@ class LocalMember:
         self._writes.submit(
             f"The roster in {identity.folder}", partial(keep_statements, identity, changed.statements)
         )
-        self._cut(lambda node: node in changed.out)
+        self._cut(lambda node: node in changed.newly_removed)
         if changed.standing.ended - self._ended or self._open_pools.difference(changed.standing.open_pools()):
             # The revoked admin may have certified nodes in secret, as a pool does. Valid nodes simply reconnect.
             self._cut(lambda node: node not in changed.standing.admitted)
         self.settle(changed.standing, changed.statements)
 
-    def settle(self, standing: Standing, statements: tuple[Statement, ...]) -> None:
+    def settle(self, standing: RosterState, statements: tuple[Statement, ...]) -> None:
         """Apply this node's status in the roster: stop, change admin rights, or renew the certificate."""
         identity = self._credentials.identity
         self._ended = standing.ended
@@ -139,8 +139,8 @@ class LocalMember:
         self._event_log.say("admin", text)
 
 
-def saved_standing(identity: Identity) -> Standing:
-    return judge(root_of(identity), {name_of(one): one for one in kept_statements(identity)})
+def saved_standing(identity: Identity) -> RosterState:
+    return evaluate(root_of(identity), {name_of(one): one for one in kept_statements(identity)})
 
 
 def check_member(identity: Identity) -> None:
@@ -160,7 +160,7 @@ def check_member(identity: Identity) -> None:
         )
 
 
-def _end_of_pool(identity: Identity, standing: Standing) -> Statement | None:
+def _end_of_pool(identity: Identity, standing: RosterState) -> Statement | None:
     return None if identity.pool is None else standing.end_of_pool(identity.pool)
 
 
@@ -170,7 +170,7 @@ def has_let_in(folder: Path) -> bool:
     return kept is None or any(one.deed is Deed.ADMITTED and one.invite for one in kept)
 
 
-def is_void(identity: Identity, standing: Standing) -> bool:
+def is_void(identity: Identity, standing: RosterState) -> bool:
     """Return whether the issuer of this node's certificate has been revoked."""
     return signed_by(identity.certificate, standing.ended) is not None
 

@@ -26,8 +26,8 @@ from mesh.identity.roles import Role
 from mesh.identity.warrants import make_pool_warrant
 from mesh.model.extensible import without_additions
 from mesh.model.ids import NodeId
-from mesh.roster.standing import name_of, unsigned
-from mesh.wire.roster import MOST_STANDING, Deed, Statement
+from mesh.roster.standing import name_of, signed_bytes
+from mesh.wire.roster import MAX_STANDING, Deed, Statement
 
 _FOR_EVERY_RELEASE = (Deed.GRANTED, Deed.REVOKED, Deed.REMOVED, Deed.ADMITTED, Deed.WITHDRAWN)
 """These decide who is a member. They must reach every node, so they never carry added fields."""
@@ -113,8 +113,8 @@ def _ending(
     """
     names = tuple(name_of(one) for one in known if one.author in keys)
     parts = [
-        replace(plain, standing=names[at : at + MOST_STANDING])
-        for at in range(0, len(names) or 1, MOST_STANDING)
+        replace(plain, standing=names[at : at + MAX_STANDING])
+        for at in range(0, len(names) or 1, MAX_STANDING)
     ]
     if keys:
         with suppress(RootKeyAway, RootKeyBroken, IdentityExposed):
@@ -140,4 +140,4 @@ def _signed(plain: Statement, key: Ed25519PrivateKey) -> Statement:
 def _sign(plain: Statement, sign: Callable[[bytes], bytes]) -> Statement:
     if plain.deed in _FOR_EVERY_RELEASE:
         plain = without_additions(plain)
-    return replace(plain, signature=sign(unsigned(plain)))
+    return replace(plain, signature=sign(signed_bytes(plain)))

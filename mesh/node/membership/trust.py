@@ -31,7 +31,7 @@ from mesh.identity.roles import RIGHTS, Right, Role, from_byte
 from mesh.identity.warrants import Warrants, is_pool_warrant, warrant_in
 from mesh.model.ids import NodeId
 from mesh.model.pools import is_pooled
-from mesh.roster.standing import Standing
+from mesh.roster.standing import RosterState
 from mesh.wire.messages import encode
 from mesh.wire.roster import RosterNews, Statement
 
@@ -42,7 +42,7 @@ _REMEMBERED_WORKERS = 4096
 
 class Trust:
     def __init__(
-        self, root: bytes, standing: Callable[[], Standing], format1_issuer: bytes | None = None
+        self, root: bytes, standing: Callable[[], RosterState], format1_issuer: bytes | None = None
     ) -> None:
         """`root` is the public root key, and `standing` returns the current state of the roster.
 
@@ -52,11 +52,11 @@ class Trust:
         self._format1_issuers = frozenset(() if format1_issuer is None else (format1_issuer,))
         self.root = root
         self._ask = standing
-        self._judged: Standing | None = None
+        self._judged: RosterState | None = None
         self._valid = self._ended = self._pooled = Warrants(())
 
     @property
-    def standing(self) -> Standing:
+    def standing(self) -> RosterState:
         return self._ask()
 
     @property

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 
 from mesh.model.ids import NodeId
 from mesh.node.monitoring.event_log import EventLog
-from mesh.wire.effects import MessageReceived, Together
+from mesh.wire.effects import EventBatch, MessageReceived
 
 logger = logging.getLogger(__name__)
 
@@ -48,7 +48,7 @@ class InternalErrors:
         instead."""
         if os.environ.get(STRICT):
             raise error
-        if isinstance(of, Together):
+        if isinstance(of, EventBatch):
             logger.info("Internal error in a batch of events; retrying them one at a time.", exc_info=error)
             return
         cause = origin_of(error)

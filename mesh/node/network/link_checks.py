@@ -16,7 +16,7 @@ from mesh.node.monitoring.event_log import EventLog
 from mesh.node.network.routing import Routing
 from mesh.node.network.transport import Transport
 from mesh.sites.candidates import DialOutcome
-from mesh.sites.events import DialFailed, LinkMeasured, Met
+from mesh.sites.events import DialFailed, LinkMeasured, PeerDialled
 from mesh.sites.link_choice import MAX_ACTIONS, MEASUREMENTS, LinkAction, next_action
 from mesh.sites.tracker import AddressTracker
 from mesh.wire.effects import Address
@@ -80,7 +80,7 @@ class LinkChecker:
             async with connected(address, context) as (stream, certificate):
                 check_peer(certificate, node)
                 connecting.deadline = float("inf")
-                self._feed(Met(node, address))
+                self._feed(PeerDialled(node, address))
                 if measures and (
                     rate := await measure_speed(stream)
                 ):  # a busy peer is tested in a later round

@@ -20,8 +20,17 @@ from mesh.net.transport.racing import first_of
 from mesh.net.transport.tls import check_peer, connected
 from mesh.net.transport.websocket import Broken
 from mesh.node.monitoring.event_log import EventLog
-from mesh.sites.events import NOWHERE, AskToDial, DialFailed, Met, ReachChanged, ReachedAt, Seen, Unseen
-from mesh.sites.ways import Dial, Directions
+from mesh.sites.dial_routes import Dial, Directions
+from mesh.sites.events import (
+    NOWHERE,
+    DialFailed,
+    PeerDialled,
+    ReachabilityCheckFailed,
+    ReachabilityResult,
+    ReachChanged,
+    ReachedAt,
+    RunReachabilityCheck,
+)
 from mesh.wire.effects import Address
 
 logger = logging.getLogger(__name__)
@@ -62,12 +71,12 @@ class ReachabilityProber:
         self._event_log = event_log
         self._name = name
         self._survived = survived
-        self._wanted, self._asked = trio.open_memory_channel[AskToDial](_MAX_WAITING)
+        self._wanted, self._asked = trio.open_memory_channel[RunReachabilityCheck](_MAX_WAITING)
         self._greetings, self._greeted = trio.open_memory_channel[Address](_MAX_GREETINGS)
         self._pending: set[Address] = set()
         """The addresses that are waiting to be greeted, or are being dialled."""
 
-    def ask(self, effect: AskToDial) -> None:
+    def ask(self, effect: RunReachabilityCheck) -> None:
         self._wanted.send_nowait(effect)
 
     def greet(self, address: Address) -> None:
@@ -96,7 +105,7 @@ class ReachabilityProber:
             for _ in range(_GREETINGS_AT_ONCE):
                 nursery.start_soon(self._greet_waiting)
             async for wanted in self._asked:
-                result: Seen | Unseen = Unseen(wanted.node)
+                result: ReachabilityResult | ReachabilityCheckFailed = ReachabilityCheckFailed(wanted.node)
                 with self._survived(wanted):
                     result = await self.look(wanted)
                 self._feed(result)
@@ -118,24 +127,24 @@ class ReachabilityProber:
                 logger.debug("No node answers at %s: %s.", write_endpoint(address), error)
                 failures.append(error)
                 continue
-            self._feed(Met(node, address))
-            self._feed(gossip.Met(node, address))
+            self._feed(PeerDialled(node, address))
+            self._feed(gossip.MemberAnswered(node, address))
             return
         self._feed(DialFailed(None, address, failures[0].outcome))
 
-    async def look(self, wanted: AskToDial) -> Seen | Unseen:
+    async def look(self, wanted: RunReachabilityCheck) -> ReachabilityResult | ReachabilityCheckFailed:
         node, directions = wanted.node, self._directions(wanted.node)
         if directions is None:
-            return Unseen(node)
+            return ReachabilityCheckFailed(node)
         places = (*([] if self._advertised is None else [self._advertised]), *wanted.places)
 
-        async def straight(route: Dial) -> Seen:
+        async def straight(route: Dial) -> ReachabilityResult:
             context = reachability.dialling_context(self._identity())
             sight, round_trip = await reachability.look(
                 node, route.address, context, self._port, places, route.proxy
             )
-            self._feed(Met(node, route.address))
-            return Seen(node, sight.host, sight.dialled, round_trip)
+            self._feed(PeerDialled(node, route.address))
+            return ReachabilityResult(node, sight.host, sight.dialled, round_trip)
 
         routes = directions.dials((*directions.addresses, *directions.fallbacks))
         if ways := [partial(straight, route) for route in routes]:
@@ -147,5 +156,5 @@ class ReachabilityProber:
             sight = await reachability.look_from_afar(node, self._talk, places)
         except Broken as error:
             logger.debug("Node %s did not answer a relayed reachability check: %s.", short(node), error)
-            return Unseen(node)
-        return Seen(node, "", sight.dialled, math.inf)
+            return ReachabilityCheckFailed(node)
+        return ReachabilityResult(node, "", sight.dialled, math.inf)

@@ -13,10 +13,10 @@ from mesh.gossip.membership import Membership
 from mesh.model.ids import NodeId
 from mesh.model.status import NodeState
 from mesh.net.links.rate_limit import RateLimiter
+from mesh.sites.dial_routes import Directions
 from mesh.sites.events import NOWHERE
 from mesh.sites.reachability import Reachability
 from mesh.sites.tracker import AddressTracker
-from mesh.sites.ways import Directions
 from mesh.wire.effects import Address
 from mesh.wire.gossip import Handle
 

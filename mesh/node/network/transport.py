@@ -38,10 +38,10 @@ from mesh.wire.codec import BadMessage
 from mesh.wire.effects import (
     Address,
     DatagramReceived,
+    EventBatch,
     MessageReceived,
     SendDatagram,
     SendFailed,
-    Together,
 )
 from mesh.wire.messages import decode_all, encode_all
 
@@ -235,7 +235,7 @@ class Transport:
             else:
                 received.append(MessageReceived(sender, message))
         if received:
-            self._feed(Together(tuple(received)))
+            self._feed(EventBatch(tuple(received)))
         await trio.lowlevel.checkpoint()
 
     def _permitted(self, sender: NodeId, message: Message) -> Message:

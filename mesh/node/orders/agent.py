@@ -27,7 +27,7 @@ from mesh.node.rendering.executor import RenderExecutor
 from mesh.node.writes import BackgroundWrites
 from mesh.orders import events as ev
 from mesh.sites.events import ReachChanged
-from mesh.wire.gossip import MOST_BUILDS, EngineBuild
+from mesh.wire.gossip import MAX_BUILDS, EngineBuild
 from mesh.wire.orders import Adapter, MachineOrder, MachineProfile, SavedOrders
 
 logger = logging.getLogger(__name__)
@@ -189,7 +189,7 @@ class OrderAgent:
             me = self._membership.view(self._membership.me)
             engines = me.meta.engines if me and me.meta.stage != Stage.EXPLORING else None
             if engines is not None:
-                engines = tuple(dict.fromkeys((*engines, *self.pool_engines())))[:MOST_BUILDS]
+                engines = tuple(dict.fromkeys((*engines, *self.pool_engines())))[:MAX_BUILDS]
             cards = self._rendering.cards if engines else ()
             if second % ADAPTER_SECONDS == 0 or (engines, cards) != published:
                 published = engines, cards

@@ -96,7 +96,7 @@ class Announcer:
         if me is not None and me.incarnation != self._published:  # the status shows what gossip has published
             self._published = me.incarnation
             self._revision.bump()
-        in_office = bool(membership.offices())
+        in_office = bool(membership.relayed_groups())
         root_key = has_root_key(self._credentials.identity.folder)
         round_trip = self._core.reach.round_trip
         before = self._presence.transfer, self._presence.relay_traffic

@@ -7,7 +7,7 @@ import time
 import psutil
 
 from mesh.config.settings import RelayDuty
-from mesh.sites.fitness import fitness, merits, to_tell
+from mesh.sites.fitness import fitness, fitness_to_publish, merits
 from mesh.system import sockets
 
 _FADE = 0.999
@@ -44,7 +44,7 @@ class RelayFitness:
             load=self._load,
             in_office=in_office,
         )
-        self.told = to_tell(self.told, number)
+        self.told = fitness_to_publish(self.told, number)
         self.merits = merits(
             uptime=now - self.started, rate=self._rate, round_trip=round_trip, load=self._load
         )

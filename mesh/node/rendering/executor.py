@@ -60,6 +60,7 @@ from mesh.sched.events import DiskDamaged, ReportWarning
 from mesh.system import files
 from mesh.wire.effects import (
     Attempt,
+    EventBatch,
     MergeFailed,
     MergeSums,
     Render,
@@ -68,7 +69,6 @@ from mesh.wire.effects import (
     RenderWorking,
     Shorten,
     StopRender,
-    Together,
 )
 
 _NEEDS_ALL = (
@@ -396,7 +396,7 @@ class RenderExecutor:
     def _hear_all(self, news: Sequence[EngineEvent]) -> None:
         events = [event for each in news if (event := self._hear(each)) is not None]
         if events:
-            self._answer(Together(tuple(events)))
+            self._answer(EventBatch(tuple(events)))
 
     def _hear(self, news: EngineEvent) -> RenderProgress | RenderWorking | RenderEnded | None:
         """Handle an engine event, and return the event to pass to the state machines immediately, if any."""
@@ -454,7 +454,7 @@ class RenderExecutor:
             ):
                 del self._running[news.attempt]
                 self._warn(running.job, _FAILED_BESIDE.format(frame=running.unit.frame, reason=news.reason))
-                self._answer(Together((running.failed(news.reason, unstored=True), alone)))
+                self._answer(EventBatch((running.failed(news.reason, unstored=True), alone)))
                 self.host.end_idle()
             case EngineFailed(card_full=True):
                 self._on_card_full(news, running)

@@ -21,7 +21,7 @@ from mesh.model.needs import is_for_addons
 from mesh.model.words import listed
 from mesh.system import sandbox
 from mesh.wire.codec import encode_record
-from mesh.wire.gossip import MOST_BUILDS, EngineBuild
+from mesh.wire.gossip import MAX_BUILDS, EngineBuild
 from mesh.wire.orders import MAX_CARD_NAME, MAX_CARD_NAMES
 
 logger = logging.getLogger(__name__)
@@ -108,7 +108,7 @@ def limit_problem(settings: Mapping[str, Mapping[str, object]]) -> tuple[list[En
 def _beyond_limit(left_out: list[EngineBuild]) -> str:
     return (
         f"This machine does not offer {listed([f'{one.name} {one.build}' for one in left_out])}, because a node announces "
-        f"at most {MOST_BUILDS} renderers, and fewer if their names are long. Remove unused templates or versions."
+        f"at most {MAX_BUILDS} renderers, and fewer if their names are long. Remove unused templates or versions."
     )
 
 
@@ -126,7 +126,7 @@ def _within_limit(
             every.append(Installed(told, build))
     room, kept = _ROOM, list[Installed]()
     for one in sorted(every, key=lambda one: _RANKS.get(one.told.name, _OTHERS)):
-        if (size := len(encode_record(one.told))) <= room and len(kept) < MOST_BUILDS:
+        if (size := len(encode_record(one.told))) <= room and len(kept) < MAX_BUILDS:
             room -= size
             kept.append(one)
     return [one for one in every if one in kept], [one.told for one in every if one not in kept]

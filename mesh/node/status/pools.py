@@ -8,14 +8,14 @@ from mesh.gossip.events import Member
 from mesh.identity.certificates import node_id_of
 from mesh.identity.warrants import Warrants
 from mesh.model.ids import NodeId
-from mesh.roster.standing import Standing
+from mesh.roster.standing import RosterState
 
 
-def pool_creators(standing: Standing) -> set[NodeId]:
+def pool_creators(standing: RosterState) -> set[NodeId]:
     return {node_id_of(pool.author) for pool in standing.open_pools().values()}
 
 
-def pool_name(standing: Standing, member: Member) -> str:
+def pool_name(standing: RosterState, member: Member) -> str:
     """Return an empty string unless the member is a worker of an open pool."""
     if not member.pooled:
         return ""

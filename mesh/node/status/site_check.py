@@ -19,7 +19,7 @@ from mesh.net.transport.websocket import Broken
 from mesh.node.runtime import Node
 from mesh.sites.addresses import is_private
 from mesh.sites.diagnosis import Diagnosis, diagnose
-from mesh.sites.events import NOWHERE, Seen
+from mesh.sites.events import NOWHERE, ReachabilityResult
 
 _MAX_TRIED = 16
 """Maximum number of nodes to dial at this site."""
@@ -129,13 +129,13 @@ async def _outside(node: Node) -> Sequence[CheckStep]:
     return [CheckStep(False, found, _no_relay(node) or f"To fix this, {direct}")]
 
 
-async def _sight(node: Node) -> Seen | None:
+async def _sight(node: Node) -> ReachabilityResult | None:
     """Return the result of the first reachability check that a peer answers."""
     with trio.move_on_after(_STEP_SECONDS):
         for _ in range(_MAX_WITNESSES):
-            for wanted in node.core.reach.questions():
+            for wanted in node.core.reach.next_checks():
                 seen = await node.prober.look(wanted)
-                if isinstance(seen, Seen):
+                if isinstance(seen, ReachabilityResult):
                     return seen
     return None
 

@@ -23,7 +23,7 @@ from mesh.model.status import NodeState
 from mesh.node.network.relay_traffic import rate_of
 from mesh.node.runtime import Node
 from mesh.sites.events import NOWHERE
-from mesh.sites.fitness import in_words
+from mesh.sites.fitness import describe_merits
 
 _HERE = (NodeState.ALIVE, NodeState.SUSPECT)
 
@@ -82,7 +82,9 @@ def _site(
 def _node(node: Node, member: Member, office: Office, needs_relays: bool) -> SiteNode:
     meta = member.meta
     via = (node.core.membership.node_of(handle) for handle in meta.via)
-    pros, cons = in_words(meta.merits, is_open=meta.outside != NOWHERE, in_office=office is Office.RELAY)
+    pros, cons = describe_merits(
+        meta.merits, is_open=meta.outside != NOWHERE, in_office=office is Office.RELAY
+    )
     is_weighed = needs_relays and NEVER < meta.fitness < ALWAYS
     return SiteNode(
         node=member.node.hex(),

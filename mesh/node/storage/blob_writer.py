@@ -16,7 +16,7 @@ from mesh.blocks.recipe import INLINE_MAX, BlockRef, decode_recipe, digest_of, i
 from mesh.blocks.store import BlockStore
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, JobId
-from mesh.wire.effects import Together
+from mesh.wire.effects import EventBatch
 
 AGAIN_SECONDS = 1.0
 """Delay before a failed write is retried."""
@@ -110,7 +110,7 @@ class BlobWriter:
                 outcomes = [(wish, BlobNotStored(str(error))) for wish in batch if isinstance(wish, _Put)]
                 self._waiting[:0] = [pin for pin in batch if isinstance(pin, _Pin)]
             if outcomes:
-                self._answer(Together(tuple(wish.answer(outcome) for wish, outcome in outcomes)))
+                self._answer(EventBatch(tuple(wish.answer(outcome) for wish, outcome in outcomes)))
             if self._waiting and not self._news.is_set():
                 await trio.sleep(AGAIN_SECONDS)
                 self._news.set()

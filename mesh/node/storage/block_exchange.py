@@ -30,7 +30,7 @@ from mesh.blocks.store import BlockStore, Saved
 from mesh.model.ids import Digest, NodeId
 from mesh.node.storage.delivered_blocks import DeliveredBlocks
 from mesh.wire.blocks import BlockData, BlockForm, BlockMissing, BlockRequest
-from mesh.wire.effects import Together
+from mesh.wire.effects import EventBatch
 
 SERVING = 32
 """Maximum concurrent requests per peer. Further ones are answered as missing, so the peer asks elsewhere."""
@@ -98,7 +98,7 @@ class BlockExchange:
                 self._written()
             good = (isinstance(outcome, tuple) for outcome in outcomes)
             self._recent.add(each.block for each in compress(batch, good))
-            self._answer(Together(tuple(map(_event, batch, outcomes))))
+            self._answer(EventBatch(tuple(map(_event, batch, outcomes))))
 
     async def serve(self, peer: NodeId, request: BlockRequest, send: Answer, fast: bool = False) -> None:
         """Answer a peer's request, as fast as the peer accepts the blocks. Nothing is compressed for a `fast` link."""

@@ -238,8 +238,8 @@ class NodeDisk:
     async def _compare(self, effect: Compare) -> None:
         try:
             await load_module("mesh.render.pixels")
-            mine = await at_most(effect.most, self.read_blob(effect.again))
-            theirs = await at_most(effect.most, self.read_blob(effect.pixels))
+            mine = await at_most(effect.max_bytes, self.read_blob(effect.rerendered))
+            theirs = await at_most(effect.max_bytes, self.read_blob(effect.pixels))
         except (BlockAbsent, BlockCorrupt, BadRecipe, DiskFault, InstallationChanged):
             return  # skip this audit
         if len(theirs) == FRAME_IN_MEMORY:

@@ -20,7 +20,7 @@ from mesh.model.policy import MOST_JOBS, MOST_NODES, MOST_PRIORITY, MOST_TAGS
 from mesh.model.provenance import SourceRevision
 from mesh.model.rerenders import Rerender, Rerenders
 from mesh.wire.codec import encode_record
-from mesh.wire.jobs import BOOKKEEPING, MAX_EDITS, MOST_REPLACED, UNSIGNED, Edit, EditName
+from mesh.wire.jobs import BOOKKEEPING, MAX_EDITS, MAX_REPLACED, UNSIGNED, Edit, EditName
 
 AHEAD_MS = 24 * 3600 * 1000
 """How far a node's clock may be ahead of another's before that other node holds back its edits."""
@@ -168,7 +168,7 @@ class Edits:
                     and current.name not in BOOKKEEPING
                     and not _is_signed_version(edit, current)
                 ):
-                    self.replaced = (*self.replaced, current)[-MOST_REPLACED:]
+                    self.replaced = (*self.replaced, current)[-MAX_REPLACED:]
         if accepted:
             self._brief = self._released_brief = self._digest(self._registers)
             if self._extended:

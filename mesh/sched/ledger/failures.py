@@ -124,7 +124,7 @@ class Failures:
     def _use_attempt(self, fact: FailureFact, place: int) -> None:
         """Use up one attempt of the failure's positions, or all attempts if no other node could succeed. A failure
         that is forgiven, or that only shows the node to be too small, uses none."""
-        if self.forgives(fact) or fact.of_scene or fact.card_full:
+        if self.forgives(fact) or fact.is_scene_too_large or fact.card_full:
             return
         span = self._layout.span(fact.unit)
         levels = self._failure_levels.setdefault(place, [IntervalSet() for _ in range(self._attempts)])
@@ -138,5 +138,5 @@ class Failures:
         return [
             (author, self._layout.span(fact.unit), fact)
             for author, fact in self._by_frame.get(place, ())
-            if not self.forgives(fact) and not fact.of_scene
+            if not self.forgives(fact) and not fact.is_scene_too_large
         ]

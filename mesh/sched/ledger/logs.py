@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 from mesh.model.ids import Boot, Digest, NodeId
 from mesh.wire.codec import BadMessage, decode_record
-from mesh.wire.ledger import MAX_ENTRY, MAX_RUN, NOTHING, Entry, LogHeight, LogRun, WorkerFact
+from mesh.wire.ledger import EMPTY_LOG_DIGEST, MAX_ENTRY, MAX_RUN, Entry, LogHeight, LogRun, WorkerFact
 
 LogName = tuple[NodeId, Boot]
 
@@ -60,7 +60,7 @@ class _Log:
         return (
             Digest(bytes(self.digests[_DIGEST_BYTES * (height - 1) : _DIGEST_BYTES * height]))
             if height
-            else NOTHING
+            else EMPTY_LOG_DIGEST
         )
 
     def prove(self, height: int, proof: bytes) -> None:
@@ -185,7 +185,7 @@ class Logs:
 
     def _digest(self, name: LogName) -> Digest:
         log = self._logs.get(name)
-        return NOTHING if log is None else log.digest(len(log.entries))
+        return EMPTY_LOG_DIGEST if log is None else log.digest(len(log.entries))
 
     def _count(self, name: LogName, entries: int) -> None:
         """Add new entries of a log to `count` and `checksum`. The checksum is a weighted sum, so their order does not

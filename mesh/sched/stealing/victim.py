@@ -213,7 +213,7 @@ class Victim:
         able = set(core.other_able(job)) | ({core.me} if core.i_can_render(job) else set())
         rest = owned.copy()
         for author, fact in failures.all:
-            if author != thief or fact.of_scene or failures.forgives(fact):
+            if author != thief or fact.is_scene_too_large or failures.forgives(fact):
                 continue
             span = job.layout.span(fact.unit)
             if rest.meets(*span) and able.difference(failures.tried_by(*span)):

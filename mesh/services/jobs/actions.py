@@ -17,7 +17,7 @@ from mesh.node.status.report import reasons
 from mesh.sched import events as sched
 from mesh.sched.view_types import JobView
 from mesh.services.jobs.steering import BadTerms
-from mesh.wire.effects import Together
+from mesh.wire.effects import EventBatch
 from mesh.wire.jobs import EditName
 
 _Event = sched.ActOnJob | sched.RetryJob
@@ -101,7 +101,7 @@ def _apply(
                 _check_control(node, job, event.name)
         planned += (replace(event, job=part.job) for part in parts)
         planned += [] if view.state in too_late else [event]
-    node.feed(Together(tuple(planned)))  # or one edit could start a frame that the next rules out
+    node.feed(EventBatch(tuple(planned)))  # or one edit could start a frame that the next rules out
 
 
 def _check_no_cycle(node: Node, jobs: set[JobId], after: Sequence[str]) -> None:

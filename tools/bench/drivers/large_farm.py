@@ -29,9 +29,9 @@ from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.daemon.main import listening
 from mesh.daemon.node_service import NodeService
-from mesh.gossip.claims import Known
 from mesh.gossip.events import MemberChanged
-from mesh.gossip.states import Fact
+from mesh.gossip.signatures import VerifiedRecord
+from mesh.gossip.states import MemberFact
 from mesh.identity.folder import found_mesh
 from mesh.model.features import SUPPORTED
 from mesh.model.ids import Digest, JobId, NodeId
@@ -82,7 +82,7 @@ class FrozenNode(Node):
 
 @dataclass(slots=True)
 class InventedMachine:
-    known: Known
+    known: VerifiedRecord
     job: Job
     frame: int
     fraction: float
@@ -134,7 +134,7 @@ class LargeFarm:
         self._node._tell_listeners((news,))
         self._node.revision.bump()
 
-    def _add_member(self, number: int) -> Known:
+    def _add_member(self, number: int) -> VerifiedRecord:
         node, name = NodeId(_digest(f"machine {number}")), f"render-{number}"
         meta = Meta(
             site=_SITES[number % len(_SITES)],
@@ -149,7 +149,7 @@ class LargeFarm:
         )
         claim = Claim(name, ("127.0.0.1", 0), self._node.boot, 0, meta=meta)
         self._core.peers.put(PeerInfo(node, claim.boot, name, meta.engines, meta.slots, site=meta.site))
-        return Known(node, handle_of(node), claim, Record(b"", b"", b"", b""), b"")
+        return VerifiedRecord(node, handle_of(node), claim, Record(b"", b"", b"", b""), b"")
 
     def _add_job(self, number: int) -> Job:
         me, is_unfinished = self._node.me, number < RUNNING + WAITING
@@ -190,7 +190,7 @@ class LargeFarm:
         machine.job.replica.claims[known.node] = claim
         meta = replace(known.claim.meta, load=self._random.randrange(200, 256))
         machine.known = replace(known, claim=replace(known.claim, meta=meta))
-        self._members.apply(known.handle, Fact.NEWER_CLAIM, 0.0, machine.known)
+        self._members.apply(known.handle, MemberFact.NEWER_CLAIM, 0.0, machine.known)
         self._announce(MemberChanged(known.node))
 
 

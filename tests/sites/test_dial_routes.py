@@ -7,9 +7,9 @@ import pytest
 from mesh.config.values import Proxy
 from mesh.gossip.events import UpdateMeta
 from mesh.model.ids import NodeId
-from mesh.sites.events import Met
+from mesh.sites.dial_routes import CallBack, Dial, DialRoute, Directions, ViaRelay, routes_to, shortcuts_for
+from mesh.sites.events import PeerDialled
 from mesh.sites.tracker import AddressTracker
-from mesh.sites.ways import CallBack, Dial, Directions, Through, Way, shortcuts_for, ways_to
 from mesh.wire.gossip import Handle, Meta, handle_of
 from tests.support.gossip_lab import lab, node, record_of
 from tests.support.net_nodes import routing_of
@@ -22,10 +22,10 @@ THERE, PROXY = ("192.0.2.1", 7400), Proxy("proxy", 3128, "")
     ("known", "hops", "has_dialled_us", "ways"),
     [
         (Directions(), 2, False, []),
-        (Directions((THERE,), (RELAY,)), 2, True, [Dial(THERE, None), CallBack(), Through(RELAY, 1)]),
+        (Directions((THERE,), (RELAY,)), 2, True, [Dial(THERE, None), CallBack(), ViaRelay(RELAY, 1)]),
         (Directions((THERE,), (RELAY,)), 0, False, [Dial(THERE, None)]),
-        (Directions((), (RELAY,), can_dial_us=False), 2, True, [Through(RELAY, 1), CallBack()]),
-        (Directions((), (ME, BOB, RELAY)), 1, False, [Through(RELAY, 0)]),
+        (Directions((), (RELAY,), can_dial_us=False), 2, True, [ViaRelay(RELAY, 1), CallBack()]),
+        (Directions((), (ME, BOB, RELAY)), 1, False, [ViaRelay(RELAY, 0)]),
         (
             Directions((THERE,), proxies=lambda _address: (PROXY, None)),
             2,
@@ -35,9 +35,9 @@ THERE, PROXY = ("192.0.2.1", 7400), Proxy("proxy", 3128, "")
     ],
 )
 def test_straight_ways_come_first_where_they_are_likely_and_neither_end_is_its_own_relay(
-    known: Directions, hops: int, has_dialled_us: bool, ways: list[Way]
+    known: Directions, hops: int, has_dialled_us: bool, ways: list[DialRoute]
 ) -> None:
-    assert ways_to(BOB, ME, known, hops, has_dialled_us=has_dialled_us) == (ways, [])
+    assert routes_to(BOB, ME, known, hops, has_dialled_us=has_dialled_us) == (ways, [])
 
 
 @pytest.mark.parametrize(("via", "can_dial_us"), [((), True), ((handle_of(RELAY),), False)])
@@ -68,13 +68,15 @@ def test_who_needs_relays_expects_only_neighbours_to_dial_it(
 )
 def test_a_refusal_is_decisive_only_if_no_usual_route_goes_round_the_address(others, is_decisive):
     known = Directions((THERE, ("192.0.2.2", 7400)), decisive=THERE, **others)
-    assert ways_to(BOB, ME, known, 2, has_dialled_us=False)[1] == ([Dial(THERE, None)] if is_decisive else [])
+    assert routes_to(BOB, ME, known, 2, has_dialled_us=False)[1] == (
+        [Dial(THERE, None)] if is_decisive else []
+    )
 
 
 @pytest.mark.parametrize(
     ("site", "can_dial_relay", "current", "shortcuts"),
     [
-        ("home", True, node(3), [Through(node(1), 0)]),
+        ("home", True, node(3), [ViaRelay(node(1), 0)]),
         ("home", True, node(1), []),
         ("home", False, node(3), []),
         ("berlin", True, node(3), []),
@@ -89,7 +91,7 @@ def test_only_a_detour_to_another_site_is_replaced_and_only_by_a_relay_that_can_
     bench.hear(record_of(1, meta=Meta(site="paris")))
     bench.hear(record_of(2, meta=Meta(site=site, via=(handle_of(node(1)),))))
     if can_dial_relay:
-        addresses.handle(Met(node(1), THERE), 0.0)
+        addresses.handle(PeerDialled(node(1), THERE), 0.0)
 
     known = routing_of(bench.machine, addresses).to(node(2))
 

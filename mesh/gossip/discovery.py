@@ -9,10 +9,10 @@ UDP may be blocked, so the address is also dialled over TCP.
 from __future__ import annotations
 
 from mesh.gossip.config import GossipConfig
-from mesh.gossip.events import Clock, Greet, Heard, Met
+from mesh.gossip.events import AddressesFound, DialAddress, GossipTimerKind, MemberAnswered
 from mesh.gossip.outbox import Outbox
-from mesh.gossip.syncing import Syncer
-from mesh.gossip.table import Table
+from mesh.gossip.push_pull import PushPull
+from mesh.gossip.table import MemberTable
 from mesh.gossip.timers import Timers
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Boot
@@ -43,48 +43,48 @@ class _Seed:
     one."""
 
 
-class Seeker:
+class SeedDiscovery:
     def __init__(
-        self, config: GossipConfig, table: Table, timers: Timers, outbox: Outbox, syncer: Syncer
+        self, config: GossipConfig, table: MemberTable, timers: Timers, outbox: Outbox, push_pull: PushPull
     ) -> None:
         self._config = config
         self._table = table
         self._timers = timers
         self._outbox = outbox
-        self._syncer = syncer
+        self._push_pull = push_pull
         self._seeds: dict[Address, _Seed] = {}
         self._last_hello: dict[Address, float] = {}
         self._unanswered_hellos = 0
         """How many hellos may still be answered."""
 
     @property
-    def sought(self) -> tuple[Address, ...]:
+    def seeds(self) -> tuple[Address, ...]:
         """The addresses that are retried until a member is found there."""
         return tuple(self._seeds)
 
-    def heard(self, event: Heard, now: float) -> None:
+    def on_addresses(self, event: AddressesFound, now: float) -> None:
         """Sends a hello to each address of the event, unless it names a member that is already live and
         reachable.
 
         With `event.keep`, the addresses are also retried with back-off.
         """
-        if event.node is not None and self._table.in_reach(handle_of(event.node)):
+        if event.node is not None and self._table.is_reachable(handle_of(event.node)):
             return  # its beacons come from every address that its machine has
         for address in event.addresses:
             if event.keep and len(self._seeds) < _MAX_SEEDS:
-                wait = self._config.seek_interval
+                wait = self._config.seed_retry_interval
                 self._seeds.setdefault(address, _Seed(wait, now + wait))
             # An earlier hello has not led to a member, so UDP may be blocked. Have the address dialled.
             elif now - self._last_hello.get(address, now) >= _HELLO_INTERVAL:
-                self._outbox.notify(Greet(address))
-            self.ask(address, now)
+                self._outbox.notify(DialAddress(address))
+            self.send_hello(address, now)
         self._schedule_retry(now)
 
     def stop(self, addresses: tuple[Address, ...]) -> None:
         for address in addresses:
             self._seeds.pop(address, None)
 
-    def ask(self, address: Address, now: float) -> None:
+    def send_hello(self, address: Address, now: float) -> None:
         """Sends a hello with our record to `address`, unless it is our own or got one a moment ago."""
         if now - self._last_hello.get(address, float("-inf")) < _HELLO_INTERVAL:
             return
@@ -95,19 +95,21 @@ class Seeker:
             del self._last_hello[next(iter(self._last_hello))]
         me = self._table.own
         if address != me.claim.address:
-            self.expect()
-            self._outbox.datagram(address, [Ping(HELLO, me.handle, Handle(b""), Boot(0)), me.record], now)
+            self.expect_answer()
+            self._outbox.send_datagram(
+                address, [Ping(HELLO, me.handle, Handle(b""), Boot(0)), me.record], now
+            )
 
     def tidy(self, now: float) -> None:
         self._last_hello = {
             address: at for address, at in self._last_hello.items() if now - at < _HELLO_MEMORY
         }
 
-    def expect(self) -> None:
+    def expect_answer(self) -> None:
         """Notes that a Ping with the number `HELLO` is being sent, so that one more answer is accepted."""
         self._unanswered_hellos = min(self._unanswered_hellos + 1, _MAX_HELLOS)
 
-    def answered(self, sender: Handle, source: Address | None) -> None:
+    def on_hello_ack(self, sender: Handle, source: Address | None) -> None:
         """Handles the Ack of a hello: opens a push-pull with the sender.
 
         No more answers are accepted than hellos were sent. A sender that answers from an address other
@@ -120,16 +122,16 @@ class Seeker:
             return
         self._unanswered_hellos -= 1
         if source is not None and source != known.claim.address:
-            self._outbox.notify(Greet(source))
-        self._syncer.open_with(known.node)
+            self._outbox.notify(DialAddress(source))
+        self._push_pull.open_with(known.node)
 
-    def met(self, event: Met) -> None:
+    def on_connected(self, event: MemberAnswered) -> None:
         """Opens a push-pull with the member that accepted a connection at a dialled address."""
         if handle_of(event.node) == self._table.me:  # a member elsewhere may have our private address
             return
         if event.address in self._seeds:
             self._seeds[event.address].met = handle_of(event.node)
-        self._syncer.open_with(event.node)
+        self._push_pull.open_with(event.node)
 
     def tick(self, now: float) -> None:
         """Retries each due address that has no known member, by both UDP and TCP, and doubles its back-off."""
@@ -137,24 +139,24 @@ class Seeker:
             if seed.next_at > now:
                 continue
             if self._has_member(address, seed):
-                seed.interval = self._config.seek_interval
+                seed.interval = self._config.seed_retry_interval
             else:
-                self.ask(address, now)
-                self._outbox.notify(Greet(address))
-                seed.interval = min(2 * seed.interval, self._config.seek_limit)
+                self.send_hello(address, now)
+                self._outbox.notify(DialAddress(address))
+                seed.interval = min(2 * seed.interval, self._config.max_seed_retry_interval)
             seed.next_at = now + seed.interval
         self._schedule_retry(now)
 
-    def again(self, now: float) -> None:
+    def retry_now(self, now: float) -> None:
         """Resets the back-off and retries all addresses now, because the network may have changed."""
         for seed in self._seeds.values():
-            seed.interval, seed.next_at = self._config.seek_interval, now
+            seed.interval, seed.next_at = self._config.seed_retry_interval, now
         self._schedule_retry(now)
 
     def _has_member(self, address: Address, seed: _Seed) -> bool:
         """Whether a live, reachable member is at `address`. The table is searched only if the member last
         seen there has gone."""
-        if seed.met is not None and self._table.in_reach(seed.met):
+        if seed.met is not None and self._table.is_reachable(seed.met):
             return True
         if seed.member is None or not self._is_at(seed.member, address):
             matches = (known.handle for known in self._table if self._is_at(known.handle, address))
@@ -163,15 +165,17 @@ class Seeker:
 
     def _is_at(self, handle: Handle, address: Address) -> bool:
         known = self._table.get(handle)
-        return known is not None and known.claim.address == address and self._table.in_reach(handle)
+        return known is not None and known.claim.address == address and self._table.is_reachable(handle)
 
     def _schedule_retry(self, now: float) -> None:
         """Sets the timer for the next address that is due."""
         if self._seeds:
             first = min(seed.next_at for seed in self._seeds.values())
-            self._outbox.timer(Clock.SEEK, max(first, now + 0.1))
+            self._outbox.set_timer(GossipTimerKind.RETRY_SEEDS, max(first, now + 0.1))
 
     def check(self) -> None:
         assert len(self._seeds) <= _MAX_SEEDS
         assert len(self._last_hello) <= _MAX_HELLOS
-        assert not self._seeds or self._timers.is_set(Clock.SEEK), "addresses that nobody asks again"
+        assert not self._seeds or self._timers.is_set(GossipTimerKind.RETRY_SEEDS), (
+            "addresses that nobody asks again"
+        )

@@ -58,7 +58,7 @@ class CallBack:
 
 
 @dataclass(frozen=True, slots=True)
-class Through:
+class ViaRelay:
     """Connect through a relay."""
 
     relay: NodeId
@@ -66,10 +66,10 @@ class Through:
     """How many more relays may stand on either side of this one."""
 
 
-Way = Dial | CallBack | Through
+DialRoute = Dial | CallBack | ViaRelay
 
 
-def ways_to(
+def routes_to(
     node: NodeId,
     me: NodeId,
     known: Directions,
@@ -77,7 +77,7 @@ def ways_to(
     *,
     has_dialled_us: bool,
     is_connected: bool = False,
-) -> tuple[list[Way], list[Way]]:
+) -> tuple[list[DialRoute], list[DialRoute]]:
     """Return the routes, and those among them whose refusal ends the attempt. If a relay, a proxy or an open connection may
     still lead to the node, a refusal proves nothing.
 
@@ -85,12 +85,12 @@ def ways_to(
     first, unless they are likely to time out.
     """
 
-    def through(relays: Iterable[NodeId], further: int) -> list[Way]:
-        return [Through(relay, further) for relay in relays if hops and relay not in (node, me)]
+    def through(relays: Iterable[NodeId], further: int) -> list[DialRoute]:
+        return [ViaRelay(relay, further) for relay in relays if hops and relay not in (node, me)]
 
     dials = known.dials(known.addresses)
     relayed = through(known.relays, hops - 1)
-    usual: list[Way]
+    usual: list[DialRoute]
     if has_dialled_us and known.can_dial_us:
         usual = [*dials, CallBack(), *relayed]
     elif (
@@ -101,13 +101,13 @@ def ways_to(
         usual = [*dials, *relayed]
     guessed = through(known.guessed_relays, min(hops - 1, _GUESSED_HOPS))
     is_direct = all(isinstance(route, Dial) and route.proxy is None for route in usual)
-    decisive: list[Way] = [dial for dial in dials if is_direct and dial.address == known.decisive]
+    decisive: list[DialRoute] = [dial for dial in dials if is_direct and dial.address == known.decisive]
     return [*usual, *known.dials(known.fallbacks), *guessed], decisive
 
 
-def shortcuts_for(relay: NodeId, known: Directions) -> list[Way]:
+def shortcuts_for(relay: NodeId, known: Directions) -> list[DialRoute]:
     """Return the relayed routes that should replace one that starts with `relay`.
 
     That relay may have been guessed before the node named its own, and may only pass the call on to one of those.
     """
-    return [] if relay in known.shortcuts else [Through(shortcut, 0) for shortcut in known.shortcuts]
+    return [] if relay in known.shortcuts else [ViaRelay(shortcut, 0) for shortcut in known.shortcuts]

@@ -40,7 +40,7 @@ class Keys(Protocol):
         """An issuer's signature which certifies that `public_key` belongs to a member."""
         ...
 
-    def vouches(self, public_key: bytes, warrant: bytes, /) -> bool:
+    def is_warranted(self, public_key: bytes, warrant: bytes, /) -> bool:
         """Whether an issuer of this mesh gave `warrant` to `public_key`, and it is still valid.
 
         Nodes without a valid warrant are ignored. A member could generate any number of keys, but no
@@ -50,14 +50,14 @@ class Keys(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class Known:
+class VerifiedRecord:
     """A member's verified record, together with its decoded claim. Equal records may share one instance."""
 
     node: NodeId
     handle: Handle
     claim: Claim
     record: Record
-    entry: bytes
+    digest_entry: bytes
     """The member's entry in a `Sync` digest: 8 bytes of the handle, then a 4-byte checksum of the claim."""
 
     @property
@@ -74,7 +74,7 @@ class Known:
         """Whether the member is a pool's worker."""
         return is_pooled(self.record.warrant)
 
-    def sees(self, other: Known) -> bool:
+    def is_visible_to(self, other: VerifiedRecord) -> bool:
         """Whether the two members may have each other in their member tables.
 
         A pool's worker cannot connect to a node whose release has no pools, so the two are hidden from
@@ -85,7 +85,7 @@ class Known:
         return bool(self.claim.meta.features & other.claim.meta.features & Feature.WORKER_POOLS)
 
 
-Opener = Callable[[Record], Known | None]
+RecordVerifier = Callable[[Record], VerifiedRecord | None]
 """Verifies and decodes a record. Returns None if it is invalid."""
 
 
@@ -108,11 +108,11 @@ def sign_claim(claim: Claim, keys: Keys) -> Record:
     return Record(data, keys.public_key, keys.warrant, keys.sign(b"claim" + data))
 
 
-def open_record(record: Record, keys: Keys) -> Known | None:
+def verify_record(record: Record, keys: Keys) -> VerifiedRecord | None:
     """Verifies and decodes a record. Returns None if it has no valid warrant, is not signed by its owner, or
     is malformed."""
     node = node_of(record.public_key)
-    if not keys.vouches(record.public_key, record.warrant):
+    if not keys.is_warranted(record.public_key, record.warrant):
         return None
     if not keys.verify(node, record.public_key, b"claim" + record.claim, record.signature):
         return None
@@ -122,21 +122,21 @@ def open_record(record: Record, keys: Keys) -> Known | None:
         return None
     handle = handle_of(node)
     entry = handle[:8] + zlib.crc32(record.claim).to_bytes(4, "big")
-    return Known(node, handle, claim, record, entry)
+    return VerifiedRecord(node, handle, claim, record, entry)
 
 
-def sign_accusation(target: Known, accuser: Handle, keys: Keys) -> Accusation:
+def sign_accusation(target: VerifiedRecord, accuser: Handle, keys: Keys) -> Accusation:
     """Signs an accusation against the boot and incarnation in the record `target`."""
     boot, incarnation = target.version
     data = accusation_bytes(target.handle, boot, incarnation, accuser)
     return Accusation(target.handle, boot, incarnation, accuser, keys.sign(data))
 
 
-def accusation_holds(accusation: Accusation, accuser: Known, keys: Keys) -> bool:
+def verify_accusation(accusation: Accusation, accuser: VerifiedRecord, keys: Keys) -> bool:
     """Whether `accuser` signed `accusation`, and its warrant is still valid."""
     data = accusation_bytes(accusation.target, accusation.boot, accusation.incarnation, accusation.accuser)
     record = accuser.record
-    return keys.vouches(record.public_key, record.warrant) and keys.verify(
+    return keys.is_warranted(record.public_key, record.warrant) and keys.verify(
         accuser.node, record.public_key, data, accusation.signature
     )
 

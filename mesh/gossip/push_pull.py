@@ -11,14 +11,14 @@ import random
 import zlib
 from collections.abc import Collection
 
-from mesh.gossip.claims import Known
 from mesh.gossip.config import GossipConfig
-from mesh.gossip.events import Clock
+from mesh.gossip.events import GossipTimerKind
 from mesh.gossip.formulas import sync_interval
 from mesh.gossip.outbox import Outbox
 from mesh.gossip.routes import Routes
+from mesh.gossip.signatures import VerifiedRecord
 from mesh.gossip.suspicions import Suspicions
-from mesh.gossip.table import Table
+from mesh.gossip.table import MemberTable
 from mesh.model.ids import NodeId
 from mesh.model.status import NodeState
 from mesh.wire.gossip import (
@@ -44,13 +44,13 @@ def entries_of(digest: bytes) -> set[bytes]:
     return {digest[at : at + ENTRY_SIZE] for at in range(0, whole, ENTRY_SIZE)}
 
 
-class Syncer:
-    """Schedules push-pulls, builds digests, and sends records. `Merger` handles the records that arrive."""
+class PushPull:
+    """Schedules push-pulls, builds digests, and sends records. `PushPullReceiver` handles the records that arrive."""
 
     def __init__(
         self,
         config: GossipConfig,
-        table: Table,
+        table: MemberTable,
         outbox: Outbox,
         suspicions: Suspicions,
         routes: Routes,
@@ -66,18 +66,18 @@ class Syncer:
         self._next_at = float("inf")
         self._eager_interval = float("inf")
         """The shortened interval between push-pulls, which applies after one has brought new members."""
-        self.has_compared = False
+        self.has_synced = False
         """Whether this node has opened a push-pull. Until then it knows only the members that rumours
         happened to name, and may wrongly take itself for a relay."""
 
-    def changed(self) -> None:
+    def invalidate_digest(self) -> None:
         """Discards the cached digest, because the member table has changed."""
         self._digest = None
 
     def open_with(self, node: NodeId) -> None:
         """Opens a push-pull by sending `node` our record and digest. A member of another site gets the coarse
         digest, which ignores progress updates."""
-        self.has_compared = True
+        self.has_synced = True
         partner = self._table.get(handle_of(node))
         if partner is None or partner.site == self._table.own.site:
             self._outbox.send(node, Sync(self._table.own.record, self._digest_for(node)))
@@ -95,7 +95,7 @@ class Syncer:
         """Schedules the first push-pull at a random time within the regular interval."""
         regular = sync_interval(self._config.sync_interval, self._table.live)
         self._next_at = now + regular * self._rng.random()
-        self._outbox.timer(Clock.SYNC, self._next_at)
+        self._outbox.set_timer(GossipTimerKind.SYNC, self._next_at)
 
     def tick(self, now: float) -> None:
         """Opens a push-pull with a random partner, and schedules the next. A shortened interval doubles each
@@ -106,20 +106,20 @@ class Syncer:
         interval = min(regular, self._eager_interval)
         self._eager_interval = min(regular, 2 * self._eager_interval)
         self._next_at = now + interval * self._rng.uniform(0.75, 1.25)
-        self._outbox.timer(Clock.SYNC, self._next_at)
+        self._outbox.set_timer(GossipTimerKind.SYNC, self._next_at)
 
-    def _draw_partner(self) -> list[Known]:
+    def _draw_partner(self) -> list[VerifiedRecord]:
         """Picks at most one partner: a random alive member of our site.
 
         A relay sometimes picks a relay of a linked group instead, and always does if it is alone in its
         site.
         """
-        remote_relays = self._routes.partners()
-        if remote_relays and (self._table.live_here == 1 or self._rng.random() < _REMOTE_SHARE):
+        remote_relays = self._routes.sync_partners()
+        if remote_relays and (self._table.live_in_own_site == 1 or self._rng.random() < _REMOTE_SHARE):
             return [self._table[self._rng.choice(remote_relays)]]
-        return self._table.draw(1, lambda handle: self._table.state(handle) is NodeState.ALIVE)
+        return self._table.random_members(1, lambda handle: self._table.state(handle) is NodeState.ALIVE)
 
-    def soon(self, now: float) -> None:
+    def sync_soon(self, now: float) -> None:
         """Brings the next push-pull forward, because this node may be missing members. The interval then
         backs off to the regular one.
 
@@ -130,9 +130,9 @@ class Syncer:
         at = now + self._eager_interval * self._rng.uniform(0.5, 1.5)
         if at < self._next_at:
             self._next_at = at
-            self._outbox.timer(Clock.SYNC, at)
+            self._outbox.set_timer(GossipTimerKind.SYNC, at)
 
-    def answer(self, sender: NodeId, sync: Sync) -> None:
+    def answer_digest(self, sender: NodeId, sync: Sync) -> None:
         """Answers a digest. It sends the records whose entries the digest lacks, and asks for the entries
         that ours lacks."""
         theirs, mine = entries_of(sync.digest), self._coarse_entries() if sync.across else self._entries()
@@ -142,14 +142,14 @@ class Syncer:
         if wanted:
             self._outbox.send(sender, SyncWanted(wanted))
 
-    def fetch(self, sender: NodeId, wanted: SyncWanted) -> None:
+    def send_wanted(self, sender: NodeId, wanted: SyncWanted) -> None:
         """Sends the records that the peer has asked for."""
         handles = {entry[:_HANDLE_PREFIX] for entry in entries_of(wanted.entries)}
         self._send_records(
             sender, [known for known in self._table if known.handle[:_HANDLE_PREFIX] in handles]
         )
 
-    def _send_records(self, to: NodeId, members: list[Known]) -> None:
+    def _send_records(self, to: NodeId, members: list[VerifiedRecord]) -> None:
         """Sends the records of `members` in batches, each with the accusations of its members.
 
         The first batch also carries the accusations of all current suspects. If there are suspects, it is
@@ -167,12 +167,12 @@ class Syncer:
             suspects = []
 
     def _entries_for(
-        self, node: NodeId, entries: dict[bytes, Known], theirs: Collection[bytes] = ()
-    ) -> dict[bytes, Known]:
+        self, node: NodeId, entries: dict[bytes, VerifiedRecord], theirs: Collection[bytes] = ()
+    ) -> dict[bytes, VerifiedRecord]:
         """Filters `entries` down to those that are compared with `node`.
 
-        Members that are hidden from `node` are left out (see `Known.sees`). So is a pool's worker that is
-        down or unreachable, unless the peer's digest `theirs` lists it. Otherwise each new worker would
+        Members that are hidden from `node` are left out (see `VerifiedRecord.is_visible_to`). So is a pool's
+        worker that is down or unreachable, unless the peer's digest `theirs` lists it. Otherwise each new worker would
         learn of it, and bring it back after the others have forgotten it.
         """
         table = self._table
@@ -182,8 +182,8 @@ class Syncer:
         return {
             entry: known
             for entry, known in entries.items()
-            if (partner is None or partner.sees(known))
-            and (not known.pooled or table.in_reach(known.handle) or entry[:_HANDLE_PREFIX] in listed)
+            if (partner is None or partner.is_visible_to(known))
+            and (not known.pooled or table.is_reachable(known.handle) or entry[:_HANDLE_PREFIX] in listed)
         }
 
     def _digest_for(self, node: NodeId) -> bytes:
@@ -194,13 +194,13 @@ class Syncer:
             self._digest = b"".join(self._entries())
         return self._digest
 
-    def _coarse_entries(self) -> dict[bytes, Known]:
+    def _coarse_entries(self) -> dict[bytes, VerifiedRecord]:
         """The members by their coarse digest entry, which is used between sites.
 
         The checksum covers only the boot number, state, site and relay fields, so a progress update makes
         no difference.
         """
-        entries: dict[bytes, Known] = {}
+        entries: dict[bytes, VerifiedRecord] = {}
         for known in self._table:
             meta, state = known.claim.meta, self._table.state(known.handle) or NodeState.ALIVE
             parts = (known.claim.boot, meta.fitness, meta.site, meta.cut_off, state.value)
@@ -209,15 +209,17 @@ class Syncer:
             )
         return entries
 
-    def _entries(self) -> dict[bytes, Known]:
+    def _entries(self) -> dict[bytes, VerifiedRecord]:
         """The members by their digest entry.
 
         A dead member gets a different checksum. If only one side considers it dead, the entries then
         differ, and the accusations are exchanged.
         """
-        entries = {known.entry: known for known in self._table}
+        entries = {known.digest_entry: known for known in self._table}
         for handle in self._table.in_state(NodeState.DEAD):
             known = self._table[handle]
-            del entries[known.entry]
-            entries[known.entry[:8] + zlib.crc32(b"dead" + known.entry).to_bytes(4, "big")] = known
+            del entries[known.digest_entry]
+            entries[known.digest_entry[:8] + zlib.crc32(b"dead" + known.digest_entry).to_bytes(4, "big")] = (
+                known
+            )
         return entries

@@ -13,15 +13,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import field
 
-from mesh.gossip.claims import Known, node_of
 from mesh.gossip.config import GossipConfig
 from mesh.gossip.election import Elections
-from mesh.gossip.events import Clock
+from mesh.gossip.events import GossipTimerKind
 from mesh.gossip.outbox import Outbox, SizeOf
+from mesh.gossip.push_pull import PushPull
 from mesh.gossip.routes import Routes
+from mesh.gossip.signatures import VerifiedRecord, node_of
 from mesh.gossip.suspicions import Suspicions
-from mesh.gossip.syncing import Syncer
-from mesh.gossip.table import News, Table
+from mesh.gossip.table import MemberTable, UpdateKind
 from mesh.gossip.timers import Timers
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Boot, NodeId
@@ -49,8 +49,8 @@ class _GroupQueue:
 
     refilled: float
     """When `allowance` was last refilled."""
-    urgent: dict[Handle, News] = field(default_factory=dict)
-    routine: dict[Handle, News] = field(default_factory=dict)
+    urgent: dict[Handle, UpdateKind] = field(default_factory=dict)
+    routine: dict[Handle, UpdateKind] = field(default_factory=dict)
     allowance: float = _BURST_BYTES
     """Bytes that may be sent now."""
     failures: int = 0
@@ -65,27 +65,27 @@ class _GroupQueue:
     def has_pending(self) -> bool:
         return bool(self.urgent or self.routine or self.sync_due)
 
-    def put(self, handle: Handle, news: News) -> None:
+    def put(self, handle: Handle, news: UpdateKind) -> None:
         """Queues a member. One that is already queued keeps its place, unless it now becomes urgent."""
-        if News.URGENT in news or handle in self.urgent:
-            news |= self.routine.pop(handle, News(0))
-            self.urgent[handle] = self.urgent.get(handle, News(0)) | news
+        if UpdateKind.URGENT in news or handle in self.urgent:
+            news |= self.routine.pop(handle, UpdateKind(0))
+            self.urgent[handle] = self.urgent.get(handle, UpdateKind(0)) | news
         else:
-            self.routine[handle] = self.routine.get(handle, News(0)) | news
+            self.routine[handle] = self.routine.get(handle, UpdateKind(0)) | news
 
 
-class Courier:
+class BulletinSender:
     """Queues membership updates for each neighbouring group, and sends them in rate-limited bulletins."""
 
     def __init__(
         self,
         config: GossipConfig,
-        table: Table,
+        table: MemberTable,
         timers: Timers,
         elections: Elections,
         routes: Routes,
         suspicions: Suspicions,
-        syncer: Syncer,
+        push_pull: PushPull,
         outbox: Outbox,
         size_of: SizeOf,
     ) -> None:
@@ -95,33 +95,33 @@ class Courier:
         self._elections = elections
         self._routes = routes
         self._suspicions = suspicions
-        self._syncer = syncer
+        self._push_pull = push_pull
         self._outbox = outbox
         self._size_of = size_of
         self._queues: dict[str, _GroupQueue] = {}
         self._recent: dict[Handle, float] = {}
-        """The members with an update in the last `retell` seconds, and its time; oldest first."""
+        """The members with an update in the last `resend_window` seconds, and its time; oldest first."""
         self._relays: tuple[object, ...] = ()
         """The active relays of each group that this node is a relay for, as of the last change."""
         self._link_ends: dict[str, tuple[_LinkEnd, _LinkEnd]] = {}
         """For each group that this node forwards to: our end of the link, and theirs."""
 
-    def turned(self, now: float) -> None:
+    def on_relays_changed(self, now: float) -> None:
         """Reacts to a change in the relays or their reports. Updates may have been lost with a relay that
         failed.
 
         If the relays of our own groups have changed, recent records are queued again. Each link with a new
         or restarted relay at either end gets a push-pull.
         """
-        own_groups = self._elections.offices()
+        own_groups = self._elections.relayed_groups()
         watched = {
-            group: own_group for own_group in own_groups for group in self._routes.watched_by(own_group)
+            group: own_group for own_group in own_groups for group in self._routes.linked_groups(own_group)
         }
         self._queues = {group: queue for group, queue in self._queues.items() if group in watched}
         relays = tuple(self._elections.relays(own_group).active for own_group in own_groups)
         if relays != self._relays:
             self._relays = relays
-            self._enqueue_for_groups(dict.fromkeys(self._recent, News.CLAIM), None, now)
+            self._enqueue_for_groups(dict.fromkeys(self._recent, UpdateKind.RECORD), None, now)
         old_ends = self._link_ends
         self._link_ends = {
             group: (self._link_end(own_group), self._link_end(group)) for group, own_group in watched.items()
@@ -136,7 +136,7 @@ class Courier:
             (relay, self._table[relay].claim.boot) for relay in self._elections.relays(group).active
         )
 
-    def hand_on(self, news: dict[Handle, News], via: str | None, now: float) -> None:
+    def forward(self, news: dict[Handle, UpdateKind], via: str | None, now: float) -> None:
         """Queues updates of members for other groups, and remembers them in case the relays change soon.
 
         `via` is the site from which the updates arrived, or None if they came from our own site.
@@ -144,16 +144,16 @@ class Courier:
         for handle in news:
             self._recent.pop(handle, None)
             self._recent[handle] = now
-        while self._recent and next(iter(self._recent.values())) < now - self._config.retell:
+        while self._recent and next(iter(self._recent.values())) < now - self._config.resend_window:
             del self._recent[next(iter(self._recent))]
         self._enqueue_for_groups(news, via, now)
 
-    def _enqueue_for_groups(self, news: dict[Handle, News], via: str | None, now: float) -> None:
+    def _enqueue_for_groups(self, news: dict[Handle, UpdateKind], via: str | None, now: float) -> None:
         """Queues each update for the siblings of every group that this node is a relay for.
 
         `via` is the site from which the updates arrived, or None if they came from our own site.
         """
-        for group in self._elections.offices():
+        for group in self._elections.relayed_groups():
             parent = parent_of(group)
             if parent is None:
                 continue
@@ -167,7 +167,7 @@ class Courier:
                 for to in self._destinations(group, source, known):
                     self._put(to, handle, update, now)
 
-    def _destinations(self, group: str, source: str | None, member: Known) -> Sequence[str]:
+    def _destinations(self, group: str, source: str | None, member: VerifiedRecord) -> Sequence[str]:
         """The siblings of `group` to which this relay forwards an update of `member`.
 
         An update of one of the group's own members goes to the siblings for which this relay is responsible.
@@ -175,9 +175,9 @@ class Courier:
         that `source` is set.
         """
         if is_in(group, member.site):
-            siblings = self._routes.told_by(group, group)
+            siblings = self._routes.forward_targets(group, group)
             return [to for to in siblings if self._is_responsible(group, to, member.handle)]
-        return () if source is None else self._routes.told_by(group, source)
+        return () if source is None else self._routes.forward_targets(group, source)
 
     def _is_responsible(self, group: str, to: str, handle: Handle) -> bool:
         """Whether this node is the relay of `group` that forwards updates of the member `handle` to the group
@@ -186,16 +186,16 @@ class Courier:
         The members are divided among the active relays that reach `to`, or among all of them if none does.
         """
         active = self._elections.relays(group).active
-        able = [relay for relay in active if not self._routes.unreached(relay, to)] or active
+        able = [relay for relay in active if not self._routes.reports_unreachable(relay, to)] or active
         return able[handle[0] % len(able)] == self._table.me
 
-    def _put(self, to: str, handle: Handle, news: News, now: float) -> None:
+    def _put(self, to: str, handle: Handle, news: UpdateKind, now: float) -> None:
         self._queue_for(to, now).put(handle, news)
 
     def _queue_for(self, to: str, now: float) -> _GroupQueue:
         """Returns the queue for the group `to`, and makes sure that a timer will send what the caller adds."""
-        if not self._timers.is_set(Clock.RELAY):
-            self._outbox.timer(Clock.RELAY, now + self._config.relay_interval / 2)
+        if not self._timers.is_set(GossipTimerKind.RELAY):
+            self._outbox.set_timer(GossipTimerKind.RELAY, now + self._config.relay_interval / 2)
         return self._queues.setdefault(to, _GroupQueue(now))
 
     def tick(self, now: float) -> None:
@@ -205,7 +205,7 @@ class Courier:
             elected = self._elections.relays(group)
             relays = [*elected.active, *elected.reserve]
             # Nothing is kept for an unreachable group. A push-pull catches it up when it answers again.
-            if not relays or self._routes.unreached(self._table.me, group):
+            if not relays or self._routes.reports_unreachable(self._table.me, group):
                 queue.urgent.clear()
                 queue.routine.clear()
                 queue.sync_due = False
@@ -214,12 +214,12 @@ class Courier:
             if queue.sync_due and now >= queue.next_sync_at:
                 queue.sync_due = False
                 queue.next_sync_at = now + ENTRY_SIZE * len(self._table) / self._config.relay_rate
-                self._syncer.open_with(relay)
+                self._push_pull.open_with(relay)
             bulletin = self._take_bulletin(queue, now)
             if bulletin.records or bulletin.accusations:
                 self._outbox.send(relay, bulletin)
         if any(queue.has_pending for queue in self._queues.values()):
-            self._outbox.timer(Clock.RELAY, now + self._config.relay_interval)
+            self._outbox.set_timer(GossipTimerKind.RELAY, now + self._config.relay_interval)
 
     def _take_bulletin(self, queue: _GroupQueue, now: float) -> Bulletin:
         """Takes as many members from the queue as the token bucket allows, urgent ones first, and builds
@@ -234,7 +234,9 @@ class Courier:
         for pending in (queue.urgent, queue.routine):
             for handle in list(pending):
                 known = self._table.get(handle)
-                new_records = [known.record] if known is not None and News.CLAIM in pending[handle] else []
+                new_records = (
+                    [known.record] if known is not None and UpdateKind.RECORD in pending[handle] else []
+                )
                 new_accusations = self._suspicions.accusations_of(handle)
                 size = sum(map(self._size_of, (*new_records, *new_accusations)))
                 if size > queue.allowance or len(records) == SYNC_RECORDS:
@@ -245,7 +247,7 @@ class Courier:
                 del pending[handle]
         return Bulletin(tuple(records), tuple(accusations[:SYNC_ACCUSATIONS]))
 
-    def failed(self, to: NodeId, bulletin: Bulletin, now: float) -> None:
+    def on_send_failed(self, to: NodeId, bulletin: Bulletin, now: float) -> None:
         """Queues the members of an undelivered bulletin again, for the next relay of the same group."""
         known = self._table.get(handle_of(to))
         if known is None or known.site == self._table.own.site:
@@ -254,12 +256,12 @@ class Courier:
         if group in self._queues:
             self._queues[group].failures += 1
             for record in bulletin.records:
-                self._put(group, handle_of(node_of(record.public_key)), News.CLAIM, now)
+                self._put(group, handle_of(node_of(record.public_key)), UpdateKind.RECORD, now)
             for accusation in bulletin.accusations:
-                self._put(group, accusation.target, News.URGENT, now)
+                self._put(group, accusation.target, UpdateKind.URGENT, now)
 
     def check(self) -> None:
         """Raises AssertionError if queued updates have no timer to send them, or a member is queued twice."""
         waiting = any(queue.has_pending for queue in self._queues.values())
-        assert not waiting or self._timers.is_set(Clock.RELAY), "news that nobody is told"
+        assert not waiting or self._timers.is_set(GossipTimerKind.RELAY), "news that nobody is told"
         assert all(not queue.urgent.keys() & queue.routine.keys() for queue in self._queues.values())

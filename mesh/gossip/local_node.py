@@ -5,41 +5,41 @@ from __future__ import annotations
 from itertools import islice
 
 from mesh.gossip.awareness import Awareness
-from mesh.gossip.claims import Known, Opener
 from mesh.gossip.config import GossipConfig
-from mesh.gossip.events import Clock
+from mesh.gossip.events import GossipTimerKind
 from mesh.gossip.outbox import Outbox
 from mesh.gossip.publishing import Publisher
-from mesh.gossip.syncing import Syncer
-from mesh.gossip.table import Table
+from mesh.gossip.push_pull import PushPull
+from mesh.gossip.signatures import RecordVerifier, VerifiedRecord
+from mesh.gossip.table import MemberTable
 from mesh.wire.effects import Address
 from mesh.wire.gossip import Meta, Record
 
 
-class Myself:
+class LocalGossipNode:
     """Decides when this node publishes a record, and spreads it. `Publisher` builds and signs the record."""
 
     def __init__(
         self,
         config: GossipConfig,
         publisher: Publisher,
-        open_record: Opener,
-        table: Table,
+        verify_record: RecordVerifier,
+        table: MemberTable,
         outbox: Outbox,
         awareness: Awareness,
-        syncer: Syncer,
+        push_pull: PushPull,
     ) -> None:
         self._config = config
         self._publisher = publisher
-        self._open = open_record
+        self._verify = verify_record
         self._table = table
         self._outbox = outbox
         self._awareness = awareness
-        self._syncer = syncer
+        self._push_pull = push_pull
         self.leaving = False
 
     @property
-    def known(self) -> Known:
+    def known(self) -> VerifiedRecord:
         """This node's current record."""
         return self._table.own
 
@@ -51,21 +51,21 @@ class Myself:
         if meta.hold != self.known.claim.meta.hold:
             self._publish_urgently(now)
         else:
-            self.tell_again(now)
+            self.schedule_publish(now)
 
-    def cut_off(self, marks: tuple[bytes, ...], now: float) -> None:
+    def set_unreachable_groups(self, marks: tuple[bytes, ...], now: float) -> None:
         """Publishes which groups this relay cannot reach. A change is urgent, because all nodes route by it."""
-        if self._publisher.cut_off(marks) and not self.leaving:
+        if self._publisher.set_unreachable_groups(marks) and not self.leaving:
             self._publish_urgently(now)
 
     def move(self, address: Address) -> None:
         """Sets this node's address. It is published with the next record."""
         self._publisher.move(address)
 
-    def tell_again(self, now: float) -> None:
+    def schedule_publish(self, now: float) -> None:
         """Schedules a new record for the earliest time that the rate limit for metadata allows."""
         if not self.leaving:
-            self._outbox.timer(Clock.PUBLISH, self._publisher.next_time(now, self._table.live))
+            self._outbox.set_timer(GossipTimerKind.PUBLISH, self._publisher.next_time(now, self._table.live))
 
     def publish(self, now: float) -> None:
         """Publishes a record with the next incarnation now."""
@@ -85,7 +85,7 @@ class Myself:
         if self._publisher.may_refute(now):
             self.publish(now)
         else:
-            self._outbox.timer(Clock.PUBLISH, self._publisher.next_refutation())
+            self._outbox.set_timer(GossipTimerKind.PUBLISH, self._publisher.next_refutation())
 
     def leave(self, now: float) -> None:
         """Publishes a goodbye record, and sets the timer that stops this machine once it has had time to
@@ -93,29 +93,31 @@ class Myself:
         if not self.leaving:
             self.leaving = True
             self._store_and_spread(self._publisher.goodbye(now), now)
-            self._outbox.timer(Clock.LEFT, now + self._config.leave_linger)
+            self._outbox.set_timer(GossipTimerKind.LEFT, now + self._config.leave_linger)
             # A worker's rumour may reach only workers that are leaving too, so it also tells permanent
             # members.
             if self.known.pooled:
                 table = self._table
                 permanent = (
-                    table[handle] for handle in table.inhabitants(self.known.site) if not table[handle].pooled
+                    table[handle]
+                    for handle in table.live_members(self.known.site)
+                    if not table[handle].pooled
                 )
                 for member in islice(permanent, self._config.fanout):
-                    self._outbox.datagram(self._outbox.address_of(member), [self.known.record], now)
+                    self._outbox.send_datagram(self._outbox.address_of(member), [self.known.record], now)
 
     def _store_and_spread(self, record: Record, now: float) -> None:
         """Stores this node's new record in the table, and spreads it as a rumour."""
-        self._table.put_own(opened(self._open, record))
-        self._syncer.changed()
-        self._outbox.rumour(record, now)
+        self._table.put_own(verify_own_record(self._verify, record))
+        self._push_pull.invalidate_digest()
+        self._outbox.queue_rumour(record, now)
 
     def check(self) -> None:
         assert self.known.version == self._publisher.version, "we do not know ourselves"
 
 
-def opened(open_record: Opener, record: Record) -> Known:
+def verify_own_record(verify_record: RecordVerifier, record: Record) -> VerifiedRecord:
     """Decodes a record that this node has signed itself, and which therefore must be valid."""
-    known = open_record(record)
+    known = verify_record(record)
     assert known is not None, "our own record does not hold"
     return known

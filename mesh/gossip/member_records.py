@@ -7,7 +7,6 @@ join, change, return, restart and leave.
 
 from __future__ import annotations
 
-from mesh.gossip.claims import Keys, Known, Opener, accusation_holds, node_of, sign_accusation
 from mesh.gossip.config import GossipConfig
 from mesh.gossip.events import (
     DownReason,
@@ -23,10 +22,18 @@ from mesh.gossip.events import (
 from mesh.gossip.outbox import Outbox
 from mesh.gossip.probing import Prober
 from mesh.gossip.publishing import Publisher
-from mesh.gossip.states import Fact
+from mesh.gossip.push_pull import PushPull
+from mesh.gossip.signatures import (
+    Keys,
+    RecordVerifier,
+    VerifiedRecord,
+    node_of,
+    sign_accusation,
+    verify_accusation,
+)
+from mesh.gossip.states import MemberFact
 from mesh.gossip.suspicions import Suspicions
-from mesh.gossip.syncing import Syncer
-from mesh.gossip.table import Table
+from mesh.gossip.table import MemberTable
 from mesh.model.ids import Boot, NodeId
 from mesh.model.status import NodeState
 from mesh.wire.effects import Address
@@ -39,28 +46,28 @@ more."""
 _MAX_CLASHES = 256
 
 
-class Registrar:
+class MemberRecords:
     def __init__(
         self,
         config: GossipConfig,
         keys: Keys,
-        open_record: Opener,
+        verify_record: RecordVerifier,
         publisher: Publisher,
-        table: Table,
+        table: MemberTable,
         outbox: Outbox,
         suspicions: Suspicions,
         prober: Prober,
-        syncer: Syncer,
+        push_pull: PushPull,
     ) -> None:
         self._config = config
         self._keys = keys
-        self._open = open_record
+        self._verify = verify_record
         self._publisher = publisher
         self._table = table
         self._outbox = outbox
         self._suspicions = suspicions
         self._prober = prober
-        self._syncer = syncer
+        self._push_pull = push_pull
         self._last_seen: dict[Handle, float] = {}
         """The time of each member's last sign of life."""
         self._clashes: set[tuple[Boot, Address]] = set()
@@ -68,14 +75,14 @@ class Registrar:
         """When each recently forgotten member was forgotten, and its last version. Other nodes forget it a
         few seconds later, and until then their copies of its record would bring it back."""
 
-    def learn(self, record: Record, now: float, *, rumour: bool = True) -> None:
+    def merge(self, record: Record, now: float, *, rumour: bool = True) -> None:
         """Merges a received record into the table, if it is valid and newer than the one that we have.
 
         A newer record ends any suspicion of the member, and the rest of the node is notified of the
         change. With `rumour`, the record is also spread through the site.
         """
         known = self._open_if_new(record)
-        if known is None or not self._table.own.sees(known):
+        if known is None or not self._table.own.is_visible_to(known):
             return
         handle, old = known.handle, self._table.get(known.handle)
         if handle == self._table.me:
@@ -89,7 +96,7 @@ class Registrar:
             return
         self._store(old, known, now, rumour=rumour)
 
-    def _should_store(self, old: Known | None, known: Known) -> bool:
+    def _should_store(self, old: VerifiedRecord | None, known: VerifiedRecord) -> bool:
         """Whether `known` is newer than the member's record `old` and its tombstone, and fits into the table."""
         handle = known.handle
         # A different node with the same handle must not replace the member.
@@ -99,38 +106,38 @@ class Registrar:
             return False
         return handle not in self._tombstones or known.version > self._tombstones[handle][1]
 
-    def _store(self, old: Known | None, known: Known, now: float, *, rumour: bool) -> None:
+    def _store(self, old: VerifiedRecord | None, known: VerifiedRecord, now: float, *, rumour: bool) -> None:
         """Replaces a member's record `old` by `known`, and ends its suspicion.
 
         The change is reported to the rest of the node, and with `rumour` it is spread through the site.
         """
         handle = known.handle
         self._tombstones.pop(handle, None)
-        state, was_alone = self._table.state(handle), self._table.live_here == 1
+        state, was_alone = self._table.state(handle), self._table.live_in_own_site == 1
         self._suspicions.dismiss(handle)
         if old is not None and old.claim.boot != known.claim.boot:
             self._prober.abandon(handle)  # those probes were sent to the previous boot
-            self._suspicions.quarantine.reborn(handle)
-        fact = Fact.GOODBYE if known.claim.left else Fact.NEWER_CLAIM
+            self._suspicions.quarantine.on_restart(handle)
+        fact = MemberFact.GOODBYE if known.claim.left else MemberFact.NEWER_CLAIM
         self._table.apply(handle, fact, now, known)
-        self._syncer.changed()
+        self._push_pull.invalidate_digest()
         self._last_seen[handle] = now
-        author_is_here = self._table.is_live(handle) and self._table.is_here(handle)
+        author_is_here = self._table.is_live(handle) and self._table.is_in_own_site(handle)
         # A rumour is of use only if the site has a member other than this node and the record's author.
-        if rumour and self._table.live_here > 1 + author_is_here:
-            self._outbox.rumour(known.record, now)
+        if rumour and self._table.live_in_own_site > 1 + author_is_here:
+            self._outbox.queue_rumour(known.record, now)
         # This is our first peer in the site. So far, only other sites may have our record.
-        if was_alone and self._table.live_here > 1:
-            self._outbox.rumour(self._table.own.record, now)
+        if was_alone and self._table.live_in_own_site > 1:
+            self._outbox.queue_rumour(self._table.own.record, now)
         self._notify_change(state, old, known)
 
-    def _open_if_new(self, record: Record) -> Known | None:
+    def _open_if_new(self, record: Record) -> VerifiedRecord | None:
         """Verifies and decodes a record. Returns None if it is invalid, or if we have it already, which saves
         the signature check."""
         old = self._table.get(handle_of(node_of(record.public_key)))
-        return None if old is not None and old.record == record else self._open(record)
+        return None if old is not None and old.record == record else self._verify(record)
 
-    def _on_own_record(self, known: Known, now: float) -> None:
+    def _on_own_record(self, known: VerifiedRecord, now: float) -> None:
         """Handles a received record with this node's own identity.
 
         If it is newer than any that we have signed, another process has our key. We report the clash, and
@@ -141,13 +148,13 @@ class Registrar:
             return
         self._report_clash(known.claim.boot, known.claim.address)
         protest = sign_accusation(known, self._table.me, self._keys)
-        self._outbox.datagram(known.claim.address, [protest], now)
+        self._outbox.send_datagram(known.claim.address, [protest], now)
 
-    def disowned(self, accusation: Accusation, source: Address) -> None:
+    def on_self_accusation(self, accusation: Accusation, source: Address) -> None:
         """Handles an accusation of this node that is signed in its own name. If it is valid, the process at
         `source` has our key."""
         me = self._table.own
-        if accusation.boot == me.claim.boot and accusation_holds(accusation, me, self._keys):
+        if accusation.boot == me.claim.boot and verify_accusation(accusation, me, self._keys):
             self._report_clash(me.claim.boot, source)
 
     def _report_clash(self, boot: Boot, where: Address) -> None:
@@ -156,7 +163,9 @@ class Registrar:
             self._clashes.add((boot, where))
             self._outbox.notify(IdentityClash(where))
 
-    def _notify_change(self, old_state: NodeState | None, old: Known | None, known: Known) -> None:
+    def _notify_change(
+        self, old_state: NodeState | None, old: VerifiedRecord | None, known: VerifiedRecord
+    ) -> None:
         """Emits the notifications for a member whose record `old` has been replaced by `known`.
 
         `old_state` is its state before that. A restart of a live member is reported as `MemberDown` and
@@ -186,54 +195,54 @@ class Registrar:
         if self._table.get(handle) is not None:
             self._last_seen[handle] = now
 
-    def tidy(self, now: float) -> None:
+    def reap(self, now: float) -> None:
         """Does the periodic clean-up. It releases stable members from quarantine, and forgets dead and
         departed members, unreachable sites and tombstones once their time is up."""
-        for handle in self._suspicions.quarantine.calm(now):
+        for handle in self._suspicions.quarantine.release_stable(now):
             known = self._table.get(handle)
             if known is not None and self._table.is_live(handle):
-                self._table.turn(known.site)
+                self._table.bump_revision(known.site)
                 self._outbox.notify(MemberReleased(known.node))
         for handle, since in list(self._table.down_since.items()):
             left = self._table.state(handle) is NodeState.LEFT
             if now - since > (self._config.reap_left if left else self._config.reap_dead):
-                self._forget(handle, Fact.FORGOTTEN, now)
-        for site, since in list(self._table.out_of_reach.items()):
-            if now - since > self._config.reap_lost(self._table.live_in(site)):
+                self._forget(handle, MemberFact.FORGOTTEN, now)
+        for site, since in list(self._table.unreachable_sites.items()):
+            if now - since > self._config.reap_unreachable(self._table.live_in(site)):
                 self._forget_site(site, now)
-        self.tidy_workers(now)
+        self.reap_workers(now)
         self._table.forget_empty_sites()
         for handle, (at, _) in list(self._tombstones.items()):
             if now - at > _TOMBSTONE_SECONDS:
                 del self._tombstones[handle]
 
-    def tidy_workers(self, now: float) -> None:
+    def reap_workers(self, now: float) -> None:
         """Forgets the pool workers that have been down or unreachable for `reap_pooled` seconds, and those
         whose certificate or pool has ended.
 
         Unreachable workers are forgotten this early only if their site consists of workers alone.
         """
         table, cutoff = self._table, now - self._config.reap_pooled
-        for site, since in list(table.out_of_reach.items()):
+        for site, since in list(table.unreachable_sites.items()):
             if (
                 since < cutoff
                 and table.live_in(site)
-                and all(handle in table.workers for handle in table.inhabitants(site))
+                and all(handle in table.workers for handle in table.live_members(site))
             ):
                 self._forget_site(site, now)
         for known in [table[handle] for handle in table.workers]:
             is_gone = table.down_since.get(known.handle, now) < cutoff
-            if is_gone or not self._keys.vouches(known.record.public_key, known.record.warrant):
+            if is_gone or not self._keys.is_warranted(known.record.public_key, known.record.warrant):
                 self.remove(known.node, now)
                 self._outbox.drop_record(known.record)
 
     def _forget_site(self, site: str, now: float) -> None:
         """Forgets an unreachable site, and reports each of its live members as lost."""
-        for handle in tuple(self._table.inhabitants(site)):
+        for handle in tuple(self._table.live_members(site)):
             known = self._table[handle]
             self._outbox.notify(MemberDown(known.node, known.claim.boot, DownReason.LOST))
-            self._forget(handle, Fact.FORGOTTEN, now)
-        del self._table.out_of_reach[site]
+            self._forget(handle, MemberFact.FORGOTTEN, now)
+        del self._table.unreachable_sites[site]
 
     def remove(self, node: NodeId, now: float) -> None:
         """Forgets a node that is no longer a member, and reports it as removed if it was live."""
@@ -244,18 +253,18 @@ class Registrar:
         if self._table.is_live(handle):
             self._outbox.notify(MemberDown(node, known.claim.boot, DownReason.REMOVED))
         self._suspicions.quarantine.forget(handle)
-        self._forget(handle, Fact.REMOVED, now)
+        self._forget(handle, MemberFact.REMOVED, now)
 
-    def _forget(self, handle: Handle, why: Fact, now: float) -> None:
+    def _forget(self, handle: Handle, why: MemberFact, now: float) -> None:
         """Deletes a member from the table, and leaves a tombstone."""
         self._tombstones[handle] = (now, self._table[handle].version)
         self._suspicions.dismiss(handle)
         self._prober.forget(handle)
         self._last_seen.pop(handle, None)
         self._table.apply(handle, why, now)
-        self._syncer.changed()
+        self._push_pull.invalidate_digest()
 
-    def member(self, known: Known, now: float) -> Member:
+    def member(self, known: VerifiedRecord, now: float) -> Member:
         """Builds the public view of a member from its record and from what this node has observed of it."""
         claim, handle = known.claim, known.handle
         seen = now if handle == self._table.me else self._last_seen.get(handle)
@@ -271,7 +280,7 @@ class Registrar:
             self._prober.rtt(handle),
             None if seen is None else now - seen,
             known.record.warrant,
-            known.site in self._table.out_of_reach,
+            known.site in self._table.unreachable_sites,
             known.record.public_key,
         )
 
@@ -281,6 +290,6 @@ class Registrar:
         )
 
 
-def _visible_fields(known: Known) -> tuple[object, ...]:
+def _visible_fields(known: VerifiedRecord) -> tuple[object, ...]:
     """The parts of a record whose change is reported as `MemberChanged`."""
     return known.claim.name, known.claim.address, known.claim.meta
