@@ -57,7 +57,7 @@ def fields(record: ast.ClassDef) -> dict[str, str]:
 
 
 def path_of(node: ast.AST) -> list[str]:
-    """`job.trade.rich[site]` as its names, from the left; nothing for what is newly made."""
+    """`job.stealing.likely_victims[site]` as its names, from the left; nothing for what is newly made."""
     if isinstance(node, ast.Name):
         return [node.id]
     if isinstance(node, ast.Subscript):
@@ -163,13 +163,13 @@ def trespasses(source: str, home: str) -> list[str]:
 @pytest.mark.parametrize(
     "source",
     [
-        "job.trade.heard_pace = 1.0",
-        "del job.trade.rich[site]",
-        "a, job.trade.rich_at = 1, 2",
-        "job.trade.granted_to[thief].remove_all(spans)",  # a method of ours that changes
+        "job.stealing.peer_pace = 1.0",
+        "del job.stealing.likely_victims[site]",
+        "a, job.stealing.likely_victims_at = 1, 2",
+        "job.stealing.granted_to[thief].remove_all(spans)",  # a method of ours that changes
         "job.facts.pardon(nodes)",
-        "claim = job.trade.granted_to.get(thief)\nclaim.add_all(spans)",
-        "for thief, spans in list(job.trade.granted_to.items()):\n    spans.clear()",
+        "claim = job.stealing.granted_to.get(thief)\nclaim.add_all(spans)",
+        "for thief, spans in list(job.stealing.granted_to.items()):\n    spans.clear()",
         "def stop(run: Run) -> None:\n    run.stop = 0",
         "def find(self) -> None:\n    for one in self._core.jobs.values():\n        one.edits.join(edits)",
     ],
@@ -179,9 +179,11 @@ def test_who_writes_in_anothers_record_is_found(source: str) -> None:
 
 
 def test_owners_and_who_calls_a_verb_or_only_looks_may() -> None:
-    assert OWNERS["trade"] == ["stealing"]
-    assert not trespasses("job.trade.heard_pace = 1.0", "stealing")
-    assert not trespasses("job.trade.over()\nx = job.trade.heard_pace\njob.work.adopt(spans)", "storage")
+    assert OWNERS["stealing"] == ["stealing"]
+    assert not trespasses("job.stealing.peer_pace = 1.0", "stealing")
+    assert not trespasses(
+        "job.stealing.clear()\nx = job.stealing.peer_pace\njob.work.adopt(spans)", "storage"
+    )
     assert not trespasses("spans = job.work.owned.copy()\nspans.clear()", "storage"), "it is a copy"
 
 

@@ -15,8 +15,8 @@ from mesh.blocks.store import BlockStore
 from mesh.migration import format1_job_records as old
 from mesh.migration.format1_blocks import convert_payload
 from mesh.model.ids import Boot, Digest, JobId, NodeId
+from mesh.sched.ledger.audit_votes import AuditVotes
 from mesh.sched.ledger.logs import Logs
-from mesh.sched.ledger.verdicts import Verdicts
 from mesh.sched.recovery.imports import imported_key
 from mesh.sched.sync.recorder import log_key
 from mesh.wire.codec import encode_record
@@ -66,7 +66,7 @@ class LedgerConversion:
         logs = Logs()
         for entry in entries:
             logs.append((self._me, boot), encode_record(entry))
-        return ((log_key(run), run) for run in logs.run((self._me, boot), 1))
+        return ((log_key(run), run) for run in logs.runs_from((self._me, boot), 1))
 
     def _scene(self) -> Iterator[Entry]:
         if self._pin_if_present(self._job.record.manifest.scene_root):
@@ -94,12 +94,12 @@ class LedgerConversion:
             for one in self._job.stored:
                 yield self._me, old.Result(one.unit, one.pixels, one.size, one.seconds, (), b"", one.parts)
 
-    def _judge(self) -> Verdicts:
+    def _judge(self) -> AuditVotes:
         audits = [(author, entry.audit) for author, entry in self._entries if entry.audit is not None]
-        verdicts = Verdicts()
+        verdicts = AuditVotes()
         for auditor, audit in (*audits, *((one.auditor, one.fact) for one in self._job.findings)):
             verdicts.learn(auditor, AuditFact(audit.renderer, audit.pixels, audit.unit, audit.equal))
-        pardoned = (node for node in verdicts.convicted if self._job.number("excluded", node) == _INCLUDED)
+        pardoned = (node for node in verdicts.banned if self._job.number("excluded", node) == _INCLUDED)
         verdicts.pardon(frozenset(pardoned))
         return verdicts
 

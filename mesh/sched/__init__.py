@@ -9,10 +9,10 @@ them. docs/design/scheduler.md describes the protocol.
 goes to the components that it concerns:
 
 - `inbox.py` dispatches messages from peers;
-- `alarms.py` dispatches timers;
+- `timers.py` dispatches timers;
 - `presence.py` handles peers that come online or go offline;
-- `answers.py` dispatches events from the engine and the block store;
-- `wishes.py` handles requests from users.
+- `local_events.py` dispatches events from the engine and the block store;
+- `user_requests.py` handles requests from users.
 
 The components change the shared state (`state/core.py`), and mark the jobs that they affect as *touched*. Then
 `settling.py` does all that may follow. Its order is fixed, because each step builds on the earlier ones:
@@ -26,8 +26,8 @@ The components change the shared state (`state/core.py`), and mark the jobs that
 
 **One frame, from event to effect.** This node is idle, and has the scene of a job that another node submitted.
 
-1. Settling reaches `Thief.seek`, which emits a `Send` effect with a `StealRequest`.
-2. The victim gets that as a `MessageReceived` event. `Requests.on_request` calls `Victim.give`, which splits off some
+1. Settling reaches `Thief.seek_work`, which emits a `Send` effect with a `StealRequest`.
+2. The victim gets that as a `MessageReceived` event. `StealRequests.on_request` calls `Victim.try_grant`, which splits off some
    positions and sends a `StealGrant`.
 3. Here, `Thief.on_grant` takes ownership of the positions and confirms them with `GrantTaken`. In the same call of `handle`,
    `Runner.fill` starts the first unit by emitting a `Render` effect.
@@ -36,7 +36,7 @@ The components change the shared state (`state/core.py`), and mark the jobs that
 5. `Runner.on_done` passes the result to `Copies.on_stored`. That emits `Persist` and `Pin` effects, and sends `CopyPixels`
    to the submitter, which fetches a second copy and answers `PixelsCopied`.
 6. `Copies.on_copied` publishes the result with `Recorder.append`. `Facts.learn` marks its positions as done, and
-   `Consequences.entered` emits a `Notify` effect with `ResultKnown`.
+   `EntryEffects.on_entry` emits a `Notify` effect with `ResultKnown`.
 7. `Replication.flush` sends the new entry to the keepers in a `LedgerDelta`. Once nothing is missing and all results are
    reachable, `Lifecycle.update` ends the job with `JobFinished`, and the keepers notify the other nodes that worked on it.
 
@@ -48,10 +48,10 @@ entries, and from what users have forgiven with `mesh retry` and `mesh include`.
 - If a copy is slow, `storage/uploads.py` reports that, and `stealing/speculation.py` lets a node with a better pace
   (`state/pace.py`) render the unit too.
 - If a node dies, a keeper adopts its work (`stealing/rescue.py`).
-- `storage/eviction.py` unpins a result once the submitter has its files. Until then, `storage/room.py` holds back new units
+- `storage/eviction.py` unpins a result once the submitter has its files. Until then, `storage/free_space.py` holds back new units
   if the disk is full.
 - A frame may need post-processing after all its buckets, such as denoising. The code calls that its *last step*, and
-  `stealing/last_steps.py` assigns it to a node.
+  `stealing/post_processing.py` assigns it to a node.
 - A job may read the results of another job. `sources.py` follows that job, and `stealing/dispatch.py` assigns the units
   whose inputs are ready.
 - `reuse.py` finds the earlier result that an unchanged frame is copied from.
@@ -80,7 +80,7 @@ of each. All others call the record's methods to report what has happened (`test
     work                    running       the positions that this node owns, renders, stores or has granted
     stored                  storage       where the scene and the results are stored, here and on other nodes
     barred                  trust         the nodes that are blocked or banned
-    trade                   stealing      what thieves have taken, and which nodes to ask for work
+    stealing                stealing      what thieves have taken, and which nodes to ask for work
     sampling                progressive   the render time of a progressive still, and this node's unmerged sums
     gate                    controls      which frames may start, and this node's seat under a machine limit
     end                     lifecycle     whether and when the job ended

@@ -16,7 +16,7 @@ class SchedConfig:
     """New entries and claims are batched for this long before they are sent."""
     pulse_seconds: float = 1.0
     """How often a keeper compares its ledger with another's while the job runs."""
-    pulse_most_seconds: float = 60.0
+    pulse_max_seconds: float = 60.0
     """For a job that waits or has ended, that interval doubles up to this maximum."""
     watch_seconds: float = 30.0
     """How long a subscription to a job's ledger lasts unless it is renewed."""
@@ -66,14 +66,14 @@ class SchedConfig:
     """The minimum time that a steal is assumed to take."""
     far_steal_seconds: float = 0.04
     """The time that a steal between sites is assumed to take until one has been measured."""
-    deal_seconds: float = 5.0
+    distribution_seconds: float = 5.0
     """For this long after it learns of a new job, a node can get its share along the broadcast tree. Later it must
     steal."""
-    deal_patience_seconds: float = 0.5
+    distribution_wait_seconds: float = 0.5
     """How long a node waits for its share of a new job while its parent in the tree has no work yet."""
     wait_seconds: float = 0.25
-    """The first back-off of a node that found no work. It doubles up to `wait_most_seconds`."""
-    wait_most_seconds: float = 8.0
+    """The first back-off of a node that found no work. It doubles up to `wait_max_seconds`."""
+    wait_max_seconds: float = 8.0
     lifelines: int = 2
     """After each unsuccessful wait, a node without a home keeper leaves its steal request with this many more nodes.
     The maximum is this number plus log2 of the number of nodes."""

@@ -173,7 +173,7 @@ class SetRenderers:
 
 
 @dataclass(frozen=True, slots=True)
-class ActOnJob:
+class EditJobRegister:
     """Write one register of a job. The node has checked that it has the right."""
 
     job: JobId
@@ -238,7 +238,7 @@ class ResultsDelivered:
 
 
 @dataclass(frozen=True, slots=True)
-class DiskRoom:
+class FreeSpaceMeasured:
     """Reports the free space: how many more bytes the block store could pin."""
 
     free: int
@@ -252,7 +252,7 @@ class DeleteJob:
 
 
 @dataclass(frozen=True, slots=True)
-class GoOnWithout:
+class ContinueWithoutOffline:
     """A user on this node asks that the job not wait for offline nodes. Any user may, because rendering a frame twice
     is harmless."""
 

@@ -65,7 +65,7 @@ class FrameLedger:
         return self.facts.done.covers(*self._bounds(frame))
 
     def has_failed(self, frame: int) -> bool:
-        return self.facts.failed_for_good.meets(*self._bounds(frame))
+        return self.facts.failed_for_good.overlaps(*self._bounds(frame))
 
     def positions_done(self, frame: int) -> int:
         return sum(stop - start for start, stop in self.facts.done.within(*self._bounds(frame)))
@@ -101,7 +101,7 @@ class FrameLedger:
         output = credited = self._cover(
             [index for index in valid if facts.counts(index)], self.layout.buckets
         )
-        if self.layout.has_last_step:
+        if self.layout.has_post_processing:
             last = [index for index in valid if facts.counts(index) and self._ends_frame(index)][-1]
             output = credited = [last]
             # Post-processing ran as a separate unit, so the pieces that it read are credited too.
@@ -127,7 +127,7 @@ class FrameLedger:
         keyed = sorted(
             (fact.pixels, node, index)
             for index, node, fact in found
-            if not facts.is_replaced(fact) and facts.is_true(node, fact)
+            if not facts.is_replaced(fact) and facts.is_trusted(node, fact)
         )
         return [index for _, _, index in keyed]
 
@@ -144,7 +144,7 @@ class FrameLedger:
         """Split a result's time into loading, preparing, rendering and finishing. Separate post-processing has only
         the first and the last."""
         times = fact.phases
-        if self.layout.is_last_step(fact.unit.start):
+        if self.layout.is_post_processing(fact.unit.start):
             return times.loading, 0.0, 0.0, fact.seconds
         preparing = min(times.preparing, fact.seconds)
         finishing = min(times.finishing, fact.seconds - preparing)

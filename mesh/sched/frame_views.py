@@ -31,13 +31,13 @@ def frame_views(
     for _ in range(limit):
         if index >= len(frames):
             break
-        place, next_separate = layout.turn(index), separate[bisect_left(separate, index)]
+        place, next_separate = layout.place_of_index(index), separate[bisect_left(separate, index)]
         state = _frame_state(job, place, failed)
         if next_separate == index:
             runs.append((index, index + 1, state))
             index, may_extend_last = index + 1, False
             continue
-        stop = min(index + max(1, layout.run(place, job.facts.missing)), next_separate)
+        stop = min(index + max(1, layout.consecutive_frames(place, job.facts.missing)), next_separate)
         if may_extend_last and runs[-1][2] == state:
             runs[-1] = runs[-1][0], stop, state
         else:
@@ -55,4 +55,4 @@ def _frame_state(job: Job, place: int, failed: IntervalSet) -> _State:
         return True, False, 1.0, (facts.results[indices[0]][0],)
     done = sum(b - a for a, b in facts.done.within(start, stop))
     nodes = dict.fromkeys(facts.results[index][0] for index in indices if facts.counts(index))
-    return done == stop - start, failed.meets(start, stop), done / (stop - start), tuple(nodes)
+    return done == stop - start, failed.overlaps(start, stop), done / (stop - start), tuple(nodes)

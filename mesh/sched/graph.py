@@ -11,7 +11,7 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId
 from mesh.model.kinds import Kind, Succession, kind_of, rules_of
 from mesh.sched.fairness.ranking import is_done
-from mesh.sched.ledger.verdict import Cause, findings_in
+from mesh.sched.ledger.submitter_report import Cause, findings_in
 from mesh.sched.state.constraints import after_of, jobs_in
 from mesh.sched.state.core import Core
 from mesh.sched.state.dependencies import dependencies, lineage_of
@@ -255,8 +255,8 @@ class JobGraph:
     def _referring(self, job: JobId) -> list[Job]:
         """The jobs that name this one in their manifest or edits, oldest first."""
         jobs = self.core.jobs
-        if self._indexed_at_links != self.core.links:
-            self._indexed_at_links, self._referrers = self.core.links, {}
+        if self._indexed_at_links != self.core.graph_version:
+            self._indexed_at_links, self._referrers = self.core.graph_version, {}
             for referrer in sorted(
                 jobs.values(), key=lambda referrer: (referrer.manifest.submitted_ms, referrer.id)
             ):

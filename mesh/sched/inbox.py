@@ -7,9 +7,9 @@ from mesh.model.scene_parts import unpack_parts
 from mesh.sched.components import Components
 from mesh.sched.ledger.intervals import from_numbers
 from mesh.sched.notifications import WorkReassigned
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
+from mesh.sched.state.timer import SchedTimer
 from mesh.wire.base import Message
 from mesh.wire.copies import (
     CopyParts,
@@ -51,27 +51,27 @@ class Inbox:
         match message:
             case JobOffer():
                 if self._components.dissemination.on_offer(sender, message) is not None:
-                    self._components.thief.look_again()
+                    self._components.thief.reset_backoff()
                 offered = core.jobs.get(message.job)
                 if offered is not None:
-                    self._components.thief.expect_part(offered)
+                    self._components.thief.expect_initial_share(offered)
             case JobsKnown():
-                self._components.roll_call.on_known(sender, message)
+                self._components.job_lists.on_job_list(sender, message)
             case JobsChecksum():
-                self._components.roll_call.on_checksum(sender, message.checksum)
+                self._components.job_lists.on_checksum(sender, message.checksum)
             case JobForgotten():
                 forgotten = core.jobs.get(message.job)
                 if forgotten is not None:
                     self._components.lifecycle.on_forgotten(forgotten, sender)
             case Convictions():
-                self._components.convictions.hear(sender, message)
+                self._components.bans.receive(sender, message)
             case StealRequest():
                 self._components.requests.on_request(sender, message)
                 # A thief that asks for work of a complete job has not heard that it is complete.
                 for want in message.wants:
                     job = core.jobs.get(want.job)
-                    if job is not None and job.facts.complete and core.keeps(job):
-                        self._components.replication.tell_summary(job, sender)
+                    if job is not None and job.facts.complete and core.is_keeper(job):
+                        self._components.replication.send_summary(job, sender)
             case WorkHint():
                 self._components.thief.on_hint(sender, message)
             case StealRefused():
@@ -111,7 +111,7 @@ class Inbox:
         match message:
             case JobEdits():
                 self._components.dissemination.on_edits(job, sender, message.edits)
-                self._components.thief.look_again()
+                self._components.thief.reset_backoff()
             case JobWanted():
                 self._components.dissemination.offer(sender, job)
             case LedgerDelta():
@@ -128,14 +128,14 @@ class Inbox:
                 elsewhere = self._components.replication.on_summary(job, sender, message)
                 self._components.runner.withdraw(job, elsewhere)
                 self._components.uploads.drop_redundant(job, elsewhere)
-                self._components.work_hints.hear(sender, message.hints)
+                self._components.work_hints.receive(sender, message.hints)
             case GrantTaken():
                 self._components.victim.on_taken(job, sender, message.request)
             case WorkReturned():
                 self._components.victim.on_returned(job, sender, message)
-                self._components.last_steps.on_returned(job, sender, message.spans)
+                self._components.post_processing.on_returned(job, sender, message.spans)
             case FinishFrame():
-                self._components.last_steps.on_told(job, sender, message)
+                self._components.post_processing.on_assigned(job, sender, message)
             case AssignSeat():
                 self._components.seats.take(job, message.seat)
             case WorkAdopted():
@@ -171,13 +171,15 @@ class Inbox:
             case WorkReturned(is_second_try=False) if job is not None:
                 self._components.adoption.adopt(job, from_numbers(message.spans, job.layout.total))
             case FinishFrame() if job is not None:
-                self._components.last_steps.on_returned(job, to, (message.position, message.position + 1))
+                self._components.post_processing.on_returned(
+                    job, to, (message.position, message.position + 1)
+                )
             case JobOffer() if job is not None:
                 self._components.dissemination.on_offer_failed(job, to, message)
             case LedgerDelta() | LedgerVector() if job is not None:
                 self._components.replication.on_send_failed(job, to)
             case CopyPixels() if job is not None:
-                self._components.copies.on_late(job, message.pixels, to)
+                self._components.copies.on_timeout(job, message.pixels, to)
             case CopyScene() if job is not None:
                 self._components.scenes.on_request_failed(job, to)
             case _:
@@ -187,8 +189,8 @@ class Inbox:
         """Return the job if it is known. Otherwise request it from `sender`, at most once a second, and return None."""
         job = self._core.jobs.get(job_id)
         if job is None:
-            alarm = (Alarm.ASKED, job_id)
-            if not self._core.waiting_for(alarm):
-                self._core.wake(alarm, self._core.now + 1.0)
+            timer = (SchedTimer.JOB_REQUESTED, job_id)
+            if not self._core.has_timer(timer):
+                self._core.set_timer(timer, self._core.now + 1.0)
                 self._components.dissemination.ask_for(sender, job_id)
         return job

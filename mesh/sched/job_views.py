@@ -42,10 +42,10 @@ def job_view(core: Core, job: Job, blockers: Blockers, *, shares: bool) -> JobVi
     If this node does not follow the ledger, the progress comes from a keeper's summary. A delivered job counts as
     entirely done.
     """
-    facts, follows = job.facts, core.follows(job)
+    facts, follows = job.facts, core.follows_ledger(job)
     done = facts.done.size if follows else max(facts.done.size, job.replica.summary_done)
     whole_frames = facts.frames_done if follows else done // job.layout.buckets
-    if job.settled:
+    if job.is_fully_delivered:
         done, whole_frames = job.layout.total, len(job.manifest.frames)
     ended, queued = ended_ms(job), job.edits.get(EditName.QUEUE)
     holders = [node for node in facts.scene_holders if node != job.submitter and node not in job.logs.workers]
@@ -95,15 +95,15 @@ def job_view(core: Core, job: Job, blockers: Blockers, *, shares: bool) -> JobVi
         waits=_wait_view(core, job, blockers),
         limit=job.limit_text(),
         speculated=facts.speculated,
-        checked=facts.verdicts.checked,
-        distrusted=tuple(sorted(node for node in job.barred.distrusted if not core.is_removed(job, node))),
+        checked=facts.audit_votes.checked,
+        distrusted=tuple(sorted(node for node in job.barred.banned if not core.is_removed(job, node))),
         usage=0.0 if job.ended else job.replica.usage.mean(core.now),
         after=dependencies(core, job),
         memory=memory_of(job),
         too_far=_too_far(core, job),
         ended_ms=ended or 0,
         delivery=job.delivered().summary(),
-        results_missing=job.settled and not facts.complete,
+        results_missing=job.is_fully_delivered and not facts.complete,
         unlisted=job.edits.number(EditName.UNLISTED) == 1,
         source=job.edits.source(),
         ticket=job.edits.ticket(),
@@ -125,7 +125,7 @@ def job_view(core: Core, job: Job, blockers: Blockers, *, shares: bool) -> JobVi
 
 def _wait_view(core: Core, job: Job, blockers: Blockers) -> WaitView:
     """Explain what keeps the job from making progress, apart from being paused."""
-    absence = job.stored.absence
+    absence = job.stored.offline_results
     if job.end.forgotten:
         return WaitView(forgotten=True)
     if job.ended and absence is None:
@@ -160,7 +160,7 @@ def _wait_view(core: Core, job: Job, blockers: Blockers) -> WaitView:
         full=tuple(peer.node for peer in kept_out.get(Obstacle.FULL, ()) if peer.engines),
         source=inputs.job if inputs and not is_readable(core, inputs.job) else None,
         source_lost=inputs is not None and is_restoring(core.jobs.get(inputs.job)),
-        behind=blockers.before(job) if free else QueueView(),
+        behind=blockers.waiting_behind(job) if free else QueueView(),
     )
 
 
@@ -188,10 +188,10 @@ def _is_scene_unavailable(core: Core, job: Job) -> bool:
 
     Only a node that follows the ledger knows the holders. A tree that has just been replaced gets some time to be stored.
     """
-    if not core.follows(job):
+    if not core.follows_ledger(job):
         return False
     edit = job.edits.get(EditName.SCENE)
-    if edit is not None and core.alive(edit.author) and core.since(edit.counter) < _STORING_SECONDS:
+    if edit is not None and core.alive(edit.author) and core.seconds_since(edit.counter) < _STORING_SECONDS:
         return False
     if job.stored.scene is not SceneState.HERE and not any(map(core.alive, job.facts.scene_holders)):
         return True
@@ -199,7 +199,7 @@ def _is_scene_unavailable(core: Core, job: Job) -> bool:
     if not parts:
         return False
     affected = job.layout.positions(job.stored.parts.scene.frames_of(parts))
-    return bool(affected.common(job.facts.missing))
+    return bool(affected.intersection(job.facts.missing))
 
 
 def _too_far(core: Core, job: Job) -> tuple[tuple[str, float], ...]:
@@ -244,7 +244,7 @@ def _uploads(core: Core, job: Job) -> Iterator[UploadView]:
         if site == core.site_of(job.submitter):
             site = ""
         for upload in uploads:
-            if site is not None and job.facts.missing.meets(*job.layout.span(upload.unit)):
+            if site is not None and job.facts.missing.overlaps(*job.layout.span(upload.unit)):
                 yield UploadView(node, site, upload.unit.frame, upload.rate)
 
 

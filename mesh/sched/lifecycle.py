@@ -16,12 +16,12 @@ from mesh.sched.graph import JobGraph
 from mesh.sched.notifications import JobChanged, JobDropped, JobFinished
 from mesh.sched.running.runner import Runner
 from mesh.sched.sources import SourceTracker
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.constraints import obstacle
 from mesh.sched.state.core import Core
 from mesh.sched.state.dependencies import dependents
 from mesh.sched.state.end import TRANSITIONS, EndState, JobCondition
 from mesh.sched.state.job import Job
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.storage.availability import Availability
 from mesh.sched.storage.copies import Copies
 from mesh.sched.storage.postponed import retry_first
@@ -62,7 +62,7 @@ class Lifecycle:
     ) -> None:
         self._core = core
         self._graph = JobGraph(core)
-        self._write = dissemination.write
+        self._write = dissemination.write_edit
         self._sources = sources
         self._availability = availability
         self._runner = runner
@@ -86,7 +86,7 @@ class Lifecycle:
         elif after is EndState.OPEN:
             self._stop_if_ineligible(job)
         if job.deleted:
-            self._core.wake((Alarm.RETAIN, job.id), self._core.now)
+            self._core.set_timer((SchedTimer.RETAIN, job.id), self._core.now)
         if after is before:
             return
         if after in _OVER:
@@ -98,13 +98,13 @@ class Lifecycle:
         """Return the job's current condition, which is the input of the state machine."""
         if job.cancelled:
             return JobCondition.CANCELLED
-        if job.complete and job.end.unix_ms is None and job.stored.absence is None:
+        if job.complete and job.end.unix_ms is None and job.stored.offline_results is None:
             # Check now that all results are reachable. A timer would do it soon, but the job must not be
             # reported as done before that.
             self._availability.review(job)
         if not job.complete:
             return JobCondition.MISSING
-        absence = job.stored.absence
+        absence = job.stored.offline_results
         waits = absence is not None and absence.due is not None
         return JobCondition.OUT_OF_REACH if waits else JobCondition.COMPLETE
 
@@ -112,17 +112,17 @@ class Lifecycle:
         """Handle a job that has become complete or cancelled: store when it ended, and set the timer to forget it. If
         it is complete, also release its work and notify the nodes that worked on it."""
         core = self._core
-        job.trade.over()
+        job.stealing.clear()
         if job.end.unix_ms is None or job.end.forgotten:
             retry_first(core, core.awake.values())
             since = core.unix_ms() if job.end.unix_ms is None else job.end.unix_ms
             job.end.unix_ms = since
             core.persist(job.id, ("ended",), EndedRecord(since, job.end.forgotten))
-        core.wake((Alarm.RETAIN, job.id), core.now + self._seconds_until_forgotten(job))
+        core.set_timer((SchedTimer.RETAIN, job.id), core.now + self._seconds_until_forgotten(job))
         if job.end.state is EndState.COMPLETE:
             core.notify(JobFinished(job.id, job.frames_failed))
             self._runner.prune(job)
-            job.work.let_go()
+            job.work.release_all()
             self._notify_workers(job)
         core.notify(JobChanged(job.id))
 
@@ -132,12 +132,12 @@ class Lifecycle:
             self._core.persist(job.id, ("ended",), None)
         self._notify_workers(job)
 
-    def retain(self, job: Job) -> None:
+    def forget_if_expired(self, job: Job) -> None:
         """Forget a job that was deleted or has been over for long enough. If it is too early, set the timer again."""
         if job.end.state in _OVER:
             left = 0.0 if job.deleted else self._seconds_until_forgotten(job)
             if left > 0:
-                self._core.wake((Alarm.RETAIN, job.id), self._core.now + left)
+                self._core.set_timer((SchedTimer.RETAIN, job.id), self._core.now + left)
             else:
                 self._mark_dependents_outdated(job)
                 self._forget(job)
@@ -163,7 +163,7 @@ class Lifecycle:
         delivery is still under way, or if another job still needs it.
         """
         core = self._core
-        ended_for = 0.0 if job.end.unix_ms is None else core.since(job.end.unix_ms)
+        ended_for = 0.0 if job.end.unix_ms is None else core.seconds_since(job.end.unix_ms)
         minimum = core.woke_at + _CATCH_UP_SECONDS - core.now if core.knows_others else 0.0
         if job.end.state is EndState.COMPLETE and job.delivered().summary().state in UNDER_WAY:
             minimum = max(minimum, _UNDELIVERED_SECONDS - ended_for)
@@ -181,7 +181,7 @@ class Lifecycle:
         """
         core = self._core
         permanent = {peer.node for peer in core.peers.infos() if not peer.pooled}
-        if job.ended or by not in permanent or _others_at_work(job) or not core.is_current(job, by):
+        if job.ended or by not in permanent or _others_at_work(job) or not core.knows_missing_frames(job, by):
             return
         job.end.forgotten_by[by] = None
         witnesses = sum(node in core.peers for node in job.end.forgotten_by)
@@ -199,9 +199,9 @@ class Lifecycle:
         del core.jobs[job.id]
         core.awake.pop(job.id, None)
         core.renderers.pop(job.id, None)
-        core.allowance.free(job)
+        core.quota.free(job)
         core.touched.pop(job.id, None)
-        core.out.append(Unpin(job.id))
+        core.effects.append(Unpin(job.id))
         core.persist(job.id, (), None)
         core.notify(JobDropped(job.id))
         ended_ms = core.unix_ms() if job.end.unix_ms is None or job.deleted else job.end.unix_ms
@@ -218,7 +218,7 @@ class Lifecycle:
         max_age = core.config.retain_seconds + _REMEMBERED_SECONDS
         while core.dropped:
             oldest, since = next(iter(core.dropped.items()))
-            is_expired = since is not None and core.since(since) > max_age
+            is_expired = since is not None and core.seconds_since(since) > max_age
             if not is_expired and len(core.dropped) <= _MAX_DROPPED:
                 return
             del core.dropped[oldest]
@@ -231,8 +231,8 @@ class Lifecycle:
         self._audits.drop(job)
         if job.work:
             self._copies.drop_job(job)
-            job.trade.over()
-            job.work.let_go()
+            job.stealing.clear()
+            job.work.release_all()
             self._core.claims_changed(job)
 
     def _stop_if_ineligible(self, job: Job) -> None:
@@ -245,10 +245,10 @@ class Lifecycle:
         """On a keeper, send a summary to the nodes that have a claim but are not keepers, so that they learn that the
         job has ended or reopened."""
         core = self._core
-        if core.keeps(job):
+        if core.is_keeper(job):
             for node in job.replica.claims:
                 if node in core.peers and node not in job.keepers:
-                    self._replication.tell_summary(job, node)
+                    self._replication.send_summary(job, node)
 
 
 def _others_at_work(job: Job) -> bool:

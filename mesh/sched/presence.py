@@ -6,9 +6,9 @@ from __future__ import annotations
 from mesh.model.ids import NodeId
 from mesh.sched.components import Components
 from mesh.sched.events import PeerInfo
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.peers import abilities
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.trust.blocked import reconsider_blocked
 from mesh.wire.fields import MAX_SPAN_NUMBERS
 from mesh.wire.stealing import WorkReturned
@@ -36,15 +36,15 @@ class Presence:
         if not peer.pooled:
             core.names[peer.node] = peer.name
         core.gone.pop(peer.node, None)
-        self._components.roll_call.greet(peer.node)
+        self._components.job_lists.on_peer_up(peer.node)
         for job in core.jobs.values():
             self._components.replication.compare_soon(job)
-            self._components.claims.restate(job, peer.node)
-            core.wake((Alarm.APPOINT, job.id), core.now + core.config.rescue_seconds)
+            self._components.claims.resend_dormant(job, peer.node)
+            core.set_timer((SchedTimer.APPOINT, job.id), core.now + core.config.rescue_seconds)
             if job.facts.failures.by_node:
                 reconsider_blocked(core, job)
-        self._components.availability.on_back()
-        core.wake((Alarm.COPIES,), core.now + core.config.settle_seconds)
+        self._components.availability.on_peers_changed()
+        core.set_timer((SchedTimer.COPIES,), core.now + core.config.settle_seconds)
 
     def peer_changed(self, peer: PeerInfo) -> None:
         """Update a peer's information. A higher boot is handled as a death and a return, and a lower one is ignored."""
@@ -98,11 +98,11 @@ class Presence:
         for job in core.jobs.values():
             self._components.replication.on_peer_down(job, node)
             if node in job.keepers or node == job.submitter:
-                core.wake((Alarm.APPOINT, job.id), core.now + core.config.rescue_seconds)
+                core.set_timer((SchedTimer.APPOINT, job.id), core.now + core.config.rescue_seconds)
             if job.facts.failures.by_node:
                 reconsider_blocked(core, job)
-            core.wake((Alarm.AWAY, job.id), core.now + core.config.settle_seconds)
-        core.wake((Alarm.RECOPY, node), core.now + core.config.recopy_seconds)
+            core.set_timer((SchedTimer.AWAY, job.id), core.now + core.config.settle_seconds)
+        core.set_timer((SchedTimer.RECOPY, node), core.now + core.config.recopy_seconds)
 
     def peer_vanished(self, node: NodeId) -> None:
         """Handle a peer whose process seems to have ended. It stays in the table, because only gossip removes peers,
@@ -116,7 +116,7 @@ class Presence:
         self._cancel_requests_with(node)
         for job in core.jobs.values():
             self._components.replication.on_peer_down(job, node)
-            core.wake((Alarm.AWAY, job.id), core.now + core.config.settle_seconds)
+            core.set_timer((SchedTimer.AWAY, job.id), core.now + core.config.settle_seconds)
 
     def _cancel_requests_with(self, node: NodeId) -> None:
         """Drop the node's waiting steal requests, and stop waiting for its answers to steal and copy requests."""
@@ -131,14 +131,14 @@ class Presence:
         core.leaving = True
         for job in core.jobs.values():
             self._components.runner.stop_all(job, keep=True)
-            job.work.release([(position, position + 1) for position in job.work.last_steps])
+            job.work.release([(position, position + 1) for position in job.work.post_processing])
             owned = job.work.owned.copy()
             receivers = core.live_keepers(job) or [
                 node for node in core.peers.nodes() if core.may_keep(job, node)
             ]
             if owned and receivers:
                 job.work.release(owned)
-                core.send(receivers[0], WorkReturned(job.id, owned.numbers(MAX_SPAN_NUMBERS)))
+                core.send(receivers[0], WorkReturned(job.id, owned.to_numbers(MAX_SPAN_NUMBERS)))
                 core.claims_changed(job)
 
     def hold(self, *, interrupt: bool) -> None:
@@ -151,36 +151,36 @@ class Presence:
                 self._components.runner.take_back(job, run)
             begun = {run.start for run in job.work.runs.values()}
             if waiting := [
-                (position, position + 1) for position in job.work.last_steps if position not in begun
+                (position, position + 1) for position in job.work.post_processing if position not in begun
             ]:
                 job.work.release(waiting)
                 core.claims_changed(job)
         if interrupt:
             self._components.audits.interrupt()
 
-    def slept(self, asleep: float) -> None:
+    def on_sleep(self, asleep: float) -> None:
         """Handle a sleep that the monotonic clock did not count. The Unix time and the age of ended jobs are
         corrected, and the node counts as cut off until it hears from a peer."""
         core = self._core
         core.unix_offset_ms += round(asleep * 1000)
         core.woke_at = core.now
-        core.heard, core.unread_until = False, core.now + core.config.settle_seconds
+        core.has_heard_peer, core.unread_until = False, core.now + core.config.settle_seconds
         for job in core.jobs.values():
             if job.end.unix_ms is not None:
-                core.wake((Alarm.RETAIN, job.id), core.now + core.config.settle_seconds)
-        self.woke(0.0)
+                core.set_timer((SchedTimer.RETAIN, job.id), core.now + core.config.settle_seconds)
+        self.on_resume(0.0)
 
-    def woke(self, seconds: float) -> None:
+    def on_resume(self, seconds: float) -> None:
         """Handle a gap in which this process did not run, of which the monotonic clock counted `seconds`.
 
         Other nodes have probably adopted this node's work, so it first gives up its unstarted work, its steal
         requests and its seats.
         """
         core = self._core
-        self._components.runner.slept(seconds)
+        self._components.runner.on_slept(seconds)
         self._components.thief.forget_requests()
         for job in core.jobs.values():
-            job.work.let_go()
+            job.work.release_all()
             self._components.rescue.reset(job)
             self._components.seats.forget(job)
             core.claims_changed(job)

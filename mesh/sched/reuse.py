@@ -11,7 +11,7 @@ from operator import eq
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, JobId, NodeId, short
 from mesh.model.reuse import ORIGIN_BYTES, FrameReuse, ReuseOutcome, single_keys
-from mesh.sched.state.constraints import excluded_nodes, may_have
+from mesh.sched.state.constraints import excluded_nodes, may_receive_data
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.stored import SceneState
@@ -138,7 +138,7 @@ class ReuseAdvisor:
                 candidate
                 for candidate in others
                 if (candidate.submitter, candidate.manifest.submitter) == (job.submitter, mine.submitter)
-                and may_have(candidate, me)
+                and may_receive_data(candidate, me)
             ),
             key=similarity,
             reverse=True,
@@ -152,15 +152,15 @@ class ReuseAdvisor:
             return
         for index in (index for key in sorted(keys) for index in facts.reuse.by_key.of(key)):
             author, fact = facts.results[index]
-            if author in barred or facts.is_replaced(fact) or not facts.is_true(author, fact):
+            if author in barred or facts.is_replaced(fact) or not facts.is_trusted(author, fact):
                 yield _origin(fact)
 
     def _barred(self, job: Job) -> Iterator[NodeId]:
         yield from excluded_nodes(job)
-        yield from (node for node in job.barred.distrusted if not self._core.is_removed(job, node))
+        yield from (node for node in job.barred.banned if not self._core.is_removed(job, node))
 
     def _published(self, source: Job, index: int) -> EarlierResult:
-        holders = filter(self._core.here, source.facts.result(index).holders)
+        holders = filter(self._core.is_online, source.facts.result(index).holders)
         return _candidate(source, source.facts.results[index][1], tuple(holders))
 
     def _comparisons(self, relatives: list[Job], frame: int) -> Iterator[Advice]:
@@ -173,7 +173,7 @@ class ReuseAdvisor:
             for index in relative.facts.results_of(relative.layout.place(frame))
         ]
         for relative, (author, fact) in same:
-            holders = tuple(filter(self._core.here, dict.fromkeys((author, relative.submitter))))
+            holders = tuple(filter(self._core.is_online, dict.fromkeys((author, relative.submitter))))
             if fact.reuse and fact.reuse.parts and holders:
                 name = f"{relative.manifest.name} ({short(relative.id)})"
                 yield Advice(earlier_parts=HeldBlob(fact.reuse.parts, holders), compared_with=name)

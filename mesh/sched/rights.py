@@ -57,7 +57,7 @@ class Rights(Protocol):
         must be neither its author nor the job's submitter."""
         ...
 
-    def has_written(self, author: NodeId, head: LogHead, proof: bytes) -> bool:
+    def verify_log(self, author: NodeId, head: LogHead, proof: bytes) -> bool:
         """Return whether `proof` is the signature of `author` for this head of its log."""
         ...
 
@@ -66,7 +66,7 @@ class Rights(Protocol):
         members."""
         ...
 
-    def has_found(self, job: JobId, submitter: NodeId, auditor: NodeId, fact: AuditFact) -> bool:
+    def verify_finding(self, job: JobId, submitter: NodeId, auditor: NodeId, fact: AuditFact) -> bool:
         """Return whether `auditor` signed the finding, and was once certified by an issuer. This keeps a node from
         inventing witnesses."""
         ...
@@ -106,13 +106,13 @@ class AllowAll:
     def may_pardon(self, _job: JobId, _submitter: NodeId, _node: NodeId, _edit: Edit) -> bool:
         return True
 
-    def has_written(self, author: NodeId, head: LogHead, proof: bytes) -> bool:
+    def verify_log(self, author: NodeId, head: LogHead, proof: bytes) -> bool:
         return proof == _mock_signature(author, head)
 
     def is_member(self, _proof: bytes) -> bool:
         return True
 
-    def has_found(self, _job: JobId, _submitter: NodeId, _auditor: NodeId, _fact: AuditFact) -> bool:
+    def verify_finding(self, _job: JobId, _submitter: NodeId, _auditor: NodeId, _fact: AuditFact) -> bool:
         return True
 
 

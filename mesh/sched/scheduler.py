@@ -13,24 +13,24 @@ from typing import assert_never
 
 from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.sched import events as ev
-from mesh.sched.alarms import Alarms
-from mesh.sched.answers import Answers
 from mesh.sched.components import Components
 from mesh.sched.config import SchedConfig
 from mesh.sched.inbox import Inbox
+from mesh.sched.local_events import LocalEventDispatcher
 from mesh.sched.notifications import JobUnreadable
 from mesh.sched.presence import Presence
-from mesh.sched.recovery.sifting import bearable, written
+from mesh.sched.recovery.crash_isolation import records_of, usable_records
 from mesh.sched.reuse import Advice
 from mesh.sched.rights import AllowAll, Rights
 from mesh.sched.settling import Settling
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.peers import Peers
-from mesh.sched.stealing.thief import Steals
-from mesh.sched.trust.convictions import ConvictionBook
+from mesh.sched.state.timer import SchedTimer
+from mesh.sched.stealing.thief import StealStats
+from mesh.sched.timers import TimerDispatcher
+from mesh.sched.trust.bans import BanList
+from mesh.sched.user_requests import UserRequestHandler
 from mesh.sched.views import Views
-from mesh.sched.wishes import Wishes
 from mesh.wire.effects import (
     BlobComing,
     BlobFailed,
@@ -76,18 +76,18 @@ SchedEvent = (
     | ev.Removed
     | ev.SetCapacity
     | ev.SetRenderers
-    | ev.ActOnJob
+    | ev.EditJobRegister
     | ev.RetryJob
     | ev.RerenderFrames
     | ev.ReplaceScene
     | ev.ReportThumbnail
     | ev.ReportWarning
     | ev.DeleteJob
-    | ev.GoOnWithout
+    | ev.ContinueWithoutOffline
     | ev.WantFrames
     | ev.Watch
     | ev.DiskDamaged
-    | ev.DiskRoom
+    | ev.FreeSpaceMeasured
     | ev.ResultsDelivered
     | ev.Leave
     | ev.Woke
@@ -129,12 +129,12 @@ class Scheduler:
         """Create all components and dispatchers on `core`, replacing any earlier ones."""
         self._core = core
         self._components = components = Components(core, self._rights)
-        components.recovery.sift = None if self._on_trial else self._usable_records
+        components.recovery.select_usable = None if self._on_trial else self._usable_records
         self._inbox = Inbox(core, components)
-        self._alarms = Alarms(core, components)
+        self._timers = TimerDispatcher(core, components)
         self._presence = Presence(core, components)
-        self._answers = Answers(core, components)
-        self._wishes = Wishes(core, components)
+        self._local_events = LocalEventDispatcher(core, components)
+        self._user_requests = UserRequestHandler(core, components)
         self._settling = Settling(core, components)
 
     def handle(self, event: SchedEvent | EventBatch, now: float) -> list[Effect]:
@@ -149,11 +149,11 @@ class Scheduler:
             self._dispatch(single_event)
         self._settling.settle()
         self._components.recorder.write_logs()
-        effects, core.out = core.out, []
+        effects, core.effects = core.effects, []
         return effects
 
     def restart_after_error(self, now: float) -> list[Effect]:
-        """Restart the scheduler from its stored records after `handle` has raised (`recovery/sifting.py`).
+        """Restart the scheduler from its stored records after `handle` has raised (`recovery/crash_isolation.py`).
 
         The engine continues with its units, and the effects from before the error are still returned. If the
         restart fails too, the logs and jobs that cause the failure are left out.
@@ -163,24 +163,24 @@ class Scheduler:
         components.recorder.write_logs()
         records = [
             *components.recovery.collected,
-            ev.RestoredRecord(OF_MESH, (), ConvictionsRecord(components.convictions.known())),
+            ev.RestoredRecord(OF_MESH, (), ConvictionsRecord(components.bans.known())),
         ]
-        records += [record for job in old.jobs.values() for record in written(job, components.copies)]
+        records += [record for job in old.jobs.values() for record in records_of(job, components.copies)]
         try:
             self._restart_from(old, records)
         except Exception as error:  # noqa: BLE001  # whatever the error is, its cause is in the records
-            usable = bearable(old.me, records, self._crashes_on)
-            old.left_out |= usable.left_out
-            old.dropped |= dict.fromkeys(usable.aside)
+            usable = usable_records(old.me, records, self._crashes_on)
+            old.ignored_logs |= usable.excluded_logs
+            old.dropped |= dict.fromkeys(usable.excluded_jobs)
             self._restart_from(old, usable.records)
-            for job in usable.aside:
+            for job in usable.excluded_jobs:
                 self._core.notify(JobUnreadable(job, f"{type(error).__name__}: {error}"))
-        effects, self._core.out = [*old.out, *self._core.out], []
+        effects, self._core.effects = [*old.effects, *self._core.effects], []
         return effects
 
     def _restart_from(self, old: Core, records: Iterable[ev.RestoredRecord]) -> None:
         """Replace all state with a new start from `records`, plus the state of `old` that can still be trusted."""
-        self._build_components(old.successor())
+        self._build_components(old.copy_for_restart())
         self.views.attach(self._core)
         core, components = self._core, self._components
         components.recovery.collect(tuple(records))
@@ -188,23 +188,23 @@ class Scheduler:
         for before in old.jobs.values():
             job = core.jobs.get(before.id)
             if job is not None:
-                job.succeed(before)
-                components.runner.go_on(job, before.work.runs.values())
-        core.wake((Alarm.COPIES,), core.now + core.config.settle_seconds)
+                job.carry_over_from(before)
+                components.runner.resume_runs(job, before.work.runs.values())
+        core.set_timer((SchedTimer.COPIES,), core.now + core.config.settle_seconds)
         self._settling.settle()
         components.recorder.write_logs()
         # Loading the records repeats notifications that the rest of the node has already had.
-        core.out = [
+        core.effects = [
             effect
-            for effect in core.out
+            for effect in core.effects
             if not isinstance(effect, Notify) or isinstance(effect.event, JobUnreadable)
         ]
 
     def _usable_records(self, records: list[ev.RestoredRecord]) -> list[ev.RestoredRecord]:
         """Return a job's records without the logs that crash the scheduler, or no records if the submitter's own
         records do."""
-        usable = bearable(self._core.me, records, self._crashes_on)
-        self._core.left_out |= usable.left_out
+        usable = usable_records(self._core.me, records, self._crashes_on)
+        self._core.ignored_logs |= usable.excluded_logs
         return usable.records
 
     def _crashes_on(self, records: Sequence[ev.RestoredRecord]) -> bool:
@@ -215,7 +215,7 @@ class Scheduler:
         )
         try:
             trial._on_trial = True
-            trial._restart_from(self._core.successor(), records)
+            trial._restart_from(self._core.copy_for_restart(), records)
             trial._run_timers(_TRIAL_SECONDS)
         except Exception:  # noqa: BLE001  # any error is what the trial is meant to detect
             return True
@@ -223,7 +223,7 @@ class Scheduler:
 
     def _run_timers(self, seconds: float) -> None:
         """Fire all timers that are due in the next `seconds` of virtual time. All other effects are discarded."""
-        effects = self._core.out
+        effects = self._core.effects
         until = self._core.now + seconds
         while effects:
             timers = sorted(
@@ -235,13 +235,13 @@ class Scheduler:
             ]
 
     @property
-    def steals(self) -> Steals:
+    def steals(self) -> StealStats:
         return self._components.thief.steals()
 
     @property
-    def convictions(self) -> ConvictionBook:
+    def bans(self) -> BanList:
         """The bans that this node knows of. Callers must only read them."""
-        return self._components.convictions
+        return self._components.bans
 
     def reuse_advice(self, job: JobId, frame: int, key: bytes) -> Advice:
         """Return the results that a frame with this key may be copied from. It changes nothing."""
@@ -265,7 +265,7 @@ class Scheduler:
             assert not (job.work.runs or job.work.grants or job.tree.children or job.stored.unpublished), (
                 "something is still under way"
             )
-            assert not (job.trade.granted_to or job.replica.fresh_claims), (
+            assert not (job.stealing.granted_to or job.replica.fresh_claims), (
                 "something is still expected or to be said"
             )
             known = sum(
@@ -274,7 +274,7 @@ class Scheduler:
             assert known == len(job.replica.claims), "a node that is gone still has a claim"
         assert not self._components.copies.busy, "copies are still being made"
         max_timers = _MAX_IDLE_TIMERS * (1 + len(self._core.jobs))
-        assert self._core.alarms_set() <= max_timers, "alarms pile up"
+        assert self._core.timer_count() <= max_timers, "alarms pile up"
 
     # --- events -------------------------------------------------------------------------------------
 
@@ -283,25 +283,25 @@ class Scheduler:
         core = self._core
         match event:
             case TimerFired(token):
-                alarm = core.due(token)
-                if alarm is not None:
+                timer = core.pop_timer(token)
+                if timer is not None:
                     self._detect_suspension(token)
-                    self._alarms.ring(alarm)
+                    self._timers.on_timer(timer)
             case MessageReceived(sender, message):
-                core.heard = core.heard or core.now >= core.unread_until
+                core.has_heard_peer = core.has_heard_peer or core.now >= core.unread_until
                 # A message proves that a peer which seemed to have vanished is alive.
                 if core.vanished.pop(sender, None) is not None:
-                    self._components.availability.on_back()
+                    self._components.availability.on_peers_changed()
                 self._inbox.receive(sender, message)
             case SendFailed(to, message):
                 self._inbox.send_failed(to, message)
             case RenderProgress() | RenderWorking() | RenderEnded() | RenderDone() | RenderFailed():
-                self._answers.on_render(event)
+                self._local_events.on_render(event)
             case BlobReady() | BlobFailed():
-                self._answers.on_blob(event)
+                self._local_events.on_blob(event)
             case BlobComing(root, seconds):
-                self._components.scenes.on_coming(root, seconds)
-                self._components.copies.on_coming(root, seconds)
+                self._components.scenes.on_fetch_progress(root, seconds)
+                self._components.copies.on_fetch_progress(root, seconds)
             case Compared():
                 self._components.audits.on_compared(event)
             case SumsMerged() | MergeFailed():
@@ -313,7 +313,7 @@ class Scheduler:
             case ev.Restore(records):
                 self._components.recovery.collect(records)
             case ev.SubmitJob():
-                self._wishes.submit(event)
+                self._user_requests.submit(event)
             case ev.PeerUp(peer):
                 self._presence.peer_up(peer)
             case ev.PeerChanged(peer):
@@ -326,17 +326,23 @@ class Scheduler:
                 self._presence.peer_vanished(node)
             case ev.Removed(nodes):
                 core.removed = nodes
-                self._components.availability.on_back()
-                self._components.audits.apply_distrust()
+                self._components.availability.on_peers_changed()
+                self._components.audits.apply_bans()
             case ev.SetCapacity():
                 core.capacity = event
                 if event.held:
                     self._presence.hold(interrupt=event.interrupt)
-                self._components.thief.look_again()
+                self._components.thief.reset_backoff()
                 for job in core.jobs.values():
                     core.touch(job)
-            case ev.ActOnJob() | ev.RetryJob() | ev.GoOnWithout() | ev.WantFrames() | ev.Watch():
-                self._wishes.hear(event)
+            case (
+                ev.EditJobRegister()
+                | ev.RetryJob()
+                | ev.ContinueWithoutOffline()
+                | ev.WantFrames()
+                | ev.Watch()
+            ):
+                self._user_requests.handle(event)
             case (
                 ev.RerenderFrames()
                 | ev.DeleteJob()
@@ -345,19 +351,19 @@ class Scheduler:
                 | ev.ReportThumbnail()
                 | ev.ResultsDelivered()
             ):
-                self._wishes.hear(event)
+                self._user_requests.handle(event)
             case ev.SetRenderers():
                 self._components.runner.set_renderers(event)
             case ev.DiskDamaged():
-                core.wake((Alarm.SCRUB,), core.now + core.config.settle_seconds)
-            case ev.DiskRoom(free):
-                self._components.room.measured(free)
+                core.set_timer((SchedTimer.SCRUB,), core.now + core.config.settle_seconds)
+            case ev.FreeSpaceMeasured(free):
+                self._components.free_space.on_measured(free)
             case ev.Leave():
                 self._presence.leave()
             case ev.ClockReading(unix_ms):
                 self._components.gates.on_clock(unix_ms)
             case ev.Woke(asleep):
-                self._presence.slept(asleep)
+                self._presence.on_sleep(asleep)
             case _:
                 assert_never(event)
 
@@ -366,7 +372,7 @@ class Scheduler:
         due = token[-1] if isinstance(token, tuple) else self._core.now
         late = self._core.now - max(due, self._previous_event_at)
         if late > self._core.config.late_seconds:
-            self._presence.woke(late)
+            self._presence.on_resume(late)
 
     def _start(self) -> None:
         """Load the restored records, and set the first timers for checking the disk, the holders, the keepers and the
@@ -374,13 +380,16 @@ class Scheduler:
         core = self._core
         core.woke_at = core.now
         self._components.recovery.finish()
-        self._components.audits.apply_distrust()
+        self._components.audits.apply_bans()
         if core.jobs:
-            core.wake((Alarm.SCRUB,), core.now + core.config.recopy_seconds / 2)
+            core.set_timer((SchedTimer.SCRUB,), core.now + core.config.recopy_seconds / 2)
         for job in core.jobs.values():
-            core.wake((Alarm.AWAY, job.id), core.now + core.config.recopy_seconds)
-            if job.submitter == core.me and not core.keeps(job):
-                self._components.dissemination.appoint(job)
+            core.set_timer((SchedTimer.AWAY, job.id), core.now + core.config.recopy_seconds)
+            if job.submitter == core.me and not core.is_keeper(job):
+                self._components.dissemination.appoint_keepers(job)
             elif not job.keepers:  # the previous process run ended before keepers were appointed
-                core.wake((Alarm.APPOINT, job.id), core.now + core.config.settle_seconds)
-        core.wake((Alarm.ROLL,), core.now + core.config.roll_call_seconds * core.rng.uniform(0.2, 1.0))
+                core.set_timer((SchedTimer.APPOINT, job.id), core.now + core.config.settle_seconds)
+        core.set_timer(
+            (SchedTimer.COMPARE_JOB_LISTS,),
+            core.now + core.config.roll_call_seconds * core.rng.uniform(0.2, 1.0),
+        )

@@ -31,14 +31,16 @@ class Settling:
                 if job is not None:
                     self._settle_job(job)
                     settled[job_id] = None
-        self._components.gathering.unpin_unread()
+        self._components.step_inputs.unpin_unread()
         if not core.jobs:
             return
-        self._components.audits.start(self._components.slots.room_for_one, self._components.parts.fetch_frame)
+        self._components.audits.start(
+            self._components.slots.can_take_unit, self._components.parts.fetch_frame
+        )
         self._components.runner.fill()
         if settled:
             self._components.requests.serve()
-        self._components.thief.seek()
+        self._components.thief.seek_work()
         for job_id in dict.fromkeys([*settled, *core.touched]):
             job = core.jobs.get(job_id)
             if job is not None:
@@ -49,7 +51,7 @@ class Settling:
     def _plan_timers(self, job: Job) -> None:
         components = self._components
         components.claims.plan_renewal(job)
-        if self._core.keeps(job):
+        if self._core.is_keeper(job):
             components.replication.plan_pulse(job, is_active=components.rescue.plan_patrol(job))
 
     def _settle_job(self, job: Job) -> None:
@@ -58,31 +60,31 @@ class Settling:
         core = self._core
         self._components.uploads.update(job)
         self._components.recorder.add_up_sums(job)
-        self._components.room.update(job)
+        self._components.free_space.update(job)
         self._components.sources.update(job)
         self._components.gates.update(job)
         self._components.seats.update(job)
         self._components.lifecycle.update(job)
         self._components.dormancy.update(job)
         self._components.ranking.note_change(job)
-        self._components.replication.take_role(job)
+        self._components.replication.update_role(job)
         self._components.audits.choose(job)
         self._components.eviction.update(job)
         if job.sums is not None:
             self._settle_still(job, job.sums)
         if job.ended:
             publish_duration(core, self._components.dissemination, job)
-            self._components.scenes.let_go(job)
+            self._components.scenes.on_job_ended(job)
             return
         self._components.runner.prune(job)
-        self._components.runner.return_blocked_second_tries(job)
+        self._components.runner.return_blocked_speculation(job)
         if _shares_overdue_unit(job):
             self._components.replication.watch(job)
-        self._components.runner.release_last_steps(job)
-        self._components.last_steps.see_to(job)
+        self._components.runner.release_post_processing(job)
+        self._components.post_processing.assign(job)
         self._components.dispatch.assign(job)
         self._components.replication.count_workers(job)
-        self._components.scenes.want(job)
+        self._components.scenes.fetch_if_needed(job)
         self._components.reuse.follow(job)
         self._components.scenes.make_durable(job)
         self._components.part_copies.spread(job)
@@ -104,6 +106,6 @@ def _shares_overdue_unit(job: Job) -> bool:
     It then needs to see the other nodes' claims. Without speculation it must not subscribe, because all nodes may
     be overdue at once.
     """
-    if not (job.facts.speculations or job.trade.speculative):
+    if not (job.facts.speculations or job.stealing.speculative):
         return False
-    return any(run.is_overdue or job.original_renderer(run) for run in job.work.begun())
+    return any(run.is_overdue or job.original_renderer(run) for run in job.work.active_runs())

@@ -43,7 +43,7 @@ class SourceTracker:
         self._core = core
         self._recorder = recorder
         self._replication = replication
-        self._write = dissemination.write
+        self._write = dissemination.write_edit
         self._availability = availability
         self._readers: dict[JobId, dict[JobId, None]] = {}
         """The jobs that read each source."""
@@ -73,7 +73,7 @@ class SourceTracker:
             self._cancel_if_unread(source)
         if source is None or job.cancelled:
             return
-        if not job.ended and (is_mine or core.leads(job)):
+        if not job.ended and (is_mine or core.is_first_keeper(job)):
             self._replication.watch(source)
         if is_mine and job.facts.complete:
             self._redo_invalid(job, inputs, source)
@@ -97,7 +97,10 @@ class SourceTracker:
 
     def want(self, source: Job, frame: int) -> None:
         """Have a delivered frame rendered again if no online node has it, as for a client that collects it."""
-        if self._availability.want(source, frame if source.facts.complete else None) and source.settled:
+        if (
+            self._availability.want(source, frame if source.facts.complete else None)
+            and source.is_fully_delivered
+        ):
             self._write(source, EditName.WANTED)
 
     def _inherit(self, job: Job) -> None:
@@ -169,7 +172,7 @@ class SourceTracker:
         other.
         """
         theirs, ours = source.facts, job.facts
-        state = (source.logs.count, source.edits.brief(), theirs.rejections, len(ours.results))
+        state = (source.logs.count, source.edits.checksum(), theirs.rejections, len(ours.results))
         if not (theirs.rerenders or theirs.rejections) or self._checked.get(job.id) == state:
             return
         self._checked[job.id] = state

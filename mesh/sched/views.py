@@ -17,18 +17,18 @@ from mesh.sched.eligibility import NodeGroup, node_groups
 from mesh.sched.events import PeerInfo
 from mesh.sched.fairness.blockers import Blockers
 from mesh.sched.fairness.forecast import frames_left
-from mesh.sched.fairness.lending import LiveShare, live_share
+from mesh.sched.fairness.live_share import LiveShare, live_share
 from mesh.sched.fairness.needed_scenes import Need, need_for
 from mesh.sched.frame_ledger import FrameLedger
 from mesh.sched.frame_views import frame_views
 from mesh.sched.graph import JobGraph
 from mesh.sched.job_views import activities_in, job_view, missing_files
 from mesh.sched.ledger.phases import NodePhases
-from mesh.sched.ledger.verdict import SubmitterFindings, findings_in
+from mesh.sched.ledger.submitter_report import SubmitterFindings, findings_in
 from mesh.sched.notifications import JobResult
 from mesh.sched.progressive.figures import with_figures
 from mesh.sched.reuse import twins_of_replaced
-from mesh.sched.state.constraints import may_have, obstacle, unsubmitted
+from mesh.sched.state.constraints import may_receive_data, obstacle, placeholder_job
 from mesh.sched.state.core import Core
 from mesh.sched.state.dependencies import dependencies, dependents
 from mesh.sched.state.stalls import longest_frame
@@ -78,9 +78,9 @@ class Views:
         own = (job for job in self._core.jobs.values() if job.submitter == self._core.me and not job.ended)
         return {job.id for job in own if next(job.facts.waiting_for_files(), None)}
 
-    def takes(self, manifest: Manifest) -> bool:
+    def fits_quota(self, manifest: Manifest) -> bool:
         """Whether this node's memory quota allows it to submit this job as well."""
-        return self._core.allowance.has_room(self._core.me, manifest)
+        return self._core.quota.is_within_quota(self._core.me, manifest)
 
     def peers(self) -> tuple[NodeId, ...]:
         """The online peers."""
@@ -156,7 +156,9 @@ class Views:
         ]
         withheld = dict.fromkeys(root for _, root in roots)
         for job, root in roots:
-            if node == job.submitter or (not job.policy.site if peer is None else may_have(job, peer)):
+            if node == job.submitter or (
+                not job.policy.site if peer is None else may_receive_data(job, peer)
+            ):
                 withheld.pop(root, None)
         return tuple(withheld)
 
@@ -214,9 +216,9 @@ class Views:
         job = self._core.jobs.get(job_id)
         if job is None:
             return FrameSet(()), FrameSet(())
-        if job.settled:
+        if job.is_fully_delivered:
             return FrameSet.of(job.manifest.frames), FrameSet(())
-        return job.layout.whole(job.facts.done), job.layout.touched(job.facts.failed_for_good)
+        return job.layout.whole_frames(job.facts.done), job.layout.touched_frames(job.facts.failed_for_good)
 
     def results(self, job_id: JobId, after: int, limit: int = 1000) -> tuple[int, tuple[JobResult, ...]]:
         """Return the next cursor, and up to `limit` valid results from the cursor `after` on, in the order in which
@@ -237,13 +239,13 @@ class Views:
         job = self._core.jobs.get(job_id)
         return () if job is None else (*job.edits.replaced, *job.edits.all())
 
-    def false_results(self, job_id: JobId) -> tuple[Digest, ...]:
+    def incorrect_results(self, job_id: JobId) -> tuple[Digest, ...]:
         """Return the digests in the job's ledger for which every result is rejected as incorrect."""
         job = self._core.jobs.get(job_id)
         if job is None or not job.facts.rejections:
             return ()
         facts = job.facts
-        trusted = {fact.pixels for author, fact in facts.results if facts.is_true(author, fact)}
+        trusted = {fact.pixels for author, fact in facts.results if facts.is_trusted(author, fact)}
         return tuple(dict.fromkeys(fact.pixels for _, fact in facts.results if fact.pixels not in trusted))
 
     def lost_results(self, job_id: JobId) -> tuple[Digest, ...]:
@@ -251,7 +253,7 @@ class Views:
         job = self._core.jobs.get(job_id)
         if job is None:
             return ()
-        away = () if job.stored.absence is None else job.stored.absence.pixels
+        away = () if job.stored.offline_results is None else job.stored.offline_results.pixels
         return tuple(dict.fromkeys((*job.facts.lost(), *away)))
 
     def result_of(self, job_id: JobId, pixels: Digest) -> JobResult | None:
@@ -278,7 +280,7 @@ class Views:
         """The finished frames that are not delivered, and that only one machine has."""
         return single_copies(self._core, self._core.jobs[job_id])
 
-    def newest_end_of(self, job_id: JobId, frame: int) -> JobResult | None:
+    def newest_final_result(self, job_id: JobId, frame: int) -> JobResult | None:
         """Return the newest valid result that includes a frame's last bucket. If the renderer writes files, they are
         in that result."""
         job = self._core.jobs.get(job_id)
@@ -341,12 +343,12 @@ class Views:
     def leads(self, job_id: JobId) -> bool:
         """Return whether this node is the first of the job's keepers that is online."""
         job = self._core.jobs.get(job_id)
-        return job is not None and self._core.leads(job)
+        return job is not None and self._core.is_first_keeper(job)
 
-    def keeps(self, job_id: JobId) -> bool:
+    def is_keeper(self, job_id: JobId) -> bool:
         """Whether this node keeps the job's whole ledger."""
         job = self._core.jobs.get(job_id)
-        return job is not None and self._core.keeps(job)
+        return job is not None and self._core.is_keeper(job)
 
     def phases(self, job_id: JobId) -> Mapping[NodeId, NodePhases]:
         """Return the time that each node spent on the job before it could render."""
@@ -358,13 +360,19 @@ class Views:
         job = self._core.jobs.get(job_id)
         if job is None:
             return None
-        return job.logs.count, job.edits.brief(), job.inherited, job.end.state, job.stored.absence is None
+        return (
+            job.logs.count,
+            job.edits.checksum(),
+            job.inherited,
+            job.end.state,
+            job.stored.offline_results is None,
+        )
 
     @property
     def foreign_deliveries(self) -> int:
         return self._core.foreign_deliveries
 
-    def ledger_sum(self, job_id: JobId) -> tuple[int, int]:
+    def ledger_checksum(self, job_id: JobId) -> tuple[int, int]:
         """Return the ledger's number of entries and its checksum. Both are equal on nodes that have the same ledger."""
         job = self._core.jobs.get(job_id)
         return (0, 0) if job is None else (job.logs.count, job.logs.checksum)
@@ -388,7 +396,7 @@ class Views:
 
     def could_render(self, manifest: Manifest, policy: JobPolicy) -> list[PeerInfo]:
         """The other nodes that could take part in such a job now."""
-        job = unsubmitted(manifest, policy, self._core.me)
+        job = placeholder_job(manifest, policy, self._core.me)
         return [peer for peer in self._core.peers.infos() if peer.slots and obstacle(job, peer) is None]
 
     def live_share(
@@ -396,7 +404,7 @@ class Views:
     ) -> LiveShare:
         return live_share(self._core, manifest, policy, lent, rivals)
 
-    def renders(self) -> bool:
+    def is_rendering(self) -> bool:
         """Return whether the engine has any unit."""
         return bool(self._core.audits_running) or any(job.work.runs for job in self._core.awake.values())
 
@@ -411,13 +419,13 @@ class Views:
         job = self._core.jobs.get(job_id)
         if job is None:
             return 0.0
-        nodes = 1 + len(self._core.other_able(job))
+        nodes = 1 + len(self._core.eligible_peers(job))
         return frames_left(job) / min(nodes, job.controls.max_nodes or nodes)
 
     def awaits_copies(self) -> bool:
         """Return whether a result is only on this node, and therefore does not count yet."""
         return any(job.work.stored for job in self._core.jobs.values())
 
-    def fetches(self) -> bool:
+    def is_fetching_scene(self) -> bool:
         """Whether this node is fetching the scene of any job."""
         return any(job.stored.scene is SceneState.FETCHING for job in self._core.jobs.values())

@@ -136,7 +136,7 @@ class Payloads:
         manifest = view.manifest
         if not manifest.picture.files:
             raise FramesArePixels(name=manifest.name)
-        result = self._node.jobs.newest_end_of(view.job, frame)
+        result = self._node.jobs.newest_final_result(view.job, frame)
         if result is None:
             raise FrameNotRendered(frame=frame, name=manifest.name)
         async for chunk in file_in(self.read(result.pixels, view, seconds), result.size, name):

@@ -67,7 +67,7 @@ class EditName(OpenEnum):
     FRAME_TIMEOUT = "frame-timeout", Feature.JOB_CONTROLS  # number
     MAX_NODES = "max-nodes", Feature.JOB_CONTROLS  # number
     START_AT = "start-at", Feature.JOB_CONTROLS  # words: the Unix time in milliseconds; none for no wait
-    VERDICT = "verdict", Feature.VERDICTS  # see `mesh/sched/ledger/verdict.py`
+    VERDICT = "verdict", Feature.VERDICTS  # see `mesh/sched/ledger/submitter_report.py`
     # words: the name of its request, if that has several jobs; number: 1 to wait for all of its user's earlier jobs
     QUEUE = "queue", Feature.QUEUES
     FIRST = "first", Feature.QUEUES  # nothing: the job with the newest write is the first of its queue

@@ -1,7 +1,7 @@
 """The messages that spread bans of nodes that have returned incorrect results.
 
 A ban (`Conviction`) carries its own evidence: the findings of the auditors that rendered the result again,
-each signed by its auditor. Every receiver evaluates them itself (`mesh/sched/ledger/verdicts.py`), and
+each signed by its auditor. Every receiver evaluates them itself (`mesh/sched/ledger/audit_votes.py`), and
 need not trust the node that forwarded them.
 """
 

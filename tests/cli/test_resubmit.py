@@ -9,7 +9,7 @@ from mesh.api.terms import JobTerms
 from mesh.control.client import Client
 from mesh.model.ids import JobId
 from mesh.model.policy import FrameOrder, JobPolicy
-from mesh.sched.events import ActOnJob
+from mesh.sched.events import EditJobRegister
 from mesh.services.jobs.successor import current_terms, successor_request
 from mesh.wire.jobs import EditName
 from tests.support.sched_bench import A, Bench
@@ -33,7 +33,7 @@ def test_it_is_scheduled_as_the_old_job_was_after_its_edits_and_is_not_paused():
     bench, layout = Bench(), JobId(b"l" * 32)
     policy = JobPolicy(tags=("gpu",), on=(A,), order=FrameOrder.SCATTERED, after=(layout,), paused=True)
     job = bench.submit(manifest(), policy)
-    bench.tell(ActOnJob(job, EditName.PRIORITY, number=4))
+    bench.tell(EditJobRegister(job, EditName.PRIORITY, number=4))
     old = bench.machine.views.job(job)
 
     assert current_terms(old, old.after) == JobTerms(

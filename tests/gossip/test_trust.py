@@ -95,7 +95,7 @@ def test_keys_that_no_issuer_vouches_for_are_nobody() -> None:
 def test_who_is_no_longer_vouched_for_cannot_accuse(monkeypatch: pytest.MonkeyPatch) -> None:
     bench = lab(peers=6)
     monkeypatch.setattr(
-        "tools.sim.gossip.SimKeys.vouches", lambda _, public_key, __: public_key != place(2).public_key
+        "tools.sim.gossip.SimKeys.is_warranted", lambda _, public_key, __: public_key != place(2).public_key
     )
     bench.hear(accusation(2, 1))
     assert bench.state(1) is NodeState.ALIVE

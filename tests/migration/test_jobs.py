@@ -31,7 +31,7 @@ from mesh.render.layers import Layer
 from mesh.render.output import assemble
 from mesh.render.pixels import decode
 from mesh.render.views import middle_grey
-from mesh.sched.ledger.logs import read
+from mesh.sched.ledger.logs import decode_entry
 from mesh.wire.codec import decode_record, encode_record
 from mesh.wire.codec import digest_of as record_digest
 from mesh.wire.ledger import LogRun
@@ -51,7 +51,7 @@ def jobs_of(records):
 def entries_of(records, name):
     job = jobs_of(records)[name].job
     runs = [one.record for one in records if one.job == job and isinstance(one.record, LogRun)]
-    return [read(entry) for run in runs for entry in run.entries]
+    return [decode_entry(entry) for run in runs for entry in run.entries]
 
 
 def results_of(records, name):

@@ -180,9 +180,9 @@ def refuse(code: int) -> Callable[[Path], OSError]:
 def test_what_a_disk_refuses_though_it_has_room_is_said_as_the_system_says_it(
     bench: Bench, monkeypatch: pytest.MonkeyPatch, code: int, said: str
 ) -> None:
-    monkeypatch.setattr("mesh.node.storage.free_space.objection", refuse(code))
+    monkeypatch.setattr("mesh.node.storage.free_space.probe_write_error", refuse(code))
     assert said in str(bench.look(50 * GB))
-    monkeypatch.setattr("mesh.node.storage.free_space.objection", disk.probe_write_error)
+    monkeypatch.setattr("mesh.node.storage.free_space.probe_write_error", disk.probe_write_error)
     assert bench.look(50 * GB) is None
 
 

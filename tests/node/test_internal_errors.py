@@ -75,7 +75,7 @@ def test_an_entry_that_we_fail_at_costs_its_author_a_log_and_nobody_the_job(
 
 
 def test_a_job_that_we_fail_at_is_set_aside_and_the_others_go_on(monkeypatch: pytest.MonkeyPatch) -> None:
-    want = Scenes.want
+    want = Scenes.fetch_if_needed
 
     def failing(self: Scenes, job: Job) -> None:
         want(self, job)
@@ -83,7 +83,7 @@ def test_a_job_that_we_fail_at_is_set_aside_and_the_others_go_on(monkeypatch: py
             raise ZeroDivisionError
 
     good, bad = manifest("good"), manifest("bad")
-    monkeypatch.setattr(Scenes, "want", failing)
+    monkeypatch.setattr(Scenes, "fetch_if_needed", failing)
     bench = Bench()
     bench.submit(good)
     # When somebody submits a job that we fail at whenever we look at it

@@ -25,7 +25,7 @@ from mesh.node.previews.sheet import Sheet
 from mesh.node.status.install_fixes import InstallAdvisor
 from mesh.node.status.job_machines import job_machines, with_places
 from mesh.node.status.wait_reasons import WaitReasons
-from mesh.sched.events import ActOnJob, PeerInfo, PeerUp, SetCapacity
+from mesh.sched.events import EditJobRegister, PeerInfo, PeerUp, SetCapacity
 from mesh.sched.state.constraints import obstacle
 from mesh.wire.gossip import EngineBuild, Meta
 from mesh.wire.jobs import EditName, Participation
@@ -192,7 +192,7 @@ def test_the_status_agrees_with_the_scheduler_while_machines_change(job):
     bench = farm_of(*peers)
     on = tuple(one.node for one in peers[:10]) if job is SHOT else ()
     job = bench.submit(job, JobPolicy(tags=("a",), on=on, site="paris", memory_bytes=2))
-    bench.tell(ActOnJob(job, EditName.EXCLUDED, peers[3].node, Participation.EXCLUDED.value))
+    bench.tell(EditJobRegister(job, EditName.EXCLUDED, peers[3].node, Participation.EXCLUDED.value))
     views = bench.machine.views
     for _ in range(100):
         bench.tell(

@@ -69,7 +69,7 @@ class Farm:
 
     def accepts_results(self):
         proof = self.rights_of(self.worker).sign_log(HEAD)
-        return self.rights.has_written(self.pool.subject, HEAD, proof) and self.rights.is_member(proof)
+        return self.rights.verify_log(self.pool.subject, HEAD, proof) and self.rights.is_member(proof)
 
 
 @pytest.fixture
@@ -134,7 +134,7 @@ def test_neither_a_worker_nor_its_pool_votes_in_audits(farm):
     pool = replace(farm.worker, node_key=farm.key, certificate=farm.authority)
     for auditor in (farm.bob, farm.worker, pool):
         vote = farm.rights_of(auditor).sign_finding(JOB, ada, AuditFact(ada, JOB, Unit(1, 0, 1), equal=False))
-        assert farm.rights.has_found(JOB, ada, auditor.node_id, vote) is (auditor is farm.bob)
+        assert farm.rights.verify_finding(JOB, ada, auditor.node_id, vote) is (auditor is farm.bob)
 
 
 def test_only_a_pools_log_counts_for_another_node_and_only_if_that_node_has_signed(farm):

@@ -18,7 +18,7 @@ from mesh.node.monitoring.event_log import EventLog
 from mesh.node.storage.stores import Stores
 from mesh.sched.events import DiskDamaged, RestoredRecord
 from mesh.sched.notifications import JobUnreadable
-from mesh.sched.recovery.migration import JobUnverified, Origin
+from mesh.sched.recovery.mesh_change import JobUnverified, Origin
 from mesh.wire.codec import encode_record
 from mesh.wire.records import OF_MESH, ConvictionsRecord, EndedRecord, JobRecord
 from tests.support.sched_bench import ME

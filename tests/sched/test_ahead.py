@@ -10,7 +10,7 @@ from mesh.model.lanes import Lanes
 from mesh.model.units import Unit
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import SetCapacity, SetRenderers
-from mesh.sched.ledger.logs import read
+from mesh.sched.ledger.logs import decode_entry
 from mesh.wire.copies import CopyPixels, PixelsCopied
 from mesh.wire.effects import (
     BlobFailed,
@@ -229,7 +229,7 @@ def test_results_that_are_published_together_are_one_record() -> None:
     effects = bench.tell(EventBatch(tuple(MessageReceived(A, one) for one in kept)))
     runs = [one.record for one in effects if isinstance(one, Persist) and isinstance(one.record, LogRun)]
     (run,) = [run for run in runs if run.author == ME]
-    assert [entry.result.unit for entry in map(read, run.entries) if entry.result] == [
+    assert [entry.result.unit for entry in map(decode_entry, run.entries) if entry.result] == [
         Unit(1, 0, 1),
         Unit(2, 0, 1),
         Unit(3, 0, 1),

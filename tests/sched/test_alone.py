@@ -8,7 +8,7 @@ from mesh.model.ids import JobId, NodeId
 from mesh.model.policy import JobPolicy
 from mesh.node.status.wait_reasons import WaitReasons
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import GoOnWithout, PeerDown, Restore, Start, Woke
+from mesh.sched.events import ContinueWithoutOffline, PeerDown, Restore, Start, Woke
 from mesh.wire.codec import job_id
 from mesh.wire.effects import BlobReady, Render
 from mesh.wire.jobs import Edit, EditName, JobOffer, JobWanted
@@ -65,7 +65,7 @@ def test_others_jobs_wait_until_people_say_otherwise(keepers: tuple[NodeId, ...]
     assert not renders(bench)
     assert bench.machine.views.leaves_to_others()
     assert "mesh retry" in reason(bench)
-    bench.tell(GoOnWithout(JOB))
+    bench.tell(ContinueWithoutOffline(JOB))
     bench.wait(3.0)
     assert renders(bench)
     assert not reason(bench)

@@ -13,7 +13,7 @@ from mesh.model.status import JobState
 from mesh.model.tolerance import EXACT
 from mesh.model.units import Unit
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import ActOnJob, Removed, SetCapacity
+from mesh.sched.events import EditJobRegister, Removed, SetCapacity
 from mesh.sched.notifications import AuditDiffers, NodeConvicted, SelfConvicted
 from mesh.sched.state.peers import rendezvous
 from mesh.wire.effects import (
@@ -157,14 +157,14 @@ def test_a_convicted_node_loses_its_work_and_gets_no_more_until_it_is_let_in(aud
     (told_a,) = sent(effects, Convictions, A)
     assert [finding.auditor for finding in told_a.convictions[0].findings] == [C, ME]
     assert state(auditor) is not JobState.DONE
-    assert auditor.machine.views.false_results(auditor.job) == (PIXELS,)
+    assert auditor.machine.views.incorrect_results(auditor.job) == (PIXELS,)
     assert [one.pixels for one in auditor.machine.views.results(auditor.job, 0)[1]] == [OTHER]
     # and A gets nothing, until somebody says so
     auditor.tell(SetCapacity(0, ()))
     auditor.wait(5.0)
     request = StealRequest(9, Boot(1), (Want(auditor.job, 0.0),), wait=False, idle=True)
     assert not sent(auditor.hear(A, request), StealGrant)
-    auditor.tell(ActOnJob(auditor.job, EditName.EXCLUDED, A, Participation.INCLUDED.value))
+    auditor.tell(EditJobRegister(auditor.job, EditName.EXCLUDED, A, Participation.INCLUDED.value))
     assert sent(auditor.hear(A, request), StealGrant)
 
 

@@ -16,7 +16,7 @@ from mesh.sched.config import SchedConfig
 from mesh.sched.events import PeerDown, PeerVanished, RetryJob, Woke
 from mesh.sched.ledger.facts import Facts
 from mesh.sched.ledger.layout import Layout
-from mesh.sched.ledger.logs import read
+from mesh.sched.ledger.logs import decode_entry
 from mesh.sched.notifications import JobFinished, ResultsAway, ResultsGivenUp
 from mesh.sched.view_types import JobView
 from mesh.wire.codec import job_id
@@ -112,7 +112,7 @@ def both_die(bench: Bench) -> list[Effect]:
 
 def given_up(effects: list[Effect]) -> list[AwayFact]:
     runs = [one.record for one in effects if isinstance(one, Persist) and isinstance(one.record, LogRun)]
-    return [entry.away for run in runs for entry in map(read, run.entries) if entry.away is not None]
+    return [entry.away for run in runs for entry in map(decode_entry, run.entries) if entry.away is not None]
 
 
 def renders(effects: list[Effect]) -> list[Unit]:

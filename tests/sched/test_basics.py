@@ -16,9 +16,16 @@ from mesh.sched.ledger.edits import Edits
 from mesh.sched.ledger.intervals import IntervalSet, from_numbers
 from mesh.sched.ledger.layout import Layout
 from mesh.sched.state.peers import rendezvous
-from mesh.sched.state.trade import Debounced
+from mesh.sched.state.steal_state import Debounced
 from mesh.sched.state.work import TRANSITIONS, IllegalTransition, Run, UnitState, Work
-from mesh.sched.stealing.rules import Candidate, Portion, Stock, choose_victim, grain_of, portion
+from mesh.sched.stealing.rules import (
+    Portion,
+    VictimCandidate,
+    VictimWork,
+    choose_victim,
+    min_piece_size,
+    portion,
+)
 from mesh.wire.effects import Attempt
 from mesh.wire.jobs import EditName
 from tools.sim.farm import manifest
@@ -53,11 +60,11 @@ def test_interval_sets_behave_like_sets(adds: list[tuple[int, int]], removes: li
     pairs = list(mine)
     assert all(a < b for a, b in pairs)
     assert all(left[1] < right[0] for left, right in pairwise(pairs))
-    assert from_numbers(mine.numbers(10**6), 10**6) == mine
+    assert from_numbers(mine.to_numbers(10**6), 10**6) == mine
     for start, stop in removes:
         window = set(range(start, stop))
         assert {p for a, b in mine.within(start, stop) for p in range(a, b)} == model & window
-        assert start >= stop or mine.meets(start, stop) == bool(model & window)
+        assert start >= stop or mine.overlaps(start, stop) == bool(model & window)
         assert {p for a, b in mine.outside(start, stop) for p in range(a, b)} == window - model
         assert mine.covers(start, stop) == (window <= model)
         assert (start in mine) == (start in model)
@@ -67,13 +74,13 @@ def test_interval_sets_behave_like_sets(adds: list[tuple[int, int]], removes: li
 def test_the_back_of_a_set_is_its_last_positions(adds: list[tuple[int, int]], count: int) -> None:
     mine = IntervalSet(adds)
     everything = [position for a, b in mine for position in range(a, b)]
-    taken = [position for a, b in mine.back(count) for position in range(a, b)]
+    taken = [position for a, b in mine.tail(count) for position in range(a, b)]
     assert taken == everything[max(0, len(everything) - count) :]
 
 
 def test_numbers_beyond_the_bound_keep_the_largest_intervals() -> None:
     mine = IntervalSet([(0, 1), (10, 30), (40, 41), (50, 60)])
-    assert mine.numbers(4) == (10, 30, 50, 60)
+    assert mine.to_numbers(4) == (10, 30, 50, 60)
 
 
 # --- layout -----------------------------------------------------------------------------------------
@@ -125,7 +132,7 @@ def test_a_unit_is_owned_runs_and_is_stored_until_it_is_published() -> None:
     assert work.owned == IntervalSet([(4, 8)])
     work.store(run, 3)
     assert (work.stored, work.owned) == (IntervalSet([(0, 3)]), IntervalSet([(3, 8)]))
-    work.unload((0, 4))
+    work.release_stored((0, 4))
     assert work.claimed() == IntervalSet([(3, 8)])
     work.check()
 
@@ -162,9 +169,9 @@ def test_a_grant_is_handed_over_once_or_taken_back() -> None:
     work.adopt([(0, 8)])
     work.grant([(4, 8)], A, 1)
     work.grant([(0, 2)], B, 1)
-    assert work.hand_over(A, 2) is None
-    assert work.hand_over(A, 1) == IntervalSet([(4, 8)])
-    assert work.hand_over(A, 1) is None
+    assert work.confirm_grant(A, 2) is None
+    assert work.confirm_grant(A, 1) == IntervalSet([(4, 8)])
+    assert work.confirm_grant(A, 1) is None
     assert work.take_back(lambda grant: grant.thief == B)
     assert not work.take_back(lambda grant: grant.thief == B)
     assert work.owned == work.claimed() == IntervalSet([(0, 4)])
@@ -223,27 +230,77 @@ def test_a_later_write_wins_wherever_it_is_made() -> None:
     ("stock", "speeds", "idle", "expected"),
     [
         # many frames: half of them, whole
-        (Stock(owned=160, tail=0, in_hand=0, frame=16, grain=1, chunk=0), (0, 0), True, Portion(owned=80)),
+        (
+            VictimWork(owned=160, tail=0, in_progress=0, frame_size=16, min_piece=1, chunk=0),
+            (0, 0),
+            True,
+            Portion(owned=80),
+        ),
         # a thief four times as fast gets four fifths
-        (Stock(owned=160, tail=0, in_hand=0, frame=16, grain=1, chunk=0), (1, 4), True, Portion(owned=128)),
+        (
+            VictimWork(owned=160, tail=0, in_progress=0, frame_size=16, min_piece=1, chunk=0),
+            (1, 4),
+            True,
+            Portion(owned=128),
+        ),
         # the bound on a grant
-        (Stock(owned=160, tail=0, in_hand=0, frame=16, grain=1, chunk=32), (0, 0), True, Portion(owned=32)),
+        (
+            VictimWork(owned=160, tail=0, in_progress=0, frame_size=16, min_piece=1, chunk=32),
+            (0, 0),
+            True,
+            Portion(owned=32),
+        ),
         # one frame in hand, one waiting: the waiting one goes whole
-        (Stock(owned=16, tail=14, in_hand=2, frame=16, grain=1, chunk=0), (1, 1), True, Portion(owned=16)),
+        (
+            VictimWork(owned=16, tail=14, in_progress=2, frame_size=16, min_piece=1, chunk=0),
+            (1, 1),
+            True,
+            Portion(owned=16),
+        ),
         # a frame alone is cut
-        (Stock(owned=16, tail=0, in_hand=0, frame=16, grain=1, chunk=0), (1, 1), True, Portion(owned=8)),
+        (
+            VictimWork(owned=16, tail=0, in_progress=0, frame_size=16, min_piece=1, chunk=0),
+            (1, 1),
+            True,
+            Portion(owned=8),
+        ),
         # only a running unit: its untouched back, so that both end together
-        (Stock(owned=0, tail=12, in_hand=0, frame=16, grain=1, chunk=0), (1, 1), True, Portion(tail=6)),
+        (
+            VictimWork(owned=0, tail=12, in_progress=0, frame_size=16, min_piece=1, chunk=0),
+            (1, 1),
+            True,
+            Portion(tail=6),
+        ),
         # what takes less than twenty steals is not cut
-        (Stock(owned=0, tail=12, in_hand=0, frame=16, grain=8, chunk=0), (1, 1), True, Portion()),
+        (
+            VictimWork(owned=0, tail=12, in_progress=0, frame_size=16, min_piece=8, chunk=0),
+            (1, 1),
+            True,
+            Portion(),
+        ),
         # crumbs go whole to the idle, and not to those who only look ahead
-        (Stock(owned=3, tail=0, in_hand=4, frame=16, grain=4, chunk=0), (1, 1), True, Portion(owned=3)),
-        (Stock(owned=3, tail=0, in_hand=4, frame=16, grain=4, chunk=0), (1, 1), False, Portion()),
+        (
+            VictimWork(owned=3, tail=0, in_progress=4, frame_size=16, min_piece=4, chunk=0),
+            (1, 1),
+            True,
+            Portion(owned=3),
+        ),
+        (
+            VictimWork(owned=3, tail=0, in_progress=4, frame_size=16, min_piece=4, chunk=0),
+            (1, 1),
+            False,
+            Portion(),
+        ),
         # nothing at all
-        (Stock(owned=0, tail=0, in_hand=4, frame=16, grain=1, chunk=0), (1, 1), True, Portion()),
+        (
+            VictimWork(owned=0, tail=0, in_progress=4, frame_size=16, min_piece=1, chunk=0),
+            (1, 1),
+            True,
+            Portion(),
+        ),
     ],
 )
-def test_portions(stock: Stock, speeds: tuple[float, float], idle: bool, expected: Portion) -> None:
+def test_portions(stock: VictimWork, speeds: tuple[float, float], idle: bool, expected: Portion) -> None:
     assert portion(stock, *speeds, i_render=True, idle=idle) == expected
 
 
@@ -261,12 +318,14 @@ def test_portions(stock: Stock, speeds: tuple[float, float], idle: bool, expecte
 def test_parts_of_a_new_job_are_whole_frames_where_there_are_enough(
     owned: int, nodes: int, expected: int
 ) -> None:
-    stock = Stock(owned=owned, tail=0, in_hand=0, frame=16, grain=200, chunk=0, nodes=20 - nodes)
+    stock = VictimWork(
+        owned=owned, tail=0, in_progress=0, frame_size=16, min_piece=200, chunk=0, nodes=20 - nodes
+    )
     assert portion(stock, 0, 0, i_render=True, idle=True, nodes=nodes) == Portion(owned=expected)
 
 
 def test_a_lender_that_renders_nothing_deals_its_only_frame_out_all_the_same() -> None:
-    stock = Stock(owned=16, tail=0, in_hand=0, frame=16, grain=1, chunk=0, nodes=3)
+    stock = VictimWork(owned=16, tail=0, in_progress=0, frame_size=16, min_piece=1, chunk=0, nodes=3)
     assert portion(stock, 0, 0, i_render=False, idle=True) == Portion(owned=4)
 
 
@@ -281,7 +340,7 @@ def test_a_lender_that_renders_nothing_deals_its_only_frame_out_all_the_same() -
 def test_a_lender_that_renders_nothing_gives_its_last_work_whole(
     owned: int, grain: int, expected: int
 ) -> None:
-    stock = Stock(owned=owned, tail=0, in_hand=0, frame=16, grain=grain, chunk=0)
+    stock = VictimWork(owned=owned, tail=0, in_progress=0, frame_size=16, min_piece=grain, chunk=0)
     assert portion(stock, 0, 0, i_render=False, idle=True) == Portion(owned=expected)
 
 
@@ -296,19 +355,21 @@ def test_a_lender_that_renders_nothing_gives_its_last_work_whole(
 def test_a_waiting_frame_with_a_last_step_is_cut_only_where_it_pays(
     tail: int, has_last_step: bool, expected: int
 ) -> None:
-    stock = Stock(owned=16, tail=tail, in_hand=2, frame=16, grain=1, chunk=0, has_last_step=has_last_step)
+    stock = VictimWork(
+        owned=16, tail=tail, in_progress=2, frame_size=16, min_piece=1, chunk=0, has_last_step=has_last_step
+    )
     assert portion(stock, 0, 0, i_render=True, idle=True) == Portion(owned=expected)
 
 
 def test_the_grain_is_twenty_steals_and_unknown_without_a_pace() -> None:
-    assert grain_of(pace=0.01, seconds=0.06) == 6
-    assert grain_of(pace=10.0, seconds=0.06) == 1
-    assert grain_of(pace=0.0, seconds=0.06) == 0
+    assert min_piece_size(pace=0.01, seconds=0.06) == 6
+    assert min_piece_size(pace=10.0, seconds=0.06) == 1
+    assert min_piece_size(pace=0.0, seconds=0.06) == 0
 
 
 def test_rich_and_near_victims_are_asked_more_often() -> None:
     rng = random.Random(1)
-    victims = [Candidate(A, 100, 0.003), Candidate(B, 10, 0.003), Candidate(C, 100, 0.015)]
+    victims = [VictimCandidate(A, 100, 0.003), VictimCandidate(B, 10, 0.003), VictimCandidate(C, 100, 0.015)]
     asked = [choose_victim(victims, rng) for _ in range(600)]
     counts = {victim.node: asked.count(victim) for victim in victims}
     assert counts[A] > counts[C] > counts[B] >= 0
@@ -321,9 +382,9 @@ def test_all_agree_on_a_rendezvous_whatever_the_order() -> None:
 
 def test_steady_finds_what_stays() -> None:
     steady = Debounced()
-    steady.see(IntervalSet([(0, 10)]), 1.0)
-    steady.see(IntervalSet([(5, 15)]), 1.5)
-    assert not steady.ripe(1.9, 1.0)
-    assert steady.ripe(2.0, 1.0) == IntervalSet([(5, 10)])
-    steady.see(IntervalSet([(5, 15)]), 2.5)
-    assert not steady.ripe(2.5, 1.0)
+    steady.observe(IntervalSet([(0, 10)]), 1.0)
+    steady.observe(IntervalSet([(5, 15)]), 1.5)
+    assert not steady.pop_persistent(1.9, 1.0)
+    assert steady.pop_persistent(2.0, 1.0) == IntervalSet([(5, 10)])
+    steady.observe(IntervalSet([(5, 15)]), 2.5)
+    assert not steady.pop_persistent(2.5, 1.0)

@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 from mesh.model.ids import Boot, Digest, NodeId
 from mesh.model.policy import JobPolicy
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import ActOnJob, PeerInfo, PeerUp
-from mesh.sched.state.peers import key_of, node_of
+from mesh.sched.events import EditJobRegister, PeerInfo, PeerUp
+from mesh.sched.state.peers import broadcast_key, node_of
 from mesh.sched.sync.broadcast_tree import subtrees_of
 from mesh.wire.copies import CopyPixels, PixelsCopied
 from mesh.wire.effects import BlobReady, Effect, EventBatch, RenderDone, Send, SendFailed
@@ -54,14 +54,14 @@ def _site_of(key: bytes) -> str:
     st.sampled_from(["", "a", "7", "z"]),
 )
 def test_everybody_is_told_once_in_few_steps(sites: dict[bytes, str], mine: str) -> None:
-    row = sorted(key_of(site, NodeId(node)) for node, site in sites.items())
+    row = sorted(broadcast_key(site, NodeId(node)) for node, site in sites.items())
     told, depth = walk(row, mine)
     assert sorted(told) == sorted(sites)
     assert depth <= 2 + 2 * len(row).bit_length()
 
 
 def test_another_site_is_told_through_one_of_its_nodes() -> None:
-    row = sorted(key_of("paris", node) for node in NODES)
+    row = sorted(broadcast_key("paris", node) for node in NODES)
     (subtree,) = subtrees_of(row, "berlin")
     assert (subtree.root, subtree.count) == (NODES[0], len(NODES))
 
@@ -119,7 +119,9 @@ def test_heads_get_a_part_for_all_that_they_answer_for() -> None:
     assert len(told) < 20
     for head, offer in told.items():
         (grant,) = sent(bench.hear(head, request(job)), StealGrant)
-        answers_for = len([n for n in NODES[:20] if offer.low <= key_of("", n) < offer.high and n != head])
+        answers_for = len(
+            [n for n in NODES[:20] if offer.low <= broadcast_key("", n) < offer.high and n != head]
+        )
         keepers = {node for edit in offer.edits if edit.name is EditName.KEEPERS for node in edit.nodes}
         if head in keepers:
             assert grant.spans[1] - grant.spans[0] == 40
@@ -139,7 +141,7 @@ def told_of(bench: Bench, low: bytes, high: bytes) -> tuple[JobOffer, list[Effec
 def test_an_child_that_asks_too_early_is_served_when_the_work_arrives() -> None:
     bench = Bench()
     crowd(bench)
-    offer, effects = told_of(bench, key_of("", B), key_of("", NODES[9]))
+    offer, effects = told_of(bench, broadcast_key("", B), broadcast_key("", NODES[9]))
     child = next(iter(offers(effects)))
     (asked,) = sent(effects, StealRequest, to=A)
     assert not sent(bench.hear(child, request(offer.job, 5)), StealRefused)
@@ -150,9 +152,9 @@ def test_an_child_that_asks_too_early_is_served_when_the_work_arrives() -> None:
 
 
 def test_an_child_does_not_wait_for_ever() -> None:
-    bench = Bench(config=SchedConfig(deal_patience_seconds=0.5))
+    bench = Bench(config=SchedConfig(distribution_wait_seconds=0.5))
     crowd(bench)
-    offer, effects = told_of(bench, key_of("", B), key_of("", NODES[9]))
+    offer, effects = told_of(bench, broadcast_key("", B), broadcast_key("", NODES[9]))
     child = next(iter(offers(effects)))
     bench.hear(child, request(offer.job, 5))
     assert sent(bench.wait(0.6), StealRefused, to=child)
@@ -161,20 +163,20 @@ def test_an_child_does_not_wait_for_ever() -> None:
 def test_others_are_told_where_a_head_cannot_be_reached() -> None:
     bench = Bench()
     crowd(bench)
-    _, effects = told_of(bench, key_of("", B), key_of("", NODES[9]))
+    _, effects = told_of(bench, broadcast_key("", B), broadcast_key("", NODES[9]))
     told = offers(effects)
     head = max(told, key=lambda node: told[node].high > told[node].low + b"\0")
     again = offers(bench.tell(SendFailed(head, told[head])))
-    below = [n for n in NODES[:20] if told[head].low <= key_of("", n) < told[head].high and n != head]
+    below = [n for n in NODES[:20] if told[head].low <= broadcast_key("", n) < told[head].high and n != head]
     assert below
     assert set(again) <= set(below)
-    assert min(offer.low for offer in again.values()) <= key_of("", below[0])
+    assert min(offer.low for offer in again.values()) <= broadcast_key("", below[0])
 
 
 def test_a_stretch_is_not_handed_on_without_end() -> None:
     bench = Bench()
     crowd(bench)
-    offer, _ = told_of(bench, key_of("", B), key_of("", NODES[9]))
+    offer, _ = told_of(bench, broadcast_key("", B), broadcast_key("", NODES[9]))
     rounds = [len(offers(bench.hear(A, offer))) for _ in range(20)]
     assert rounds[0] > 0
     assert rounds[-1] == 0
@@ -193,8 +195,8 @@ def test_the_parts_of_one_edit_travel_in_one_message() -> None:
     job = job_id(of := manifest(frames=4, buckets=1))
     bench.submit(of)
     parts = (
-        ActOnJob(job, EditName.SCOUT, number=2),
-        ActOnJob(job, EditName.MAX_NODES, number=1),
+        EditJobRegister(job, EditName.SCOUT, number=2),
+        EditJobRegister(job, EditName.MAX_NODES, number=1),
     )
 
     (message,) = sent(bench.tell(EventBatch(parts)), JobEdits)

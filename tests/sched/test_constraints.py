@@ -11,7 +11,7 @@ from mesh.model.ids import Boot, Digest, JobId, NodeId, short
 from mesh.model.policy import JobPolicy
 from mesh.model.units import Unit
 from mesh.node.status.wait_reasons import WaitReasons
-from mesh.sched.events import ActOnJob, PeerChanged, PeerInfo, PeerUp, RetryJob, SetCapacity
+from mesh.sched.events import EditJobRegister, PeerChanged, PeerInfo, PeerUp, RetryJob, SetCapacity
 from mesh.sched.view_types import Obstacle
 from mesh.wire.copies import CopyPixels, CopyScene, PixelsCopied
 from mesh.wire.effects import Notify, Render, RenderFailed, Send, StopRender
@@ -91,21 +91,23 @@ def test_a_node_excluded_gets_no_work_until_it_is_included() -> None:
     bench = desk()
     bench.peer(A)
     job = bench.submit(manifest(frames=8))
-    bench.tell(ActOnJob(job, EditName.EXCLUDED, A, Participation.EXCLUDED.value))
+    bench.tell(EditJobRegister(job, EditName.EXCLUDED, A, Participation.EXCLUDED.value))
     assert asks(bench, job) == []
-    bench.tell(ActOnJob(job, EditName.EXCLUDED, A, Participation.INCLUDED.value))
+    bench.tell(EditJobRegister(job, EditName.EXCLUDED, A, Participation.INCLUDED.value))
     assert len(asks(bench, job)) == 1
 
 
 @pytest.mark.parametrize(
     "edit",
     [
-        ActOnJob(b"", EditName.EXCLUDED, ME, Participation.EXCLUDED.value),  # type: ignore[arg-type]
-        ActOnJob(b"", EditName.TAGS, words=("gpu",)),  # type: ignore[arg-type]
-        ActOnJob(b"", EditName.ON, nodes=(A,)),  # type: ignore[arg-type]
+        EditJobRegister(b"", EditName.EXCLUDED, ME, Participation.EXCLUDED.value),  # type: ignore[arg-type]
+        EditJobRegister(b"", EditName.TAGS, words=("gpu",)),  # type: ignore[arg-type]
+        EditJobRegister(b"", EditName.ON, nodes=(A,)),  # type: ignore[arg-type]
     ],
 )
-def test_a_node_that_may_take_part_no_longer_stops_at_once_and_gives_its_work_away(edit: ActOnJob) -> None:
+def test_a_node_that_may_take_part_no_longer_stops_at_once_and_gives_its_work_away(
+    edit: EditJobRegister,
+) -> None:
     # given a unit being rendered here
     bench = Bench()
     bench.tell(PeerUp(replace(FIT, tags=("gpu",))))
@@ -129,7 +131,7 @@ def test_a_node_blocked_after_failures_can_be_let_in_again_by_hand() -> None:
     view = bench.machine.views.job(job)
     assert view is not None
     assert view.blocked == (ME,)
-    bench.tell(ActOnJob(job, EditName.EXCLUDED, ME, Participation.INCLUDED.value))
+    bench.tell(EditJobRegister(job, EditName.EXCLUDED, ME, Participation.INCLUDED.value))
     view = bench.machine.views.job(job)
     assert view is not None
     assert view.blocked == ()
@@ -140,8 +142,8 @@ def test_only_the_frames_that_may_be_begun_for_now_are_begun_and_lent() -> None:
     bench = Bench()
     bench.tell(PeerUp(FIT))
     job = bench.submit(manifest(frames=6), JobPolicy(paused=True))
-    bench.tell(ActOnJob(job, EditName.LIMIT, words=("3-4,99",)))
-    bench.tell(ActOnJob(job, EditName.PAUSED))
+    bench.tell(EditJobRegister(job, EditName.LIMIT, words=("3-4,99",)))
+    bench.tell(EditJobRegister(job, EditName.PAUSED))
     # then this node begins with one, grants the other, and stops there
     assert bench.render().unit.frame == 3
     (grant,) = asks(bench, job)
@@ -155,7 +157,7 @@ def test_only_the_frames_that_may_be_begun_for_now_are_begun_and_lent() -> None:
     bench.hear(A, LedgerDelta(job, (claims,), ()))
     assert sentence(bench, job).startswith("only frames 3-4,99 may be rendered for now")
     # until the limit is taken away
-    bench.tell(ActOnJob(job, EditName.LIMIT))
+    bench.tell(EditJobRegister(job, EditName.LIMIT))
     assert bench.render().unit.frame == 1
     assert sentence(bench, job) == ""
 
@@ -165,8 +167,8 @@ def test_a_limit_that_makes_no_sense_lets_nothing_begin_and_harms_nobody(limit: 
     """Nor does one of half a million frames that stand apart, with which a node would have nothing else to do."""
     bench = Bench()
     job = bench.submit(manifest(frames=2), JobPolicy(paused=True))
-    bench.tell(ActOnJob(job, EditName.LIMIT, words=(limit,)))
-    bench.tell(ActOnJob(job, EditName.PAUSED))
+    bench.tell(EditJobRegister(job, EditName.LIMIT, words=(limit,)))
+    bench.tell(EditJobRegister(job, EditName.PAUSED))
     assert not [effect for effect in bench.effects if isinstance(effect, Render)]
 
 
@@ -255,7 +257,7 @@ def test_a_job_says_which_other_it_waits_for() -> None:
     first = bench.submit(manifest("layout", frames=4))
     second = bench.submit(manifest("final", frames=4, submitted_ms=2), JobPolicy(after=(first,)))
     assert sentence(bench, second).startswith("it starts when layout (")
-    bench.tell(ActOnJob(first, EditName.CANCELLED, number=1))
+    bench.tell(EditJobRegister(first, EditName.CANCELLED, number=1))
     assert "which is cancelled; start it anyway with: mesh edit " in sentence(bench, second)
 
 
@@ -300,7 +302,7 @@ def test_a_job_waits_where_the_one_before_it_has_failed_frames_until_these_are_r
 
 def test_a_job_waits_where_the_one_before_it_is_cancelled() -> None:
     bench, first, second = two_jobs()
-    bench.tell(ActOnJob(first, EditName.CANCELLED, number=1))
+    bench.tell(EditJobRegister(first, EditName.CANCELLED, number=1))
     assert not rendered(bench, second)
 
 
@@ -310,8 +312,8 @@ def test_people_may_start_it_all_the_same(ended: str) -> None:
     if ended == "failed":
         fail(bench)
     elif ended == "cancelled":
-        bench.tell(ActOnJob(first, EditName.CANCELLED, number=1))
-    bench.tell(ActOnJob(second, EditName.AFTER))
+        bench.tell(EditJobRegister(first, EditName.CANCELLED, number=1))
+    bench.tell(EditJobRegister(second, EditName.AFTER))
     if ended == "running":
         bench.finish(bench.render())
     assert rendered(bench, second)
@@ -322,7 +324,7 @@ def test_a_job_may_come_to_wait_for_another_while_it_runs_and_nonsense_is_not_wa
     first = bench.submit(manifest("layout", frames=2))
     second = bench.submit(manifest("final", frames=2, submitted_ms=2))
     words = (second.hex(), "nonsense", "")
-    bench.tell(ActOnJob(first, EditName.AFTER, words=words))
+    bench.tell(EditJobRegister(first, EditName.AFTER, words=words))
     bench.finish(bench.render())
     jobs = []
     for pixels in (b"q", b"r"):

@@ -12,7 +12,7 @@ from mesh.model.features import SUPPORTED, Feature
 from mesh.model.policy import FrameOrder, JobPolicy
 from mesh.model.status import JobState
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import ActOnJob, ClockReading, RerenderFrames, RetryJob, Woke
+from mesh.sched.events import ClockReading, EditJobRegister, RerenderFrames, RetryJob, Woke
 from mesh.services.cloud.survey import _demand, _may_use_cloud
 from mesh.wire.gossip import EngineBuild
 from mesh.wire.jobs import EditName
@@ -77,7 +77,7 @@ def test_every_node_sees_the_pause_and_the_estimate_without_the_submitter(policy
     made.boot(0)
     run(made, 5)
     assert frames_begun(made) == {1, 11, 21}
-    tell(made, ActOnJob(job, EditName.SCOUT), host=3)
+    tell(made, EditJobRegister(job, EditName.SCOUT), host=3)
     made.run_until_done(job, 30)
     made.check_results(job, of, policy)
 
@@ -115,7 +115,7 @@ def test_a_scout_frame_that_is_lost_during_the_review_is_rendered_again_by_any_n
     run(made, 30)
     (other,) = set(map(made.node, (2, 3, 4))).difference(views(made, job)[0].keepers)
     made.world.started.clear()
-    tell(made, ActOnJob(job, EditName.ON, nodes=(other,)), host=2)
+    tell(made, EditJobRegister(job, EditName.ON, nodes=(other,)), host=2)
     run(made, 30)
     assert frames_begun(made) == {5}
     assert {one.state for one in views(made, job)} == {JobState.PAUSED}
@@ -192,7 +192,7 @@ def test_edits_of_the_limit_lose_no_work(seed):
     made = started(seed)
     job = submit(made, manifest(frames=400, buckets=4))
     for limit in (0, 2, 1, 3, 0):
-        tell(made, ActOnJob(job, EditName.MAX_NODES, number=limit))
+        tell(made, EditJobRegister(job, EditName.MAX_NODES, number=limit))
         run(made, 3)
         assert run(made, 1) == (limit or 5)
     units = [unit for _, _, unit in made.world.started]
@@ -269,7 +269,7 @@ def test_a_seat_at_any_site_gets_even_the_smallest_work(seed):
     job = submit(made, manifest(f"shot {seed}", 9, 1), scout=3, max_nodes=1, start_ms=7000)
     made.simulation.run(12.0)
     assert frames_begun(made) == {1, 5, 9}
-    tell(made, ActOnJob(job, EditName.SCOUT))
+    tell(made, EditJobRegister(job, EditName.SCOUT))
     made.run_until_done(job, 5)
 
 
@@ -285,7 +285,7 @@ def test_an_older_node_that_joins_after_an_edit_does_not_stay_a_keeper(others_re
         made.boot(host)
     run(made, 2)
     job = made.submit(0, manifest(frames=4, buckets=1), JobPolicy(paused=True))
-    tell(made, ActOnJob(job, EditName.MAX_NODES, number=1))
+    tell(made, EditJobRegister(job, EditName.MAX_NODES, number=1))
     made.boot(2)
     run(made, 3)
     if others_return:

@@ -8,7 +8,7 @@ import pytest
 
 from mesh.model.ids import Boot, Digest
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import ActOnJob, PeerDown
+from mesh.sched.events import EditJobRegister, PeerDown
 from mesh.wire.copies import CopyPixels, PixelsCopied
 from mesh.wire.effects import BlobReady, Fetch
 from mesh.wire.jobs import EditName
@@ -102,5 +102,5 @@ def test_copies_that_waited_behind_those_of_a_cancelled_job_are_made() -> None:
     bench.peer(A)
     bench.finish(bench.render())
     assert not sent(bench.finish(bench.render(), b"q"), CopyPixels)
-    (asked,) = sent(bench.tell(ActOnJob(first, EditName.CANCELLED, number=1)), CopyPixels)
+    (asked,) = sent(bench.tell(EditJobRegister(first, EditName.CANCELLED, number=1)), CopyPixels)
     assert asked.job == second

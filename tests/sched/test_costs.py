@@ -9,7 +9,7 @@ import pytest
 from mesh.model.ids import Boot
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import PeerInfo, PeerUp
-from mesh.sched.state.costs import Costs
+from mesh.sched.state.costs import StealCosts
 from mesh.wire.stealing import StealGrant
 from tests.support.sched_bench import A, Bench, request, sent
 from tests.support.soak import few
@@ -21,14 +21,14 @@ BERLINER = PeerInfo(A, Boot(1), "ada", (ENGINE,), site="berlin")
 
 
 def test_another_site_is_supposed_to_be_far_until_its_round_trip_is_known() -> None:
-    costs = Costs(CONFIG)
+    costs = StealCosts(CONFIG)
     assert costs.of(BERLINER, "berlin") < costs.of(BERLINER, "paris") == CONFIG.far_steal_seconds
     assert costs.of(replace(BERLINER, rtt=0.7), "paris") == 0.7
 
 
 def test_a_steal_that_took_long_counts_for_its_site_and_no_other() -> None:
-    costs = Costs(CONFIG)
-    costs.measured(BERLINER, 4.0)
+    costs = StealCosts(CONFIG)
+    costs.add_sample(BERLINER, 4.0)
     assert costs.of(BERLINER, "paris") == 4.0
     assert costs.of(replace(BERLINER, site="rome"), "paris") == CONFIG.far_steal_seconds
 

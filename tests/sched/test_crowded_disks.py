@@ -10,7 +10,7 @@ from mesh.model.features import SUPPORTED
 from mesh.model.ids import Boot, Digest, NodeId
 from mesh.model.policy import JobPolicy
 from mesh.model.scene_parts import SceneParts
-from mesh.sched.events import ActOnJob, PeerInfo, PeerUp, SubmitJob
+from mesh.sched.events import EditJobRegister, PeerInfo, PeerUp, SubmitJob
 from mesh.sched.fairness.needed_scenes import Need
 from mesh.wire.copies import CopyParts, CopyScene, SceneCopied
 from mesh.wire.effects import BlobFailed, BlobReady, Fetch
@@ -56,7 +56,7 @@ def test_other_scenes_can_wait_only_while_the_node_has_work_that_goes_first(prio
 
 def test_the_scene_of_a_job_that_is_moved_to_the_front_is_needed_first():
     bench = worker()
-    bench.tell(ActOnJob(job_id(THIRD), EditName.FIRST))
+    bench.tell(EditJobRegister(job_id(THIRD), EditName.FIRST))
     assert needs(bench) == [Need.INSTEAD, Need.INSTEAD, Need.NOW]
 
 
@@ -83,17 +83,19 @@ def test_a_postponed_scene_is_fetched_as_soon_as_it_is_next(edited, register, fe
     for shot in SHOTS:
         bench.tell(BlobFailed(shot.scene_root, "no room", is_postponed=True))
 
-    effects = bench.tell(ActOnJob(job_id(edited), register, number=int(register is EditName.CANCELLED)))
+    effects = bench.tell(
+        EditJobRegister(job_id(edited), register, number=int(register is EditName.CANCELLED))
+    )
 
     assert [one.root for one in effects + bench.wait(0.1) if isinstance(one, Fetch)] == [fetched.scene_root]
 
 
 def test_a_postponed_scene_is_fetched_when_its_job_stops_waiting_for_another():
     bench = worker()
-    bench.tell(ActOnJob(job_id(THIRD), EditName.AFTER, words=(job_id(FIRST).hex(),)))
+    bench.tell(EditJobRegister(job_id(THIRD), EditName.AFTER, words=(job_id(FIRST).hex(),)))
     bench.tell(BlobFailed(THIRD.scene_root, "no room", is_postponed=True))
 
-    effects = bench.tell(ActOnJob(job_id(FIRST), EditName.CANCELLED, number=1)) + bench.wait(0.1)
+    effects = bench.tell(EditJobRegister(job_id(FIRST), EditName.CANCELLED, number=1)) + bench.wait(0.1)
 
     assert [one.root for one in effects if isinstance(one, Fetch)] == [THIRD.scene_root]
 

@@ -11,8 +11,8 @@ from mesh.model.features import SUPPORTED, Feature
 from mesh.model.ids import Boot
 from mesh.model.policy import JobPolicy
 from mesh.sched.events import (
-    ActOnJob,
     ClockReading,
+    EditJobRegister,
     PeerAway,
     PeerChanged,
     PeerInfo,
@@ -23,7 +23,7 @@ from mesh.sched.events import (
 from mesh.sched.fairness import shares
 from mesh.sched.fairness.ranking import Ranking
 from mesh.sched.notifications import WorkReassigned
-from mesh.sched.state.alarm import Alarm
+from mesh.sched.state.timer import SchedTimer
 from mesh.wire.effects import BlobReady, Render, Send, SetTimer
 from mesh.wire.jobs import Edit, EditName, JobOffer, JobsChecksum, JobsKnown
 from mesh.wire.ledger import ClaimSet, LedgerDelta
@@ -63,7 +63,7 @@ def queue(reason, jobs=JOBS, peer=HELD_PEER):
     for number in range(jobs):
         job = bench.submit(shot(number), policy)
         if reason == "cancelled":
-            bench.tell(ActOnJob(job, EditName.CANCELLED, number=1))
+            bench.tell(EditJobRegister(job, EditName.CANCELLED, number=1))
     bench.wait(20.0)
     return bench
 
@@ -94,9 +94,9 @@ def test_jobs_that_are_queued_behind_a_busy_node_are_not_patrolled():
     ("reason", "event"),
     [
         ("drained", SetCapacity(1, (ENGINE,))),
-        ("paused", ActOnJob(job_id(shot(0)), EditName.PAUSED, number=0)),
+        ("paused", EditJobRegister(job_id(shot(0)), EditName.PAUSED, number=0)),
         ("tags", SetCapacity(1, (ENGINE,), tags=("gpu",))),
-        ("after", ActOnJob(job_id(shot(0)), EditName.AFTER)),
+        ("after", EditJobRegister(job_id(shot(0)), EditName.AFTER)),
         ("early", ClockReading(86_400_000)),
     ],
 )
@@ -147,7 +147,7 @@ def test_a_claim_expires_only_a_lease_after_its_job_has_woken():
     bench.hear(A, LedgerDelta(job_id(of), (), (ClaimSet(A, Boot(1), 1, 0.0, (0, 1), 1, 0.0),)))
     assert not told(bench.wait(100.0), WorkReassigned)
 
-    bench.tell(ActOnJob(job_id(of), EditName.PAUSED, number=0))
+    bench.tell(EditJobRegister(job_id(of), EditName.PAUSED, number=0))
 
     assert not told(bench.wait(11.0), WorkReassigned)
     assert told(bench.wait(5.0), WorkReassigned)
@@ -158,17 +158,17 @@ def test_a_long_list_of_jobs_is_sent_only_if_the_checksums_differ():
     checksum = sent(bench.effects, JobsChecksum)[-1]
     assert not sent(bench.hear(A, checksum), JobsKnown)
 
-    bench.tell(ActOnJob(job_id(shot(7)), EditName.PRIORITY, number=3))
+    bench.tell(EditJobRegister(job_id(shot(7)), EditName.PRIORITY, number=3))
 
     (known,) = sent(bench.hear(A, checksum), JobsKnown)
     assert (len(known.jobs), known.answer) == (20, True)
 
 
 def test_the_shares_of_many_similar_jobs_cost_as_much_as_those_of_a_few(monkeypatch):
-    calls, use = [], shares._use
-    monkeypatch.setattr(shares, "_use", lambda *arguments: calls.append(None) or use(*arguments))
+    calls, use = [], shares._usage
+    monkeypatch.setattr(shares, "_usage", lambda *arguments: calls.append(None) or use(*arguments))
 
-    dues = shares.due([shares.Demand(bytes([number]), 1, "", 2.0) for number in range(200)], 4)
+    dues = shares.fair_shares([shares.Demand(bytes([number]), 1, "", 2.0) for number in range(200)], 4)
 
     assert list(dues.values()) == pytest.approx([0.02] * 200)
     assert len(calls) < 5000
@@ -232,7 +232,7 @@ def test_only_its_own_node_replaces_a_claim_of_a_dormant_job_with_an_older_one(s
 
 def patrolled(effects):
     timers = (effect.token for effect in effects if isinstance(effect, SetTimer))
-    return {token[1] for token in timers if token[0] is Alarm.PATROL}
+    return {token[1] for token in timers if token[0] is SchedTimer.PATROL}
 
 
 def test_an_unreachable_node_keeps_no_job_active_of_which_it_claims_nothing():

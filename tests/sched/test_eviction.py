@@ -16,7 +16,7 @@ from mesh.model.units import Unit
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import (
     DeleteJob,
-    DiskRoom,
+    FreeSpaceMeasured,
     PeerChanged,
     PeerInfo,
     RerenderFrames,
@@ -119,8 +119,8 @@ def test_a_node_corrects_a_lack_of_room_that_it_has_reported_in_an_earlier_run()
     bench.peer(A)
     job = bench.offered(shot(), by=A)
     bench.hear(A, LedgerDelta(job, (log_run(ME, Boot(1), 1, [Entry(has_room=False)]),), ()))
-    assert bench.machine.views.ledger_sum(job)[0] == 3, "its scene, the old entry and the correction"
-    assert not bench.machine.views.frame_ledger(job).facts.without_room
+    assert bench.machine.views.ledger_checksum(job)[0] == 3, "its scene, the old entry and the correction"
+    assert not bench.machine.views.frame_ledger(job).facts.nodes_without_space
 
 
 def test_a_retake_that_the_submitter_has_not_heard_of_stays():
@@ -202,11 +202,11 @@ def test_a_frame_that_a_movie_has_not_read_goes_only_for_lack_of_room():
 
 def test_the_last_copy_of_pixels_goes_only_for_lack_of_room():
     desk = Submitter(shot(files=()))
-    desk.tell(DiskRoom(100 * SIZE))
+    desk.tell(FreeSpaceMeasured(100 * SIZE))
     desk.hear(A, report(desk.job, ME))
     assert unpinned(desk.deliver(ONE, TWO) + desk.wait(60), desk.job) == []
     assert desk.allows(ONE, TWO) == [ONE, TWO]
-    assert unpinned(desk.tell(DiskRoom(0)) + desk.wait(1.1), desk.job) == [ONE]
+    assert unpinned(desk.tell(FreeSpaceMeasured(0)) + desk.wait(1.1), desk.job) == [ONE]
 
 
 def test_a_bake_stays_whole_for_as_long_as_its_shot():

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from mesh.model.ids import JobId
 from mesh.model.policy import JobPolicy
-from mesh.sched.fairness.shares import Demand, due, whole
+from mesh.sched.fairness.shares import Demand, fair_shares, round_shares
 from tests.support.sched_bench import Bench
 from tools.sim.farm import manifest
 from tools.sim.farm_shares import ORACLES
@@ -25,18 +25,18 @@ def test_shares_are_those_of_netrender(
     cast: tuple[tuple[str, int, str], ...], expected: tuple[float, ...]
 ) -> None:
     demands = [Demand(_name(name), priority, category, ENOUGH) for name, priority, category in cast]
-    shares = due(demands, 100.0)
+    shares = fair_shares(demands, 100.0)
     assert list(shares.values()) == pytest.approx(expected, abs=0.05)
 
 
 def test_what_a_job_cannot_use_goes_to_the_others() -> None:
     demands = [Demand(_name("a"), 1, "", 5.0), Demand(_name("b"), 1, "", ENOUGH)]
-    assert due(demands, 100.0) == {b"a": pytest.approx(5.0), b"b": pytest.approx(95.0)}
+    assert fair_shares(demands, 100.0) == {b"a": pytest.approx(5.0), b"b": pytest.approx(95.0)}
 
 
 def test_nobody_gets_more_than_there_is_use_for() -> None:
     demands = [Demand(_name("a"), 1, "", 5.0), Demand(_name("b"), 9, "", 7.0)]
-    assert due(demands, 100.0) == {b"a": 5.0, b"b": 7.0}
+    assert fair_shares(demands, 100.0) == {b"a": 5.0, b"b": 7.0}
 
 
 _demands = st.lists(
@@ -49,11 +49,11 @@ def test_shares_add_up_and_respect_every_bound(
     drawn: list[tuple[int, str, float]], nodes: int, turn: int
 ) -> None:
     demands = [Demand(_name(str(index)), *each) for index, each in enumerate(drawn)]
-    shares = due(demands, nodes)
-    usable = min(float(nodes), sum(demand.most for demand in demands))
+    shares = fair_shares(demands, nodes)
+    usable = min(float(nodes), sum(demand.max_nodes for demand in demands))
     assert sum(shares.values()) == pytest.approx(usable, rel=1e-6, abs=1e-6)
-    assert all(shares[demand.job] <= demand.most + 1e-9 for demand in demands)
-    counts = whole(shares, turn)
+    assert all(shares[demand.job] <= demand.max_nodes + 1e-9 for demand in demands)
+    counts = round_shares(shares, turn)
     assert sum(counts.values()) == pytest.approx(usable, abs=1.0)
     assert all(abs(counts[job] - share) <= 1.0 + 1e-6 for job, share in shares.items())
 
@@ -72,7 +72,7 @@ def test_over_the_turns_each_job_has_what_it_is_due(
     dues: tuple[float, ...], means: tuple[float, ...]
 ) -> None:
     shares = {_name(str(place)): each for place, each in enumerate(dues)}
-    turns = [whole(shares, turn) for turn in range(1000, 1060)]  # ten minutes
+    turns = [round_shares(shares, turn) for turn in range(1000, 1060)]  # ten minutes
     assert {sum(counts.values()) for counts in turns} == {round(sum(dues))}
     for job, mean in zip(shares, means, strict=True):
         assert sum(counts[job] for counts in turns) / 60 == pytest.approx(mean, abs=0.03)
@@ -81,7 +81,7 @@ def test_over_the_turns_each_job_has_what_it_is_due(
 @pytest.mark.parametrize("start", [0, 7, 1_000_003])
 def test_nobody_waits_for_a_turn_for_long(start: int) -> None:
     shares = {_name("a"): 0.5, _name("b"): 0.5}
-    turns = [whole(shares, turn) for turn in range(start, start + 4)]
+    turns = [round_shares(shares, turn) for turn in range(start, start + 4)]
     assert all(any(counts[job] for counts in turns) for job in shares)
 
 
@@ -103,7 +103,7 @@ def test_a_greater_priority_never_means_less(drawn: list[tuple[int, str, float]]
     demands = [
         Demand(_name(str(index)), priority, "", ENOUGH) for index, (priority, _, _) in enumerate(drawn)
     ]
-    shares = due(demands, nodes)
+    shares = fair_shares(demands, nodes)
     for one in demands:
         for other in demands:
             if one.priority >= other.priority:

@@ -15,12 +15,12 @@ from mesh.model.policy import MOST_JOBS, MOST_NODES, MOST_TAGS, FrameOrder, JobP
 from mesh.model.units import Unit
 from mesh.net.links.connection import ConnectionKind
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import ActOnJob, RetryJob, Start
-from mesh.sched.ledger.edits import AHEAD_MS
+from mesh.sched.events import EditJobRegister, RetryJob, Start
+from mesh.sched.ledger.audit_votes import MAX_DIFFERENCES, AuditVotes
+from mesh.sched.ledger.edits import MAX_CLOCK_SKEW_MS
 from mesh.sched.ledger.facts import Facts
-from mesh.sched.ledger.holders import MOST_WORDS, Holders
+from mesh.sched.ledger.holders import MAX_STATEMENTS, Holders
 from mesh.sched.ledger.layout import Layout
-from mesh.sched.ledger.verdicts import MOST_DIFFERENCES, Verdicts
 from mesh.sched.notifications import TooManyJobs
 from mesh.wire.codec import BUNDLE_HEAD, encode_record
 from mesh.wire.jobs import MAX_EDITS, Edit, EditName, JobEdits, JobOffer, JobWanted
@@ -76,17 +76,17 @@ def priority(bench: Bench) -> int:
 # --- registers ------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("counter", [LAST, LAST - 1, AHEAD_MS + 1_000_000])
+@pytest.mark.parametrize("counter", [LAST, LAST - 1, MAX_CLOCK_SKEW_MS + 1_000_000])
 def test_no_write_is_the_last_one(bench: Bench, counter: int) -> None:
     job = job_of(bench)
     bench.hear(A, JobEdits(job, (Edit(EditName.PRIORITY, b"", counter, A, number=5),)))
-    bench.tell(ActOnJob(job, EditName.PRIORITY, number=3))
+    bench.tell(EditJobRegister(job, EditName.PRIORITY, number=3))
     assert priority(bench) == 3
 
 
 def test_a_write_from_the_future_is_believed_when_its_time_comes(bench: Bench) -> None:
     job = job_of(bench)
-    early = JobEdits(job, (Edit(EditName.PRIORITY, b"", AHEAD_MS + 5000, A, number=5),))
+    early = JobEdits(job, (Edit(EditName.PRIORITY, b"", MAX_CLOCK_SKEW_MS + 5000, A, number=5),))
     bench.hear(A, early)
     assert priority(bench) == 1
     bench.now += 5.0
@@ -157,10 +157,10 @@ def test_who_submits_without_end_fills_nobody_s_memory() -> None:
     assert 10 < len(offer.edits) < 50
     # and others submit as ever, but no more either
     assert bench.offered(manifest("b"), B) in views.jobs()
-    assert views.takes(manifest("mine"))
+    assert views.fits_quota(manifest("mine"))
     for number in range(3):
         bench.submit(manifest(f"m{number}"))
-    assert not views.takes(manifest("mine"))
+    assert not views.fits_quota(manifest("mine"))
 
 
 @pytest.mark.parametrize("order", [FrameOrder.SCATTERED, FrameOrder.FIRST_LAST_MIDDLE])
@@ -183,10 +183,10 @@ def test_a_job_of_very_many_frames_takes_no_node_much_memory(order: FrameOrder) 
 def test_nobody_takes_the_ledger_from_a_job(bench: Bench, named: tuple[NodeId, ...]) -> None:
     job = job_of(bench)
     bench.wait(5.0)  # keepers are looked at anyway after nodes have come
-    bench.hear(A, JobEdits(job, (Edit(EditName.KEEPERS, b"", AHEAD_MS, A, nodes=named),)))
-    assert not bench.machine.views.keeps(job)
+    bench.hear(A, JobEdits(job, (Edit(EditName.KEEPERS, b"", MAX_CLOCK_SKEW_MS, A, nodes=named),)))
+    assert not bench.machine.views.is_keeper(job)
     bench.wait(1.0)
-    assert bench.machine.views.keeps(job)
+    assert bench.machine.views.is_keeper(job)
 
 
 def test_made_up_registers_leave_room_for_a_word_of_the_submitter(bench: Bench) -> None:
@@ -196,7 +196,7 @@ def test_made_up_registers_leave_room_for_a_word_of_the_submitter(bench: Bench) 
         some = nodes[first : first + 500]
         edits = [Edit(EditName.EXCLUDED, node, 1, A, number=1) for node in some]
         bench.hear(A, JobEdits(job, tuple(edits)))
-    bench.tell(ActOnJob(job, EditName.CANCELLED, number=1))
+    bench.tell(EditJobRegister(job, EditName.CANCELLED, number=1))
     assert bench.machine.views.cancelled(job)
 
 
@@ -290,16 +290,16 @@ def test_nobody_can_say_that_it_holds_pixels_whenever_it_is_away() -> None:
 
 def test_who_changes_its_mind_without_end_is_no_holder_any_more() -> None:
     holders = Holders()
-    for number in range(1, MOST_WORDS + 2):
-        holders.say(A, Boot(1), HolderFact(PIXELS, held=True))
-        assert holders.has_lost(A, PIXELS) == (number > MOST_WORDS)
+    for number in range(1, MAX_STATEMENTS + 2):
+        holders.record_statement(A, Boot(1), HolderFact(PIXELS, held=True))
+        assert holders.has_lost(A, PIXELS) == (number > MAX_STATEMENTS)
 
 
 def test_who_finds_everything_false_has_only_so_much_looked_into() -> None:
-    verdicts = Verdicts()
-    for number in range(2 * MOST_DIFFERENCES):
+    verdicts = AuditVotes()
+    for number in range(2 * MAX_DIFFERENCES):
         verdicts.learn(B, vote(equal=False, pixels=Digest(number.to_bytes(32))))
-    assert len(verdicts.disputes()) == MOST_DIFFERENCES
+    assert len(verdicts.disputes()) == MAX_DIFFERENCES
 
 
 def test_a_word_that_does_not_count_is_none_of_a_holder_that_is_away(bench: Bench) -> None:
@@ -364,4 +364,4 @@ def test_a_claim_made_up_for_another_node_silences_it_for_a_lease_at_most() -> N
 
 def test_a_conviction_without_votes_convicts_nobody(bench: Bench) -> None:
     bench.hear(A, Convictions((Conviction(job_of(bench), ME, ()),)))
-    assert not bench.machine.convictions.known()
+    assert not bench.machine.bans.known()

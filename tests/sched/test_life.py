@@ -7,7 +7,7 @@ from mesh.model.policy import FrameOrder, JobPolicy
 from mesh.model.status import JobState
 from mesh.model.units import Unit
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import ActOnJob, Leave, Restore, RestoredRecord, Start, Woke
+from mesh.sched.events import EditJobRegister, Leave, Restore, RestoredRecord, Start, Woke
 from mesh.sched.notifications import JobDurable, JobFinished, JobUnreadable
 from mesh.wire.copies import CopyPixels, CopyScene, SceneCopied
 from mesh.wire.effects import (
@@ -189,7 +189,7 @@ def test_a_cancelled_job_stops_at_once_and_lets_everything_go() -> None:
     bench = Bench()
     job = bench.submit(manifest())
     bench.peer(A)
-    effects = bench.tell(ActOnJob(job, EditName.CANCELLED, number=1))
+    effects = bench.tell(EditJobRegister(job, EditName.CANCELLED, number=1))
     assert [effect for effect in effects if isinstance(effect, StopRender)]
     assert not sent(bench.hear(A, request(job)), StealGrant)
     assert bench.machine.views.job(job).state is JobState.CANCELLED  # type: ignore[union-attr]  # it is known
@@ -201,7 +201,7 @@ def test_a_paused_job_hands_out_nothing_and_goes_on_when_resumed() -> None:
     job = bench.submit(manifest(), JobPolicy(paused=True))
     assert not [effect for effect in bench.effects if isinstance(effect, Render)]
     assert not sent(bench.hear(A, request(job)), StealGrant)
-    effects = bench.tell(ActOnJob(job, EditName.PAUSED, number=0))
+    effects = bench.tell(EditJobRegister(job, EditName.PAUSED, number=0))
     assert [effect for effect in effects if isinstance(effect, Render)]
 
 
@@ -237,14 +237,14 @@ def test_waking_from_sleep_drops_claims_before_anything_else() -> None:
 def test_a_finished_job_is_forgotten_after_the_kept_time_and_leaves_room_for_another() -> None:
     bench = Bench(config=SchedConfig(retain_seconds=100.0, submitter_bytes=40_000))
     job = bench.submit(manifest(frames=1, buckets=4))
-    assert not bench.machine.views.takes(manifest("another"))
+    assert not bench.machine.views.fits_quota(manifest("another"))
     bench.finish(bench.render())
     assert not [effect for effect in bench.wait(99.0) if isinstance(effect, Unpin)]
     effects = bench.wait(2.0)
     assert Unpin(job) in effects
     assert Persist(job, (), None) in effects
     assert bench.machine.views.jobs() == ()
-    assert bench.machine.views.takes(manifest("another"))
+    assert bench.machine.views.fits_quota(manifest("another"))
 
 
 def test_how_long_a_job_took_is_still_known_after_a_restart() -> None:

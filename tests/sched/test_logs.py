@@ -14,7 +14,7 @@ from mesh.model.ids import Boot, JobId, NodeId
 from mesh.model.policy import JobPolicy
 from mesh.model.units import Unit
 from mesh.sched.events import Restore, RetryJob, Start, SubmitJob
-from mesh.sched.ledger.logs import MAX_RUN_BYTES, Logs, digests_of, last_of
+from mesh.sched.ledger.logs import MAX_RUN_BYTES, Logs, digests_of, last_digest
 from mesh.sched.notifications import EntryRefused, FrameGivenUp, LogContradicted
 from mesh.sched.rights import AllowAll, Rights
 from mesh.wire.codec import encode_record, job_id
@@ -39,9 +39,9 @@ FIRST, SECOND = Boot(1), Boot(2)
 
 
 def _join(ledger: Logs, run: LogRun) -> LogRun | None:
-    news = ledger.news(run)
+    news = ledger.new_part(run)
     if news is not None and news.entries:
-        ledger.take(news, digests_of(news))
+        ledger.extend(news, digests_of(news))
     return news
 
 
@@ -60,12 +60,12 @@ def test_two_ledgers_that_exchange_vectors_become_equal(
         for number in range(many):
             whole.append(name, b"%d" % number)
         whole.sign(lambda _name, height, digest: b"%d %b" % (height, digest))
-        for run in whole.run(name, first):
+        for run in whole.runs_from(name, first):
             _join(rng.choice(ledgers), run)  # gaps are refused
     # when each tells the other what that lacks
     for source, target in (ledgers, ledgers[::-1]):
         for run in source.missing(target.heights(), b"", b"\xff" * 33):
-            assert run.proof == b"%d %b" % (run.first - 1 + len(run.entries), last_of(digests_of(run)))
+            assert run.proof == b"%d %b" % (run.first - 1 + len(run.entries), last_digest(digests_of(run)))
             assert _join(target, run) == run
     # then both have the same
     one, other = ledgers
@@ -79,12 +79,12 @@ def test_a_run_with_a_gap_is_refused_and_an_overlapping_one_is_trimmed() -> None
     for number in range(5):
         author.append(name, b"%d" % number)
     author.sign(lambda *_: b"signed")
-    (whole,) = author.run(name, 1)
-    (end,) = author.run(name, 3)
-    assert ledger.news(end) is None
+    (whole,) = author.runs_from(name, 1)
+    (end,) = author.runs_from(name, 3)
+    assert ledger.new_part(end) is None
     _join(ledger, replace(whole, entries=whole.entries[:2]))
     assert _join(ledger, whole) == end
-    assert _join(ledger, whole) == LogRun(*name, 6, (), last_of(digests_of(whole)), b"signed")
+    assert _join(ledger, whole) == LogRun(*name, 6, (), last_digest(digests_of(whole)), b"signed")
 
 
 def test_a_long_log_is_told_in_runs_that_can_travel_whoever_passes_it_on() -> None:
@@ -94,9 +94,9 @@ def test_a_long_log_is_told_in_runs_that_can_travel_whoever_passes_it_on() -> No
         author.append(name, bytes(MAX_ENTRY // 4))
     signatures = iter(range(100))
     author.sign(lambda *_: b"%d" % next(signatures))
-    for run in author.run(name, 1):
+    for run in author.runs_from(name, 1):
         _join(ledger, run)
-    runs = list(ledger.run(name, 1000))
+    runs = list(ledger.runs_from(name, 1000))
     assert sum(len(run.entries) for run in runs) == 1001
     assert max(sum(map(len, run.entries)) for run in runs) <= MAX_RUN_BYTES
 
@@ -142,7 +142,7 @@ def signed(
     rights: Callable[[SimMember], Rights], author: SimMember, job: JobId, *entries: bytes, boot: Boot = FIRST
 ) -> LogRun:
     run = LogRun(author.node_id, boot, 1, entries)
-    head = LogHead(job, boot, len(entries), last_of(digests_of(run)))
+    head = LogHead(job, boot, len(entries), last_digest(digests_of(run)))
     return replace(run, proof=rights(author).sign_log(head))
 
 

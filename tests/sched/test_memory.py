@@ -36,11 +36,11 @@ def test_places_are_what_a_dict_of_lists_would_hold(added: list[tuple[int, int]]
 
 def test_a_copy_knows_each_holder_once_and_forgets_who_is_gone() -> None:
     copy = Copy(7)
-    copy.held_by((A,))
-    copy.held_by((B, A))
+    copy.add_holders((A,))
+    copy.add_holders((B, A))
     assert copy.others == (A, B)
-    copy.gone_from(A)
-    copy.gone_from(ME)
+    copy.remove_holder(A)
+    copy.remove_holder(ME)
     assert copy.others == (B,)
 
 
@@ -57,7 +57,7 @@ def test_a_result_costs_half_a_kilobyte_beside_its_entry() -> None:
     for entry in entries:
         assert entry.result is not None
         facts.learn(ME, entry)
-        copies.setdefault(entry.result.pixels, Copy(entry.result.size)).held_by(entry.result.holders)
+        copies.setdefault(entry.result.pixels, Copy(entry.result.size)).add_holders(entry.result.holders)
     gc.collect()
     used, _ = tracemalloc.get_traced_memory()
     tracemalloc.stop()

@@ -10,8 +10,8 @@ from mesh.model.ids import Boot, Digest, JobId
 from mesh.model.policy import JobPolicy
 from mesh.model.status import JobState
 from mesh.model.units import Unit
-from mesh.sched.events import ActOnJob, Restore, RestoredRecord, Start
-from mesh.sched.recovery.migration import JobUnverified, Origin
+from mesh.sched.events import EditJobRegister, Restore, RestoredRecord, Start
+from mesh.sched.recovery.mesh_change import JobUnverified, Origin
 from mesh.sched.rights import AllowAll
 from mesh.sched.state.stored import COPYING, READING
 from mesh.wire.effects import BlobReady, Effect, Persist, Render, Unpin
@@ -97,7 +97,7 @@ def test_it_goes_on_in_every_life_after_that() -> None:
 def test_what_people_said_of_it_still_counts() -> None:
     first = home()
     job = first.submit(OF)
-    first.tell(ActOnJob(job, EditName.PAUSED, number=1))
+    first.tell(EditJobRegister(job, EditName.PAUSED, number=1))
     second = elsewhere(first)
     second.wait(3.0)
     assert second.machine.views.job(job).state is JobState.PAUSED  # type: ignore[union-attr]  # it is known
@@ -146,7 +146,7 @@ def test_a_submitter_that_starts_alone_keeps_the_ledger_of_its_job_again() -> No
     first = home()
     first.peer(A)
     job = first.submit(OF)
-    first.tell(ActOnJob(job, EditName.KEEPERS, nodes=(A,)))
+    first.tell(EditJobRegister(job, EditName.KEEPERS, nodes=(A,)))
     second = Bench(boot=2, rights=OfMesh(ME, b""))
     second.tell(Restore(on_disk(first.effects)))
     second.tell(Start())

@@ -12,7 +12,7 @@ from mesh.engines.registry import engine
 from mesh.errors import BadFrameSet
 from mesh.model.extensible import features_of
 from mesh.model.policy import JobPolicy
-from mesh.sched.events import ActOnJob
+from mesh.sched.events import EditJobRegister
 from mesh.wire.effects import Render
 from mesh.wire.jobs import EditName, JobOffer, JobWanted
 from tests.sched.test_releases import OLD, SAME, among
@@ -40,8 +40,8 @@ def test_a_job_with_negative_frames_is_offered_only_to_newer_nodes_even_if_it_de
 def test_a_limit_with_negative_frames_counts_only_for_a_job_that_has_some(frames, begun):
     bench = Bench()
     job = bench.submit(with_frames(*frames), JobPolicy(paused=True))
-    bench.tell(ActOnJob(job, EditName.LIMIT, words=("-1,1",)))
-    bench.tell(ActOnJob(job, EditName.PAUSED))
+    bench.tell(EditJobRegister(job, EditName.LIMIT, words=("-1,1",)))
+    bench.tell(EditJobRegister(job, EditName.PAUSED))
 
     assert {effect.unit.frame for effect in bench.effects if isinstance(effect, Render)} == begun
 

@@ -10,7 +10,7 @@ from mesh.model.features import SUPPORTED, Feature
 from mesh.model.ids import Boot, Digest, NodeId
 from mesh.model.units import Unit
 from mesh.node.status.transfers import sending_text
-from mesh.sched.events import ActOnJob, PeerDown, PeerInfo, PeerUp, SetCapacity
+from mesh.sched.events import EditJobRegister, PeerDown, PeerInfo, PeerUp, SetCapacity
 from mesh.sched.state.pace import Pace
 from mesh.sched.view_types import UploadView
 from mesh.wire.copies import CopyPixels, CopyProgress, PixelsCopied
@@ -293,7 +293,7 @@ def test_a_cancelled_job_sends_no_further_copies_over_a_slow_link():
     plan = replace(FRIEND, frames=40, lines={"home": Line(2 * MEGABIT, 2 * MEGABIT)})
     made, job = start(plan, seed=1)
     made.simulation.run(20.0)
-    made.simulation.deliver(made.hosts[0], ActOnJob(job, EditName.CANCELLED, number=1))
+    made.simulation.deliver(made.hosts[0], EditJobRegister(job, EditName.CANCELLED, number=1))
     made.simulation.run(21.0)
     departures = list(made.world.uplinks.departures)
     made.simulation.run(200.0)

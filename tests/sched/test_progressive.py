@@ -13,7 +13,7 @@ from mesh.model.progressive import Progressive, StopReason
 from mesh.model.status import JobState
 from mesh.model.traits import Traits
 from mesh.model.units import Unit
-from mesh.sched.events import ActOnJob, RerenderFrames
+from mesh.sched.events import EditJobRegister, RerenderFrames
 from mesh.sched.ledger.edits import Edits, rerender_subject
 from mesh.sched.ledger.layout import Layout
 from mesh.sched.ledger.sessions import continue_words, current_session, limit_words
@@ -50,7 +50,7 @@ def ledger(*entries):
     facts = SumFacts(Layout(STILL, FrameOrder.FORWARD), 3, STILL.picture, STILL.progressive)
     for author, entry in entries:
         facts.learn(author, entry)
-        facts.add_up()
+        facts.recount()
         facts.check()
     return facts
 
@@ -126,7 +126,7 @@ def test_a_damaged_sum_fails_the_still_by_name_and_a_rerender_without_its_node_s
     assert view.state is JobState.FAILED
     assert view.failures[0].reason == "the samples of n1 cannot be merged: they are damaged"
     for event in (
-        ActOnJob(job, EditName.EXCLUDED, made.node(1), Participation.EXCLUDED.value),
+        EditJobRegister(job, EditName.EXCLUDED, made.node(1), Participation.EXCLUDED.value),
         RerenderFrames(job, "1"),
     ):
         made.simulation.deliver(made.hosts[0], event)
@@ -145,7 +145,7 @@ def test_nodes_stop_rendering_while_their_sums_cannot_be_merged(monkeypatch: pyt
         "one starts while the last is stored"
     )
     monkeypatch.undo()
-    made.simulation.deliver(made.hosts[0], ActOnJob(job, EditName.FINISH))
+    made.simulation.deliver(made.hosts[0], EditJobRegister(job, EditName.FINISH))
     assert finished_still(made, job).samples == made.world.rendered - 1
 
 
@@ -173,8 +173,8 @@ def test_a_stop_does_not_wait_for_a_sample_that_repeats_the_beginning_of_its_ste
     bench.tell(RenderEnded(job, Unit(1, 0, start), first.attempt, 100, 1.0))
     bench.finish(first, stop=start)
     if is_continued:
-        bench.tell(ActOnJob(job, EditName.CONTINUE, words=continue_words(1.0, 0.0)))
-    (order,) = (one for one in bench.tell(ActOnJob(job, EditName.FINISH)) if isinstance(one, Shorten))
+        bench.tell(EditJobRegister(job, EditName.CONTINUE, words=continue_words(1.0, 0.0)))
+    (order,) = (one for one in bench.tell(EditJobRegister(job, EditName.FINISH)) if isinstance(one, Shorten))
     assert (order.unit.start, order.stop) == (start, stop)
     bench.tell(RenderFailed(job, order.unit, order.attempt, "it was stopped before its first sample"))
     view = bench.machine.views.job(job)
@@ -189,5 +189,5 @@ def test_a_stop_is_sent_to_every_rendering_node_of_a_large_farm(name):
     job = bench.submit(STILL)
     for at, node in enumerate(nodes, 4):
         bench.hear(node, LedgerDelta(job, (), (ClaimSet(node, Boot(1), 1, 0.0, (at, at + 1), 0, 1.0),)))
-    effects = bench.tell(ActOnJob(job, name))
+    effects = bench.tell(EditJobRegister(job, name))
     assert all(sent(effects, JobEdits, to=node) for node in nodes)

@@ -15,7 +15,7 @@ from mesh.model.policy import JobPolicy
 from mesh.model.traits import Picture, Traits
 from mesh.node.status.wait_reasons import WaitReasons
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import ActOnJob, DiskRoom
+from mesh.sched.events import EditJobRegister, FreeSpaceMeasured
 from mesh.sched.notifications import UnitStarted
 from mesh.wire.jobs import EditName
 from tools.sim.farm import begin, farm, manifest
@@ -49,7 +49,7 @@ class Night:
         self.submit(name, frames, picture=FILES, inputs=inputs, **more)
 
     def edit(self, name, register, **values):
-        self.farm.simulation.deliver(self.farm.hosts[0], ActOnJob(self.jobs[name], register, **values))
+        self.farm.simulation.deliver(self.farm.hosts[0], EditJobRegister(self.jobs[name], register, **values))
         self.wait(0.05)
 
     def wait(self, seconds):
@@ -93,7 +93,7 @@ def test_the_last_frames_are_fetched_from_nodes_that_have_turned_to_another_user
 
 
 def test_a_queue_of_single_frames_occupies_more_nodes_than_a_request_for_work_names_jobs(monkeypatch):
-    monkeypatch.setattr("mesh.sched.stealing.thief._WANTS", 2)
+    monkeypatch.setattr("mesh.sched.stealing.thief._MAX_WANTS", 2)
     night = Night(7, seconds=60.0, config=SchedConfig(keepers=2))
     night.submit("abcdefghi", 1)
     night.wait(2)
@@ -241,12 +241,12 @@ def test_a_shot_that_reads_a_bake_stops_at_the_reserve_of_the_disk():
     night = Night()
     night.submit_with_bake("a", 12)
     night.wait(60)
-    night.farm.simulation.deliver(night.farm.hosts[0], DiskRoom(0))
+    night.farm.simulation.deliver(night.farm.hosts[0], FreeSpaceMeasured(0))
     started = night.frames()
     night.wait(60)
     assert night.frames() == started
     assert "no disk space" in night.why("a")
-    night.farm.simulation.deliver(night.farm.hosts[0], DiskRoom(10**12))
+    night.farm.simulation.deliver(night.farm.hosts[0], FreeSpaceMeasured(10**12))
     assert night.order() == "Aa"
 
 

@@ -85,7 +85,7 @@ def test_a_job_says_which_feature_no_node_has_and_no_such_node_keeps_its_ledger(
     why = WaitReasons(lambda _node: "desk", views.job).why(views.job(job))
     assert "needs the feature feature-60, which no render node has" in why
     assert "desk" in why
-    assert not views.keeps(job)
+    assert not views.is_keeper(job)
 
 
 @pytest.mark.parametrize(
@@ -128,7 +128,7 @@ def test_a_node_of_0_1_0_that_has_all_it_can_read_is_in_step():
     bench.hear(NEW, JobEdits(job, (NEW_REGISTER,)))
     theirs = Edits()
     theirs.join(sent(bench.hear(OLD, JobWanted(job)), JobOffer)[0].edits)
-    answers = bench.hear(OLD, JobsKnown((JobBrief(job, theirs.brief()),), answer=True))
+    answers = bench.hear(OLD, JobsKnown((JobBrief(job, theirs.checksum()),), answer=True))
     assert not sent(answers, JobEdits | JobsKnown)
 
 

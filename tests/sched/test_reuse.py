@@ -10,7 +10,7 @@ from mesh.model.policy import FrameOrder
 from mesh.model.reuse import KEY_BYTES, FrameReuse, ReuseOutcome, ReuseSummary
 from mesh.model.traits import Traits
 from mesh.model.units import Unit
-from mesh.sched.events import ActOnJob, DeleteJob, PeerDown, PeerInfo, PeerUp, RerenderFrames
+from mesh.sched.events import DeleteJob, EditJobRegister, PeerDown, PeerInfo, PeerUp, RerenderFrames
 from mesh.sched.ledger.facts import Facts
 from mesh.sched.ledger.layout import Layout
 from mesh.wire.effects import RenderDone
@@ -64,7 +64,7 @@ def test_a_failed_check_has_the_copies_rendered_and_bans_the_key():
     assert render(bench, check=REFUTED) is REFUTED
 
     views = bench.machine.views
-    assert (views.job(job).frames_done, len(views.false_results(job))) == (3, 48)
+    assert (views.job(job).frames_done, len(views.incorrect_results(job))) == (3, 48)
     for _ in range(48):
         bench.wait(3)
         assert render(bench) is RENDERED
@@ -167,7 +167,7 @@ def test_a_result_whose_holders_are_offline_is_no_source():
 
 def test_a_result_of_an_excluded_machine_is_no_source():
     bench, job = rendered_elsewhere()
-    bench.tell(ActOnJob(job, EditName.EXCLUDED, subject=B, number=Participation.EXCLUDED.value))
+    bench.tell(EditJobRegister(job, EditName.EXCLUDED, subject=B, number=Participation.EXCLUDED.value))
     assert not bench.machine.reuse_advice(job, 1, b"k").candidates
 
 

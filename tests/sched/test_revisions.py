@@ -14,8 +14,8 @@ from mesh.model.rerenders import Rerender, Rerenders
 from mesh.model.status import JobState
 from mesh.model.units import Unit
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import ActOnJob, DeleteJob, PeerInfo, PeerUp, RerenderFrames
-from mesh.sched.ledger.edits import makes_sense, rerender_subject
+from mesh.sched.events import DeleteJob, EditJobRegister, PeerInfo, PeerUp, RerenderFrames
+from mesh.sched.ledger.edits import is_valid_edit, rerender_subject
 from mesh.sched.ledger.facts import Facts
 from mesh.sched.ledger.layout import Layout
 from mesh.sched.notifications import JobEdited
@@ -68,7 +68,7 @@ def test_a_replacement_is_not_audited_as_a_rival_but_a_second_one_is():
 
     def rivals_of(author, entry):
         facts.learn(author, entry)
-        return set(rivals.found(facts, LAYOUT, len(facts.results) - 1, random.Random(1)))
+        return set(rivals.results_to_audit(facts, LAYOUT, len(facts.results) - 1, random.Random(1)))
 
     assert not rivals_of(A, result(1, b"a"))
     facts.rerender(Rerenders([Rerender("1", 5)]))
@@ -77,9 +77,9 @@ def test_a_replacement_is_not_audited_as_a_rival_but_a_second_one_is():
 
 
 def test_a_request_must_be_in_the_register_of_its_frames():
-    assert makes_sense(request("5-7", 1))
-    assert not makes_sense(Edit(EditName.RERENDER, rerender_subject("1"), 1, A, words=("5-7",)))
-    assert not makes_sense(Edit(EditName.RERENDER, rerender_subject(""), 1, A))
+    assert is_valid_edit(request("5-7", 1))
+    assert not is_valid_edit(Edit(EditName.RERENDER, rerender_subject("1"), 1, A, words=("5-7",)))
+    assert not is_valid_edit(Edit(EditName.RERENDER, rerender_subject(""), 1, A))
 
 
 def test_a_running_frame_starts_again_and_its_result_counts():
@@ -135,8 +135,8 @@ def test_a_dependent_waits_for_the_successor_of_a_cancelled_job():
     old = bench.submit(manifest("old", 1, 1), JobPolicy(paused=True))
     dependent = bench.submit(manifest("dependent", 1, 1), JobPolicy(after=(old,)))
     new = bench.submit(manifest("new", 1, 1))
-    bench.tell(ActOnJob(old, EditName.SUCCESSOR, words=(new.hex(),)))
-    bench.tell(ActOnJob(old, EditName.CANCELLED, number=1))
+    bench.tell(EditJobRegister(old, EditName.SUCCESSOR, words=(new.hex(),)))
+    bench.tell(EditJobRegister(old, EditName.CANCELLED, number=1))
     assert views.job(dependent).waits.after == (new,)
     assert views.dependents(old) == views.dependents(new) == (dependent,)
     bench.finish(bench.render())
@@ -148,7 +148,7 @@ def test_jobs_that_name_each_other_as_successors_hang_no_node():
     one, other = bench.submit(manifest("one")), bench.submit(manifest("other"))
     dependent = bench.submit(manifest("dependent"), JobPolicy(after=(one,)))
     for job, successor in ((one, other), (other, one)):
-        bench.tell(ActOnJob(job, EditName.SUCCESSOR, words=(successor.hex(),)))
+        bench.tell(EditJobRegister(job, EditName.SUCCESSOR, words=(successor.hex(),)))
     assert bench.machine.views.after(dependent) == (other,)
 
 
@@ -156,11 +156,11 @@ def test_a_replaced_job_is_kept_while_a_dependent_waits_for_its_successor():
     bench, paused = Bench(config=SchedConfig(retain_seconds=5.0)), JobPolicy(paused=True)
     old, new = (bench.submit(manifest(name, 1, 1), paused) for name in ("old", "new"))
     dependent = bench.submit(manifest("dependent", 1, 1), JobPolicy(after=(old,)))
-    bench.tell(ActOnJob(old, EditName.SUCCESSOR, words=(new.hex(),)))
-    bench.tell(ActOnJob(old, EditName.CANCELLED, number=1))
+    bench.tell(EditJobRegister(old, EditName.SUCCESSOR, words=(new.hex(),)))
+    bench.tell(EditJobRegister(old, EditName.CANCELLED, number=1))
     bench.wait(10.0)
     assert bench.machine.views.job(dependent).waits.after == (new,)
-    bench.tell(ActOnJob(dependent, EditName.CANCELLED, number=1))
+    bench.tell(EditJobRegister(dependent, EditName.CANCELLED, number=1))
     bench.wait(70.0)
     assert bench.machine.views.jobs() == (new,)
 
@@ -200,7 +200,7 @@ def test_a_result_that_was_never_redone_does_not_count_again_when_its_source_is_
         return [(view.state, view.frames_done) for view in views]
 
     chain.finish()
-    cancel = [ActOnJob(readers[0], EditName.CANCELLED, number=1)] * is_cancelled_first
+    cancel = [EditJobRegister(readers[0], EditName.CANCELLED, number=1)] * is_cancelled_first
     for event in (RerenderFrames(source, "5"), *cancel, DeleteJob(source)):
         made.simulation.deliver(made.hosts[0], event)
     chain.run(5.0)

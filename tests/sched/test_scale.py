@@ -10,7 +10,7 @@ from mesh.model.frames import FrameSet, format_frames
 from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.model.policy import FrameOrder, JobPolicy
 from mesh.model.units import Unit
-from mesh.sched import roll_call
+from mesh.sched import job_lists
 from mesh.sched.view_types import FrameView
 from mesh.wire.effects import Render
 from mesh.wire.jobs import JobBrief, JobOffer, JobsKnown
@@ -161,7 +161,7 @@ def told_of_renders(bench: Bench) -> list[JobId]:
 def test_of_more_jobs_than_a_list_has_room_for_not_all_are_sent_again_and_again(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(roll_call, "_MAX_BRIEFS", 2)
+    monkeypatch.setattr(job_lists, "_MAX_BRIEFS", 2)
     bench = Bench(slots=0)
     bench.peer(A)
     jobs = [bench.submit(manifest(f"job {number}")) for number in range(5)]

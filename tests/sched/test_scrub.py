@@ -16,7 +16,7 @@ from mesh.sched.events import DiskDamaged, Restore, Start
 from mesh.sched.ledger.facts import Facts
 from mesh.sched.ledger.holders import Holders
 from mesh.sched.ledger.layout import Layout
-from mesh.sched.ledger.logs import read
+from mesh.sched.ledger.logs import decode_entry
 from mesh.sched.notifications import PixelsLost
 from mesh.wire.copies import CopyPixels, PixelsCopied
 from mesh.wire.effects import BlobFailed, BlobReady, Effect, Fetch, Persist, Render, RenderFailed
@@ -106,10 +106,10 @@ def test_the_word_of_a_later_life_counts_in_whatever_order_lives_are_heard_of(
     rng.shuffle(lives)  # type: ignore[attr-defined]
     one, other = Holders(), Holders()
     for author, boot, held in in_order:
-        one.say(author, Boot(boot), HolderFact(PIXELS, held))
+        one.record_statement(author, Boot(boot), HolderFact(PIXELS, held))
     for (author, boot), held_each in lives:
         for held in held_each:
-            other.say(author, Boot(boot), HolderFact(PIXELS, held))
+            other.record_statement(author, Boot(boot), HolderFact(PIXELS, held))
     assert one.of(A, RESULT) == other.of(A, RESULT)
 
 
@@ -129,7 +129,9 @@ def holder() -> Bench:
 
 def said_of_holders(effects: list[Effect]) -> list[HolderFact]:
     runs = [one.record for one in effects if isinstance(one, Persist) and isinstance(one.record, LogRun)]
-    return [entry.holder for run in runs for entry in map(read, run.entries) if entry.holder is not None]
+    return [
+        entry.holder for run in runs for entry in map(decode_entry, run.entries) if entry.holder is not None
+    ]
 
 
 def test_a_damaged_disk_is_looked_through_and_mended_from_other_holders(holder: Bench) -> None:

@@ -11,7 +11,7 @@ from mesh.sched.config import SchedConfig
 from mesh.sched.events import PeerDown
 from mesh.sched.notifications import SpeculativeStart, UnitStarted
 from mesh.sched.state.estimates import time_left
-from mesh.sched.stealing.rules import worth_starting_again
+from mesh.sched.stealing.rules import worth_speculating
 from mesh.wire.effects import Effect, Render, RenderProgress, StopRender
 from mesh.wire.ledger import (
     Activity,
@@ -69,7 +69,7 @@ def test_how_long_a_unit_will_take_at_least(
     ],
 )
 def test_what_is_worth_starting_again(left: float, need: float, worth: bool) -> None:
-    assert worth_starting_again(left, need, cost=0.003, factor=20) is worth
+    assert worth_speculating(left, need, cost=0.003, factor=20) is worth
 
 
 def frames_of_one_bucket(count: int = 100, config: SchedConfig | None = None) -> tuple[Bench, JobId]:

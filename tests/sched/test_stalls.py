@@ -33,7 +33,7 @@ FILES = Picture(64, 64, files=("*.zip",))
 FEW_TIMERS = SchedConfig(
     settle_seconds=HOUR,
     pulse_seconds=HOUR,
-    pulse_most_seconds=HOUR,
+    pulse_max_seconds=HOUR,
     roll_call_seconds=HOUR,
     lease_seconds=HOUR,
 )

@@ -29,7 +29,7 @@ from mesh.net.transport.frames import FrameKind
 from mesh.net.transport.websocket import HungUp, NodeRemoved
 from mesh.node.membership.local_member import kept_statements
 from mesh.roster.standing import signed_bytes
-from mesh.sched.ledger.logs import digests_of, last_of
+from mesh.sched.ledger.logs import digests_of, last_digest
 from mesh.wire.base import Message
 from mesh.wire.codec import encode_record, job_id
 from mesh.wire.gossip import Handle, Ping
@@ -184,7 +184,7 @@ def cancellation(who: Identity, job: JobId, as_if: Identity | None = None) -> Jo
 def written(who: Identity, job: str, *entries: Entry, as_if: Identity | None = None) -> LedgerDelta:
     """Entries for the job's ledger, in a log of their own."""
     run = LogRun((as_if or who).node_id, Boot(next(_lives)), 1, tuple(map(encode_record, entries)))
-    head = LogHead(id_of(job), run.boot, len(entries), last_of(digests_of(run)))
+    head = LogHead(id_of(job), run.boot, len(entries), last_digest(digests_of(run)))
     return LedgerDelta(id_of(job), (replace(run, proof=rights_of(who).sign_log(head)),), ())
 
 

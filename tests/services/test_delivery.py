@@ -19,7 +19,7 @@ from mesh.jobs.results.ownership import DestinationBusy
 from mesh.jobs.results.recipes import Input, JobRecipe, Records
 from mesh.model.delivery import Destination
 from mesh.model.ids import short
-from mesh.sched.events import ActOnJob, DeleteJob, RerenderFrames
+from mesh.sched.events import DeleteJob, EditJobRegister, RerenderFrames
 from mesh.services.delivery.place import BadDestination, locate
 from mesh.services.delivery.record import DeliveryRecord, PackageOrder
 from mesh.services.delivery.service import NotSubmittedHere
@@ -154,7 +154,7 @@ def test_a_file_that_appeared_after_the_submission_waits_for_a_decision(desk: De
 
 def test_the_newer_of_two_jobs_gets_the_files_if_it_may_overwrite(desk: Desk) -> None:
     old = desk.submit(2, desk.destination(), "old")
-    desk.bench.tell(ActOnJob(old, EditName.PAUSED, number=1))
+    desk.bench.tell(EditJobRegister(old, EditName.PAUSED, number=1))
     desk.render(b"a")
     with pytest.raises(DestinationBusy, match=r"old .* is still going to write frame 1 "):
         desk.submit(1, desk.destination(), "refused")
@@ -163,7 +163,7 @@ def test_the_newer_of_two_jobs_gets_the_files_if_it_may_overwrite(desk: Desk) ->
     desk.render(b"n")
     desk.wait()
     desk.restart()
-    desk.bench.tell(ActOnJob(old, EditName.PAUSED, number=0))
+    desk.bench.tell(EditJobRegister(old, EditName.PAUSED, number=0))
     desk.render(b"b")
     desk.wait()
 
@@ -188,12 +188,12 @@ def test_a_job_is_displaced_even_if_it_reads_the_new_claim_first(desk: Desk, mon
 
 def test_frames_beyond_a_limit_are_delivered_once_it_is_lifted(desk: Desk) -> None:
     job = desk.submit(2, desk.destination())
-    desk.bench.tell(ActOnJob(job, EditName.LIMIT, words=("1",)))
+    desk.bench.tell(EditJobRegister(job, EditName.LIMIT, words=("1",)))
     desk.render(b"a")
     desk.wait(10)
     assert desk.state(job) == ("pending", 1)
 
-    desk.bench.tell(ActOnJob(job, EditName.LIMIT))
+    desk.bench.tell(EditJobRegister(job, EditName.LIMIT))
     desk.render(b"b")
     desk.wait()
 
@@ -225,7 +225,7 @@ def test_a_successor_replaces_the_files_of_the_job_that_it_succeeds(desk: Desk) 
     old = desk.submit(2, desk.destination(), "old")
     desk.render(b"a")
     desk.wait()
-    desk.bench.tell(ActOnJob(old, EditName.CANCELLED, number=1))
+    desk.bench.tell(EditJobRegister(old, EditName.CANCELLED, number=1))
     desk.wait()
     assert desk.state(old) == ("partial", 1)
 
@@ -244,7 +244,7 @@ def test_a_second_successor_replaces_the_frames_of_the_first(desk: Desk) -> None
     first = desk.submit(2, None, "first")
     desk.call(desk.deliveries.inherit, first, old)
     desk.render(b"f")
-    desk.bench.tell(ActOnJob(first, EditName.CANCELLED, number=1))
+    desk.bench.tell(EditJobRegister(first, EditName.CANCELLED, number=1))
     desk.wait()
 
     second = desk.submit(2, None, "second")

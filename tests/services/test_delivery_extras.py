@@ -16,7 +16,7 @@ from mesh.engines.output.writer_files import write_files
 from mesh.engines.payloads.finished import pack
 from mesh.jobs.results.ownership import Owners
 from mesh.model.ids import Digest, JobId
-from mesh.sched.events import ActOnJob, RerenderFrames
+from mesh.sched.events import EditJobRegister, RerenderFrames
 from mesh.wire.jobs import EditName
 from tests.support.desk import Desk
 from tests.support.statuses import job_status
@@ -76,7 +76,7 @@ def test_an_extra_file_is_from_the_latest_request_whatever_is_done_to_older_ones
         elif step == "resubmit":
             old, jobs[name] = jobs[name], desk.submit(1, None, name)
             desk.call(desk.deliveries.inherit, jobs[name], old)
-            desk.bench.tell(ActOnJob(old, EditName.SUCCESSOR, words=(jobs[name].hex(),)))
+            desk.bench.tell(EditJobRegister(old, EditName.SUCCESSOR, words=(jobs[name].hex(),)))
         if step == "restore":
             render = shown(frame)
             frame.unlink()

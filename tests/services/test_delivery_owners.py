@@ -21,7 +21,7 @@ from mesh.jobs.results.ownership import SHARED_RECORD, Owners
 from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.model.delivery import DeliveryState
 from mesh.model.ids import JobId, short
-from mesh.sched.events import ActOnJob, DeleteJob, RerenderFrames
+from mesh.sched.events import DeleteJob, EditJobRegister, RerenderFrames
 from mesh.services.delivery.threads import DiskThreads
 from mesh.system import locations
 from mesh.wire.jobs import EditName
@@ -49,7 +49,7 @@ def collect_another_job(desk: Desk, *frames: int) -> None:
 
 
 def cancel(desk: Desk, job: JobId) -> None:
-    desk.bench.tell(ActOnJob(job, EditName.CANCELLED, number=1))
+    desk.bench.tell(EditJobRegister(job, EditName.CANCELLED, number=1))
     desk.wait()
 
 
@@ -71,7 +71,7 @@ def test_the_older_of_two_machines_does_not_replace_the_newer_frames(tmp_path: P
 def test_a_delivery_ends_when_its_remaining_frames_are_taken(desk: Desk) -> None:
     old = desk.submit(2, desk.destination(), "old")
     desk.render(b"a")
-    desk.bench.tell(ActOnJob(old, EditName.PAUSED, number=1))
+    desk.bench.tell(EditJobRegister(old, EditName.PAUSED, number=1))
     new = desk.submit(2, None, "new")
     desk.wait(30.0)
 
@@ -123,7 +123,7 @@ def test_a_file_that_a_command_was_to_replace_and_kept_is_not_delivered(desk: De
     assert desk.state(job) == ("partial", 1)
 
 
-@pytest.mark.parametrize("end", [lambda job: ActOnJob(job, EditName.CANCELLED, number=1), DeleteJob])
+@pytest.mark.parametrize("end", [lambda job: EditJobRegister(job, EditName.CANCELLED, number=1), DeleteJob])
 def test_a_job_that_ends_before_it_wrote_anything_gives_its_names_back(desk: Desk, end) -> None:
     old = desk.submit(1, desk.destination(), "old")
     rendering = desk.bench.render()
@@ -163,7 +163,7 @@ def test_a_successor_replaces_the_files_of_its_whole_chain(desk: Desk) -> None:
     for name, pixels in (("v2", [b"c"]), ("v3", [b"x", b"y", b"z"])):
         new = desk.submit(len(pixels), None, name)
         desk.call(desk.deliveries.inherit, new, old)
-        desk.bench.tell(ActOnJob(old, EditName.SUCCESSOR, words=(new.hex(),)))
+        desk.bench.tell(EditJobRegister(old, EditName.SUCCESSOR, words=(new.hex(),)))
         desk.render(*pixels)
         desk.wait()
         old = new
@@ -205,7 +205,7 @@ def test_the_destination_passes_to_a_successor_from_another_machine(desk: Desk) 
     desk.bench.peer(A)
     new = desk.bench.offered(manifest("new", frames=1, buckets=1), by=A)
 
-    desk.bench.tell(ActOnJob(old, EditName.SUCCESSOR, words=(new.hex(),)))
+    desk.bench.tell(EditJobRegister(old, EditName.SUCCESSOR, words=(new.hex(),)))
     desk.wait()
 
     status = desk.deliveries.describe(job_status(job=new.hex(), submitter_node=A.hex()))
@@ -299,7 +299,7 @@ def test_another_machine_s_successor_may_replace_only_the_frames_that_the_user_n
     old = desk.submit(1, desk.destination(overwrite=True), "old")
     desk.bench.peer(A)
     new = desk.bench.offered(manifest("new", frames=2, buckets=1), by=A)
-    desk.bench.tell(ActOnJob(old, EditName.SUCCESSOR, words=(new.hex(),)))
+    desk.bench.tell(EditJobRegister(old, EditName.SUCCESSOR, words=(new.hex(),)))
     if is_past:
         desk.restart()
     desk.wait()
@@ -312,7 +312,7 @@ def test_another_machine_s_successor_may_replace_only_the_frames_that_the_user_n
 def test_a_forged_claim_does_not_give_an_older_job_its_frames_back(tmp_path: Path) -> None:
     desk = on_share(tmp_path, "ada")
     old = desk.submit(1, desk.destination(overwrite=True), "old")
-    desk.bench.tell(ActOnJob(old, EditName.PAUSED, number=1))
+    desk.bench.tell(EditJobRegister(old, EditName.PAUSED, number=1))
     desk.render(b"a")
     new = desk.submit(1, None, "as if from another machine")
     desk.render(b"n")
@@ -423,9 +423,9 @@ def test_the_hook_does_not_run_for_a_job_without_a_check_mark(tmp_path: Path, ca
     desk.wait()
     desk.render(b"b")
     if cause == "outdated":
-        desk.bench.tell(ActOnJob(job, EditName.OUTDATED, words=("bg",)))
+        desk.bench.tell(EditJobRegister(job, EditName.OUTDATED, words=("bg",)))
     elif cause == "resubmitted":
-        desk.bench.tell(ActOnJob(job, EditName.SUCCESSOR, words=(desk.submit(2, None).hex(),)))
+        desk.bench.tell(EditJobRegister(job, EditName.SUCCESSOR, words=(desk.submit(2, None).hex(),)))
     else:
         collect_another_job(desk, 1)
     desk.wait()

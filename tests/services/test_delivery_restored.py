@@ -13,7 +13,7 @@ from mesh.api.bodies.exports import ShotPackageRequest
 from mesh.jobs.results import digests, receipts
 from mesh.model.delivery import Destination
 from mesh.model.ids import short
-from mesh.sched.events import ActOnJob, DeleteJob, RerenderFrames
+from mesh.sched.events import DeleteJob, EditJobRegister, RerenderFrames
 from mesh.services.delivery import baselines
 from mesh.services.delivery.place import locate
 from mesh.services.delivery.progress import DeliveryProgress
@@ -452,7 +452,7 @@ def test_neither_a_cancellation_nor_a_rerender_holds_other_frames(desk, server):
         server.write(desk.out / name, b"retouched")
     desk.restart()
 
-    desk.bench.tell(ActOnJob(cancelled, EditName.CANCELLED, number=1))
+    desk.bench.tell(EditJobRegister(cancelled, EditName.CANCELLED, number=1))
     desk.bench.tell(RerenderFrames(finished, "2"))
     desk.bench.wait(5.0)
     desk.render(b"B")

@@ -26,7 +26,7 @@ from mesh.model.traits import Picture, Traits
 from mesh.node.errors import JobHasEnded
 from mesh.node.status.relations import with_relations
 from mesh.node.status.report import reasons
-from mesh.sched.events import ActOnJob, DeleteJob, ReplaceScene, SubmitJob
+from mesh.sched.events import DeleteJob, EditJobRegister, ReplaceScene, SubmitJob
 from mesh.sched.ledger.delivery import delivery_words
 from mesh.sched.sync.tombstones import send_tombstone
 from mesh.services.jobs import actions, resubmitting
@@ -84,14 +84,14 @@ class Studio:
         segments = self.add("a.mp4 segments", frames=2, inputs=inputs, options=pack(options), **common)
         inputs, options = Inputs(segments, (1, 2), VIDEO, 2), replace(options, joins=True)
         movie = self.add("a.mp4", frames=1, inputs=inputs, options=pack(options), **common)
-        self.feed(ActOnJob(segments, EditName.UNLISTED, number=1))
+        self.feed(EditJobRegister(segments, EditName.UNLISTED, number=1))
         if attached:
-            self.feed(ActOnJob(movie, EditName.PART_OF, words=(shot.hex(),)))
+            self.feed(EditJobRegister(movie, EditName.PART_OF, words=(shot.hex(),)))
         return movie, segments
 
     def add_bake(self, readers, by=ME):
         bake = self.add("bake", picture=BAKE_PICTURE, traits=Traits(in_order=True, chained=True), by=by)
-        self.feed(ActOnJob(bake, EditName.UNLISTED, number=1))
+        self.feed(EditJobRegister(bake, EditName.UNLISTED, number=1))
         inputs = Inputs(bake, range(1, 49), BAKE_PICTURE, window=0, dedicated=True)
         return bake, *(self.add(f"shot{number}", inputs=inputs) for number in range(readers))
 
@@ -99,7 +99,7 @@ class Studio:
         for job in jobs:
             frames = self.views.manifest(job).frames
             words = delivery_words(DeliveryState.DELIVERED, frames)
-            self.feed(ActOnJob(job, EditName.DELIVERED, number=len(frames), words=words))
+            self.feed(EditJobRegister(job, EditName.DELIVERED, number=len(frames), words=words))
 
     def act(self, job, action):
         actions.act(self.node, self.views.job(job), action)
@@ -150,9 +150,9 @@ class Studio:
         )
         job = self._open(made, (JobId(bytes.fromhex(one)) for one in request.terms.after))
         if request.terms.unlisted:
-            self.feed(ActOnJob(job, EditName.UNLISTED, number=1))
+            self.feed(EditJobRegister(job, EditName.UNLISTED, number=1))
         if request.terms.part_of:
-            self.feed(ActOnJob(job, EditName.PART_OF, words=(request.terms.part_of,)))
+            self.feed(EditJobRegister(job, EditName.PART_OF, words=(request.terms.part_of,)))
         return SimpleNamespace(job=job)
 
 
@@ -238,7 +238,10 @@ def test_resume_and_retry_reach_the_movie(studio):
 def test_a_movie_takes_the_priority_of_its_shot_but_not_its_tags(studio):
     bake, shot = studio.add_bake(1)
     movie, segments = studio.add_movie(shot)
-    edits = [ActOnJob(shot, EditName.PRIORITY, number=7), ActOnJob(shot, EditName.TAGS, words=("gpu",))]
+    edits = [
+        EditJobRegister(shot, EditName.PRIORITY, number=7),
+        EditJobRegister(shot, EditName.TAGS, words=("gpu",)),
+    ]
 
     actions.edit(studio.node, studio.views.job(shot), edits)
 
@@ -264,7 +267,7 @@ def test_a_bake_is_paused_only_with_its_only_reader_and_by_its_submitter(studio,
 def test_a_resubmitted_shot_gets_its_movie_again_and_other_movies_become_outdated(studio, is_finished):
     shot = studio.add("shot")
     (movie, segments), (separate, _) = studio.add_movie(shot), studio.add_movie(shot, attached=False)
-    studio.feed(ActOnJob(movie, EditName.TICKET, words=("t/movie",)))
+    studio.feed(EditJobRegister(movie, EditName.TICKET, words=("t/movie",)))
     if is_finished:
         studio.finish(shot, segments, movie)
 
@@ -372,7 +375,7 @@ def test_a_job_that_read_its_files_after_the_change_is_not_outdated(studio):
     comp = studio.add("comp", after=[background], submitted_ms=1)
     assert studio.outdated(comp)
 
-    studio.feed(ActOnJob(comp, EditName.OPENED))
+    studio.feed(EditJobRegister(comp, EditName.OPENED))
 
     assert not studio.outdated(comp)
 
@@ -407,9 +410,9 @@ def test_the_mark_passes_along_a_chain_and_a_cycle_is_harmless(studio):
     studio.finish(first)
     for number in range(30):
         last = studio.add(f"job{number}", after=[last])
-    studio.feed(ActOnJob(first, EditName.AFTER, words=(last.hex(),)))
+    studio.feed(EditJobRegister(first, EditName.AFTER, words=(last.hex(),)))
     assert not studio.outdated(last)
-    studio.feed(ActOnJob(first, EditName.AFTER))
+    studio.feed(EditJobRegister(first, EditName.AFTER))
 
     studio.rerender(first)
 
@@ -494,7 +497,7 @@ def test_deleting_warns_about_frames_that_are_in_no_file(studio):
 def test_no_edit_makes_a_job_wait_for_itself(studio):
     def come_after(job, other):
         actions.edit(
-            studio.node, studio.views.job(job), [ActOnJob(job, EditName.AFTER, words=(other.hex(),))]
+            studio.node, studio.views.job(job), [EditJobRegister(job, EditName.AFTER, words=(other.hex(),))]
         )
 
     old = studio.add("shot")
@@ -540,7 +543,7 @@ def test_a_machine_that_was_off_learns_what_happened_to_a_shot_before_it_was_del
         comp, (movie, segments) = one.add("comp", after=[shot]), one.add_movie(shot, attached=False)
         one.finish(shot, segments, movie, comp)
     if change == "overwrite":
-        studio.feed(ActOnJob(shot, EditName.OVERWRITTEN, number=1))
+        studio.feed(EditJobRegister(shot, EditName.OVERWRITTEN, number=1))
     elif change != "none":
         getattr(studio, change)(shot)
     studio.feed(DeleteJob(shot))
@@ -561,7 +564,7 @@ def test_a_shot_whose_files_are_replaced_outdates_the_jobs_of_other_users(studio
     comp, (movie, _) = studio.add("comp", after=[shot], by=A), studio.add_movie(shot, attached=False, by=A)
     studio.finish(shot)
 
-    studio.feed(ActOnJob(shot, EditName.OVERWRITTEN, number=1))
+    studio.feed(EditJobRegister(shot, EditName.OVERWRITTEN, number=1))
 
     later = studio.add("later", after=[shot], by=A)
     assert [bool(studio.outdated(job)) for job in (movie, comp, later)] == [True, True, False]

@@ -9,7 +9,7 @@ from mesh.errors import BadFrameSet
 from mesh.model.ids import JobId, NodeId
 from mesh.model.policy import FrameOrder, JobPolicy
 from mesh.node.errors import UnknownJob, UnknownNode
-from mesh.sched.events import ActOnJob
+from mesh.sched.events import EditJobRegister
 from mesh.services.jobs.steering import BadTerms, Steering
 from mesh.wire.jobs import EditName
 
@@ -45,14 +45,14 @@ def test_terms_become_a_policy_with_ids_for_names() -> None:
 def test_each_thing_to_change_is_one_edit() -> None:
     change = JobChange(3, "film", (), ("ada",), "1-3,4", ("layout",), exclude=("local",), include=("ada",))
     assert STEERING.edits(JOB, change, OWN) == [
-        ActOnJob(JOB, EditName.PRIORITY, number=3),
-        ActOnJob(JOB, EditName.CATEGORY, words=("film",)),
-        ActOnJob(JOB, EditName.TAGS),
-        ActOnJob(JOB, EditName.ON, nodes=(ADA,)),
-        ActOnJob(JOB, EditName.LIMIT, words=("1-4",)),
-        ActOnJob(JOB, EditName.AFTER, words=(LAYOUT.hex(),)),
-        ActOnJob(JOB, EditName.EXCLUDED, ME, 1),
-        ActOnJob(JOB, EditName.EXCLUDED, ADA, 2),
+        EditJobRegister(JOB, EditName.PRIORITY, number=3),
+        EditJobRegister(JOB, EditName.CATEGORY, words=("film",)),
+        EditJobRegister(JOB, EditName.TAGS),
+        EditJobRegister(JOB, EditName.ON, nodes=(ADA,)),
+        EditJobRegister(JOB, EditName.LIMIT, words=("1-4",)),
+        EditJobRegister(JOB, EditName.AFTER, words=(LAYOUT.hex(),)),
+        EditJobRegister(JOB, EditName.EXCLUDED, ME, 1),
+        EditJobRegister(JOB, EditName.EXCLUDED, ADA, 2),
     ]
 
 
@@ -95,4 +95,4 @@ def test_a_change_of_nothing_is_refused() -> None:
 def test_a_job_cannot_come_after_very_many() -> None:
     with pytest.raises(BadTerms, match="at most 64 jobs"):
         STEERING.edits(JOB, JobChange(after=("layout",) * 65), OWN)
-    assert STEERING.edits(JOB, JobChange(after=()), OWN) == [ActOnJob(JOB, EditName.AFTER)]
+    assert STEERING.edits(JOB, JobChange(after=()), OWN) == [EditJobRegister(JOB, EditName.AFTER)]

@@ -4,7 +4,7 @@ import pytest
 
 from mesh.gossip.signatures import sign_accusation
 from mesh.model.status import JobState, NodeState
-from mesh.sched.events import ActOnJob
+from mesh.sched.events import EditJobRegister
 from mesh.wire.effects import DatagramReceived, MessageReceived
 from mesh.wire.gossip import EngineBuild, handle_of
 from mesh.wire.jobs import EditName, JobForgotten
@@ -42,7 +42,7 @@ def test_the_state_stays_bounded_while_workers_come_and_go(record_property):
     farm = PoolFarm(1, keep_seconds=30, check_every=500)
     waves, seconds = scaled((18, 28), (20_000, 0))
     paused = farm.mesh.submit(0, manifest("paused"))
-    farm.simulation.deliver(farm.mesh.hosts[0], ActOnJob(paused, EditName.PAUSED, number=1))
+    farm.simulation.deliver(farm.mesh.hosts[0], EditJobRegister(paused, EditName.PAUSED, number=1))
     sizes, before = [], range(0)
     for wave in range(1, waves + 1):
         workers = farm.start(WAVE)
@@ -122,13 +122,13 @@ def test_later_workers_add_nothing_to_a_finished_job():
     job = farm.mesh.submit(0, manifest(frames=2, buckets=1))
     finish(farm, job)
     farm.wait(5)
-    before = views(farm).ledger_sum(job)
+    before = views(farm).ledger_checksum(job)
 
     (late,) = farm.start(1)
     farm.wait(10)
 
     assert views(farm, late).job(job).state is JobState.DONE
-    assert views(farm).ledger_sum(job) == before
+    assert views(farm).ledger_checksum(job) == before
 
 
 @pytest.mark.parametrize("victim", [0, 1, 2], ids=["current", "older", "worker"])

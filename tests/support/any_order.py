@@ -20,4 +20,7 @@ def same_in_any_order(
     for author, entry in rng.sample(entries, len(entries)):
         other.learn(author, entry)
     assert (one.done, one.failed, one.missing) == (other.done, other.failed, other.missing)
-    assert (one.frames_done, one.awaiting_last_step) == (other.frames_done, other.awaiting_last_step)
+    assert (one.frames_done, one.awaiting_post_processing) == (
+        other.frames_done,
+        other.awaiting_post_processing,
+    )

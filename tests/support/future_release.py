@@ -76,7 +76,7 @@ def _use_additions():
     from mesh.wire.jobs import EditName
     from mesh.wire.roster import Deed
 
-    open_job, write = opening.Opening.open, Dissemination.write
+    open_job, write = opening.Opening.open, Dissemination.write_edit
 
     def policy(plain):
         order = FrameOrder.LATER if plain.category == "later" else plain.order
@@ -96,7 +96,7 @@ def _use_additions():
     def statement(plain):
         return _noted(plain, deed=Deed.LATER if plain.deed is Deed.ROTATED else plain.deed)
 
-    opening.Opening.open, Dissemination.write = open_with_notes, write_more
+    opening.Opening.open, Dissemination.write_edit = open_with_notes, write_more
     _wrap(opening.Opening, "check", policy)
     _wrap(opening, "Manifest", lambda plain: _noted(plain) if plain.picture.note else plain)
     _wrap(Edits, "draft", _noted)

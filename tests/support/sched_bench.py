@@ -13,7 +13,7 @@ from mesh.model.policy import JobPolicy
 from mesh.model.units import Unit
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import PeerInfo, PeerUp, RestoredRecord, SetCapacity, SubmitJob
-from mesh.sched.ledger.logs import digests_of, last_of
+from mesh.sched.ledger.logs import digests_of, last_digest
 from mesh.sched.rights import AllowAll, Rights
 from mesh.sched.scheduler import SchedEvent, Scheduler
 from mesh.wire.codec import encode_record
@@ -63,7 +63,7 @@ class Authors:
     def _sign(self, job: JobId, run: LogRun) -> LogRun:
         log, height = (job, run.author, run.boot), run.first - 1 + len(run.entries)
         run = replace(run, before=self._digests.get((*log, run.first - 1), EMPTY_LOG_DIGEST))
-        digest = self._digests[*log, height] = last_of(digests_of(run))
+        digest = self._digests[*log, height] = last_digest(digests_of(run))
         return replace(run, proof=AllowAll(run.author).sign_log(LogHead(job, run.boot, height, digest)))
 
 

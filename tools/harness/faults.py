@@ -123,7 +123,7 @@ class Situation:
             return False  # that is a kind of its own
         match plan.kind:
             case Kind.THIEF:
-                return self._open(one.holds.common(one.stolen)).size >= _LEAST
+                return self._open(one.holds.intersection(one.stolen)).size >= _LEAST
             case Kind.VICTIM:
                 return bool(self._open(one.granted))
             case Kind.HOLDER:
@@ -175,7 +175,7 @@ def _again(lost: IntervalSet, at: float, later: Sequence[Step]) -> float | None:
     unheld, first = lost.copy(), None
     for step in sorted(later, key=lambda one: one.at):
         spans = step.positions()
-        if first is None and step.what is What.STARTED and lost.common(spans):
+        if first is None and step.what is What.STARTED and lost.intersection(spans):
             first = step.at
         if step.what in (What.HOLDS, What.STARTED, What.PUBLISHED):
             unheld.remove_all(spans)

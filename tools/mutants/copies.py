@@ -35,7 +35,7 @@ MUTANTS = (
     ),
     Mutant(
         "no-reserve",
-        "sched/storage/room",
+        "sched/storage/free_space",
         "if left >= reserve:",
         "if True:",
         "tests/services/test_eviction.py -k small_one",
@@ -57,13 +57,13 @@ MUTANTS = (
     Mutant(
         "copy-said-before-it-is-stored",
         "sched/storage/copies",
-        "core.out.append(StoreBlob(job.id, request.pixels, request.block))\n",
+        "core.effects.append(StoreBlob(job.id, request.pixels, request.block))\n",
         "core.send(sender, PixelsCopied(job.id, request.pixels, copied=True))\n",
         _AHEAD,
     ),
     Mutant(
         "copy-never-made-again",
-        "sched/alarms",
+        "sched/timers",
         "self._components.copies.on_holder_gone(NodeId(node))",
         "pass",
         _COPIES,
@@ -71,14 +71,14 @@ MUTANTS = (
     Mutant(
         "refused-copy-given-up",
         "sched/storage/copies",
-        "core.wake((Alarm.COPIES,), core.now + core.config.recopy",
-        "(lambda *_: None)((Alarm.COPIES,), core.now + core.config.recopy",
+        "core.set_timer((SchedTimer.COPIES,), core.now + core.config.recopy",
+        "(lambda *_: None)((SchedTimer.COPIES,), core.now + core.config.recopy",
         _COPIES,
     ),
     Mutant(
         "lonely-results-stay-lonely",
-        "sched/alarms",
-        "self._components.copies.make_again(job)",
+        "sched/timers",
+        "self._components.copies.replace_lost_copies(job)",
         "pass",
         _COPIES,
     ),
@@ -102,7 +102,7 @@ MUTANTS = (
     Mutant(
         "copied-though-lost",
         "sched/storage/scrub",
-        "self._copies.lost(job, pixels)",
+        "self._copies.on_lost_here(job, pixels)",
         "del job.stored.copies[pixels]",
         _SCRUB,
     ),
@@ -116,18 +116,22 @@ MUTANTS = (
     Mutant(
         "scene-asked-for-without-a-pause",
         "sched/storage/scenes",
-        " or core.waiting_for((Alarm.SCENE, job.id))",
+        " or core.has_timer((SchedTimer.SCENE, job.id))",
         "",
         _SCRUB,
     ),
-    Mutant("last-copy-unaware", "sched/storage/copies", "copy.gone_from(sender)", "pass", _SCRUB),
+    Mutant("last-copy-unaware", "sched/storage/copies", "copy.remove_holder(sender)", "pass", _SCRUB),
     Mutant(
-        "back-with-pixels-untold", "sched/storage/scrub", "self._copies.confirm(job, root)", "pass", _SCRUB
+        "back-with-pixels-untold",
+        "sched/storage/scrub",
+        "self._copies.check_other_holder(job, root)",
+        "pass",
+        _SCRUB,
     ),
     Mutant(
         "result-without-holder-counts",
         "sched/ledger/facts",
-        " and self.holders.anybody(author, fact)\n\n",
+        " and self.holders.is_held(author, fact)\n\n",
         "\n\n",
         _SCRUB,
     ),
@@ -162,7 +166,7 @@ MUTANTS = (
     Mutant(
         "laptop-at-home-renders-all",
         "sched/storage/availability",
-        "if not core.peers and not core.heard:",
+        "if not core.peers and not core.has_heard_peer:",
         "if False:",
         _REACH,
     ),
@@ -176,8 +180,8 @@ MUTANTS = (
     Mutant(
         "own-jobs-wait-for-others",
         "sched/state/core",
-        "return job.submitter != self.me and ",
-        "return ",
+        "job.submitter != self.me\n            and self.knows_others",
+        "self.knows_others",
         _ALONE,
     ),
     Mutant(
@@ -188,7 +192,11 @@ MUTANTS = (
         _ALONE,
     ),
     Mutant(
-        "nobody-may-insist", "sched/storage/availability", "        job.stored.insisted = True\n", "", _ALONE
+        "nobody-may-insist",
+        "sched/storage/availability",
+        "        job.stored.ignores_offline_nodes = True\n",
+        "",
+        _ALONE,
     ),
     Mutant(
         "cut-off-half-renders-all",
@@ -200,14 +208,14 @@ MUTANTS = (
     Mutant(
         "all-keepers-give-up-at-once",
         "sched/state/core",
-        "not any(self.here(node) and self.is_current(job, node) for node in before)",
+        "not any(\n            self.is_online(node) and self.knows_missing_frames(job, node) for node in before\n        )",
         "True",
         _REACH,
     ),
     Mutant(
         "done-though-out-of-reach",
         "sched/state/job",
-        "if self.facts.complete and self.stored.absence is not None:",
+        "if self.facts.complete and self.stored.offline_results is not None:",
         "if False:",
         _REACH,
     ),
@@ -241,7 +249,7 @@ MUTANTS = (
     ),
     Mutant(
         "two-deaths-lose-pixels",
-        "sched/alarms",
+        "sched/timers",
         "self._components.availability.review(job)",
         "pass",
         _story("two-killed"),
@@ -256,7 +264,7 @@ MUTANTS = (
     Mutant(
         "word-of-before-an-absence",
         "sched/ledger/holders",
-        " or self.missed(node, pixels) != latest.after",
+        " or self.away_count(node, pixels) != latest.after",
         "",
         _SCRUB,
     ),

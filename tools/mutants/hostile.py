@@ -11,14 +11,14 @@ MUTANTS = (
     Mutant(
         "write-that-nobody-can-follow",
         "sched/sync/dissemination",
-        "if edit.counter > self._core.latest():",
+        "if edit.counter > self._core.max_edit_counter():",
         "if False:",
         _WORDS,
     ),
     Mutant(
         "registers-hold-anything",
         "sched/ledger/edits",
-        "and makes_sense(edit) and is_authorized(edit)",
+        "and is_valid_edit(edit) and is_authorized(edit)",
         "and is_authorized(edit)",
         _WORDS,
     ),
@@ -43,11 +43,15 @@ MUTANTS = (
         "pixels) > latest.after",
         _WORDS,
     ),
-    Mutant("differences-without-end", "sched/ledger/verdicts", "found <= MOST_DIFFERENCES", "True", _WORDS),
+    Mutant("differences-without-end", "sched/ledger/audit_votes", "found <= MAX_DIFFERENCES", "True", _WORDS),
     Mutant(
-        "changes-its-mind-without-end", "sched/ledger/holders", ".number > MOST_WORDS", ".number < 0", _WORDS
+        "changes-its-mind-without-end",
+        "sched/ledger/holders",
+        ".number > MAX_STATEMENTS",
+        ".number < 0",
+        _WORDS,
     ),
-    Mutant("conviction-without-votes", "sched/trust/convictions", "if ban.findings and (", "if (", _WORDS),
+    Mutant("conviction-without-votes", "sched/trust/bans", "if ban.findings and (", "if (", _WORDS),
     Mutant("units-of-no-job", "sched/sync/claims", "if job.layout.has(activity.unit)", "", _WORDS),
     Mutant(
         "claim-from-before-time",
@@ -108,7 +112,7 @@ MUTANTS = (
     ),
     Mutant(
         "job-pays-for-a-strangers-words",
-        "sched/recovery/sifting",
+        "sched/recovery/crash_isolation",
         "    if fails(kept):",
         "    if True:",
         "tests/node/test_internal_errors.py -k costs_its_author",

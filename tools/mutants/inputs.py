@@ -24,8 +24,8 @@ MUTANTS = (
     Mutant(
         "inputs-risk-two-segments",
         "sched/running/runner",
-        "return job.layout.has_inputs and len(job.work.runs)",
-        "return False and len(job.work.runs)",
+        "return job.layout.has_inputs and len(",
+        "return False and len(",
         f"{_STORY}[farm-inputs-killed]",
     ),
     Mutant(

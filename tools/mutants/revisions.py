@@ -23,7 +23,7 @@ MUTANTS = (
     ),
     Mutant(
         "rerender-keeps-running-unit",
-        "sched/consequences",
+        "sched/entry_effects",
         "current.epoch(frame) != before.epoch(frame)",
         "False",
         f"{_STORY}[farm-rerender-running]",

@@ -36,7 +36,7 @@ MUTANTS = (
     Mutant(
         "no-room-tries-for-ever",
         "sched/state/constraints",
-        "if peer.node in job.facts.failures.no_room:",
+        "if peer.node in job.facts.failures.disk_too_small:",
         "if False:",
         _TOO_LARGE,
     ),

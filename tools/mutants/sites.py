@@ -237,7 +237,7 @@ MUTANTS = (
     Mutant(
         "scene-of-an-ended-job-fetched-on",
         "sched/settling",
-        "self._components.scenes.let_go(job)",
+        "self._components.scenes.on_job_ended(job)",
         "pass",
         "tests/sched/test_scenes.py",
     ),
@@ -344,8 +344,10 @@ MUTANTS = (
         "Directions()",
         _PROXY,
     ),
-    Mutant("copies-leave-their-site", "sched/state/core", " if may_have(job, info) and", " if", _BOUND),
-    Mutant("scenes-leave-their-site", "sched/views", "else may_have(job, peer)", "else True", _BOUND),
+    Mutant(
+        "copies-leave-their-site", "sched/state/core", " if may_receive_data(job, info) and", " if", _BOUND
+    ),
+    Mutant("scenes-leave-their-site", "sched/views", "else may_receive_data(job, peer)", "else True", _BOUND),
     Mutant(
         "withheld-and-pulled-through",
         "node/network/transport",

@@ -21,14 +21,14 @@ MUTANTS = (
     Mutant(
         "idle-victim-keeps-what-is-too-small",
         "sched/stealing/rules",
-        "if not i_render or (idle and stock.in_hand) else",
-        "if idle and stock.in_hand else",
+        "if not i_render or (idle and victim_work.in_progress) else",
+        "if idle and victim_work.in_progress else",
         "tests/sched/test_basics.py",
     ),
     Mutant(
         "failed-here-is-kept",
         "sched/stealing/victim",
-        " and self._runner.first_to_try(job) is not None",
+        " and self._runner.next_unit(job) is not None",
         "",
         _GRANTING,
     ),
@@ -51,7 +51,7 @@ MUTANTS = (
     ),
     Mutant(
         "unanswered-grant-is-lost",
-        "sched/alarms",
+        "sched/timers",
         "self._components.victim.on_grant_failed(job, NodeId(thief), request)",
         "pass",
         _GRANTING,
@@ -74,7 +74,7 @@ MUTANTS = (
     Mutant(
         "engine-not-told-of-the-cut",
         "sched/running/runner",
-        "self._core.out.append(Shorten(job.id, whole",
+        "self._core.effects.append(Shorten(job.id, whole",
         "(lambda *_: None)(Shorten(job.id, whole",
         _GRANTING,
     ),
@@ -127,7 +127,7 @@ MUTANTS = (
     Mutant(
         "hints-unheard",
         "sched/inbox",
-        "self._components.work_hints.hear(sender, message.hints)",
+        "self._components.work_hints.receive(sender, message.hints)",
         "pass",
         _BROADCAST,
     ),
@@ -141,8 +141,8 @@ MUTANTS = (
     Mutant(
         "distance-ignored",
         "sched/stealing/rules",
-        "grain_of(inverse(speed), grain_seconds)",
-        "grain_of(1 / speed, 0.0)",
+        "min_piece_size(inverse(speed), grain_seconds)",
+        "min_piece_size(1 / speed, 0.0)",
         _REQUESTS,
     ),
     Mutant(
@@ -162,7 +162,7 @@ MUTANTS = (
     Mutant(
         "word-left-at-the-very-end",
         "sched/stealing/work_hints",
-        "if not working or not core.follows(job)",
+        "if not working or not core.follows_ledger(job)",
         "if True",
         _REQUESTS,
     ),
@@ -176,7 +176,7 @@ MUTANTS = (
     Mutant(
         "no-word-left",
         "sched/stealing/work_hints",
-        "        if not working or not core.follows(job)",
+        "        if not working or not core.follows_ledger(job)",
         "        if False",
         _REQUESTS,
     ),
@@ -197,8 +197,8 @@ MUTANTS = (
     Mutant(
         "silent-engine-never-cut",
         "sched/stealing/requests",
-        "core.wake((Alarm.SERVE,), core.now + max",
-        "(lambda *_: None)((Alarm.SERVE,), core.now + max",
+        "core.set_timer((SchedTimer.SERVE,), core.now + max",
+        "(lambda *_: None)((SchedTimer.SERVE,), core.now + max",
         _GRANTING,
     ),
     Mutant(
@@ -225,21 +225,21 @@ MUTANTS = (
     Mutant(
         "helper-grants-it-back",
         "sched/stealing/thief",
-        "job.trade.speculative.setdefault(sender, IntervalSet()).add_all(taken)",
+        "job.stealing.speculative.setdefault(sender, IntervalSet()).add_all(taken)",
         "pass",
         _SPECULATION,
     ),
     Mutant(
         "helper-never-shares",
         "sched/stealing/thief",
-        "if job.trade.speculative.pop(node, None):",
+        "if job.stealing.speculative.pop(node, None):",
         "if False:",
         _SPECULATION,
     ),
     Mutant(
         "helper-claims-to-have-spare-work",
         "sched/state/estimates",
-        "job.to_cut()",
+        "job.splittable_runs()",
         "job.work.runs.values()",
         _SPECULATION,
     ),
@@ -274,7 +274,7 @@ MUTANTS = (
     Mutant(
         "straggler-not-named",
         "sched/stealing/requests",
-        "None if hint else self._speculation.straggler(job, thief, want)",
+        "None if hint else self._speculation.straggler_hint(job, thief, want)",
         "None",
         _SPECULATION,
     ),

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
-_VERDICTS = "tests/sched/test_verdicts.py tests/sched/test_audits.py -k 'not story'"
-_CONVICTIONS = "tests/sched/test_convictions.py"
+_VERDICTS = "tests/sched/test_audit_votes.py tests/sched/test_audits.py -k 'not story'"
+_CONVICTIONS = "tests/sched/test_bans.py"
 _LOGS = "tests/sched/test_logs.py"
 
 
 MUTANTS = (
-    Mutant("one-voice-convicts", "sched/ledger/verdicts", "QUORUM = 2", "QUORUM = 1", _VERDICTS),
+    Mutant("one-voice-convicts", "sched/ledger/audit_votes", "QUORUM = 2", "QUORUM = 1", _VERDICTS),
     Mutant(
         "who-votes-twice-counts-twice",
-        "sched/ledger/verdicts",
+        "sched/ledger/audit_votes",
         "if auditor == fact.renderer:",
         "if False:",
         _VERDICTS,
@@ -28,7 +28,7 @@ MUTANTS = (
     Mutant(
         "liar-goes-on",
         "sched/state/constraints",
-        "if peer.node in job.barred.distrusted:",
+        "if peer.node in job.barred.banned:",
         "if False:",
         _VERDICTS,
     ),
@@ -70,28 +70,28 @@ MUTANTS = (
     ),
     Mutant(
         "conviction-unchecked",
-        "sched/trust/convictions",
+        "sched/trust/bans",
         "or self._verify(sender, ban)",
         "or True",
         _CONVICTIONS,
     ),
     Mutant(
         "slander-by-one",
-        "sched/trust/convictions",
+        "sched/trust/bans",
         "len(_against(ban)) >= QUORUM",
         "len(_against(ban)) >= 1",
         _CONVICTIONS,
     ),
     Mutant(
         "conviction-not-passed-on",
-        "sched/trust/convictions",
+        "sched/trust/bans",
         "core.send(to, Convictions(tuple(changed)))",
         "pass",
         _CONVICTIONS,
     ),
     Mutant(
         "conviction-forgotten-at-restart",
-        "sched/trust/convictions",
+        "sched/trust/bans",
         "core.persist(OF_MESH",
         "(lambda *_: None)(OF_MESH",
         "tests/sched/test_audits.py -k outcast",
@@ -105,21 +105,21 @@ MUTANTS = (
     ),
     Mutant(
         "convictions-not-compared",
-        "sched/roll_call",
-        "self._convictions.answer(sender)",
+        "sched/job_lists",
+        "self._bans.send_all(sender)",
         "pass",
         _CONVICTIONS,
     ),
     Mutant(
         "old-pardon-covers-new-lies",
-        "sched/trust/convictions",
+        "sched/trust/bans",
         "ban.pardon.counter > _pardon_threshold(ban)",
         "True",
         _CONVICTIONS,
     ),
     Mutant(
         "old-news-undoes-pardon",
-        "sched/trust/convictions",
+        "sched/trust/bans",
         "tuple(findings[:MAX_FINDINGS]), pardon)",
         "tuple(findings[:MAX_FINDINGS]), theirs.pardon)",
         _CONVICTIONS,
@@ -176,7 +176,7 @@ MUTANTS = (
     Mutant(
         "forger-heard-out",
         "sched/sync/replication",
-        "if intake is Intake.FORGED:",
+        "if outcome is MergeOutcome.FORGED:",
         "if False:",
         _LOGS,
     ),

@@ -12,7 +12,7 @@ from mesh.model.ids import Digest, JobId
 from mesh.model.manifest import Manifest
 from mesh.model.units import Unit
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import ActOnJob
+from mesh.sched.events import EditJobRegister
 from mesh.sched.notifications import AuditDiffers, NodeConvicted, SelfConvicted
 from mesh.wire.gossip import EngineBuild
 from mesh.wire.jobs import EditName, Participation
@@ -202,17 +202,17 @@ def outcast(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures
         sim_farm.boot(host)
     sim_farm.simulation.run(sim_farm.simulation.now + 0.01)  # too short for peers to send them the ban
     for host in range(nodes):
-        assert sim_farm.scheduler(host).convictions.standing(sim_farm.node(bad)), "forgotten over a restart"
+        assert sim_farm.scheduler(host).bans.bans_in_force(sim_farm.node(bad)), "forgotten over a restart"
     sim_farm.simulation.run(sim_farm.simulation.now + 2.0)
     assert not renders("third", 2), "a restart made the liar an honest node"
     sim_farm.world.lies = lambda _host, _unit: False
-    lift_ban = ActOnJob(first, EditName.EXCLUDED, sim_farm.node(bad), Participation.INCLUDED.value)
+    lift_ban = EditJobRegister(first, EditName.EXCLUDED, sim_farm.node(bad), Participation.INCLUDED.value)
     sim_farm.simulation.deliver(sim_farm.hosts[0], lift_ban)
     sim_farm.simulation.run(sim_farm.simulation.now + 2.0)
     assert renders("fourth", 3), "it gets no work though it was let in again"
     for host in range(nodes):
-        assert not sim_farm.scheduler(host).convictions.standing(sim_farm.node(bad))
-    assert len({sim_farm.scheduler(host).convictions.brief() for host in range(nodes)}) == 1
+        assert not sim_farm.scheduler(host).bans.bans_in_force(sim_farm.node(bad))
+    assert len({sim_farm.scheduler(host).bans.checksum() for host in range(nodes)}) == 1
     return {"nodes": nodes}
 
 

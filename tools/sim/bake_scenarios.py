@@ -13,7 +13,7 @@ from mesh.model.manifest import Manifest
 from mesh.model.status import JobState
 from mesh.model.traits import Picture, Traits
 from mesh.model.units import Unit
-from mesh.sched.events import ActOnJob, RetryJob
+from mesh.sched.events import EditJobRegister, RetryJob
 from mesh.wire.effects import Render
 from mesh.wire.jobs import EditName
 from tools.sim.farm import ENGINE, IMPATIENT, LIMIT, Farm, begin, farm, job_id, manifest
@@ -76,7 +76,7 @@ class BakedShot:
         self.frames = range(_FIRST, _LAST + 1, 4)
         begin(self.made)
         self.bake = self.made.submit(0, bake)
-        self.tell(ActOnJob(self.bake, EditName.UNLISTED, number=1))
+        self.tell(EditJobRegister(self.bake, EditName.UNLISTED, number=1))
         self.shot = self.made.submit(0, replace(_job("shot", self.frames), inputs=inputs))
 
     def tell(self, event: object) -> None:

@@ -55,7 +55,7 @@ TRAITS = {
 Loss = type[PeerDown | PeerAway]
 LIMIT = 300.0
 """Virtual seconds after which an unfinished job fails the scenario."""
-IMPATIENT = SchedConfig(recopy_seconds=4.0, wait_most_seconds=4.0, away_seconds=5.0)
+IMPATIENT = SchedConfig(recopy_seconds=4.0, wait_max_seconds=4.0, away_seconds=5.0)
 """Short timeouts, so that repairs happen within a scenario that lasts a minute."""
 
 
@@ -312,7 +312,7 @@ class Farm:
         assert ledger is not None
         for result in results:
             held = sum(result.pixels in disk.blobs for disk in running)
-            is_finished = ledger.layout.is_last_step(result.unit.stop - 1)
+            is_finished = ledger.layout.is_post_processing(result.unit.stop - 1)
             for bucket in range(0 if is_finished else result.unit.start, result.unit.stop):
                 place = result.unit.frame, bucket
                 copies[place] = max(held, copies.get(place, 0))
@@ -405,9 +405,9 @@ def settle(sim_farm: Farm, job: JobId, seconds: float = 30.0) -> None:
     """
     sim_farm.simulation.run(sim_farm.simulation.now + seconds)
     running = [host.place.index for host in sim_farm.hosts if host.running]
-    keepers = [index for index in running if sim_farm.scheduler(index).views.keeps(job)]
+    keepers = [index for index in running if sim_farm.scheduler(index).views.is_keeper(job)]
     assert keepers, "nobody keeps the ledger"
-    sums = {sim_farm.scheduler(index).views.ledger_sum(job) for index in keepers}
+    sums = {sim_farm.scheduler(index).views.ledger_checksum(job) for index in keepers}
     assert len(sums) == 1, f"ledgers differ after healing: {sums}"
     if len(running) > 1:
         assert min(sim_farm.copies_of(keepers[0], job)) >= 2, "a bucket has one copy left"

@@ -9,7 +9,7 @@ from itertools import pairwise
 from mesh.model.features import SUPPORTED, Feature
 from mesh.model.ids import JobId
 from mesh.model.manifest import Manifest
-from mesh.sched.events import ActOnJob
+from mesh.sched.events import EditJobRegister
 from mesh.sched.fairness.needed_scenes import Need
 from mesh.wire.jobs import EditName
 from tools.sim.farm import Farm, begin, farm, manifest
@@ -35,7 +35,9 @@ def submit_queue(sim_farm: Farm, manifests: Sequence[Manifest]) -> list[JobId]:
     jobs = []
     for job_manifest in manifests:
         jobs.append(sim_farm.submit(0, job_manifest))
-        sim_farm.simulation.deliver(sim_farm.hosts[0], ActOnJob(jobs[-1], EditName.QUEUE, words=("night",)))
+        sim_farm.simulation.deliver(
+            sim_farm.hosts[0], EditJobRegister(jobs[-1], EditName.QUEUE, words=("night",))
+        )
         sim_farm.simulation.run(sim_farm.simulation.now + 0.05)
     return jobs
 
@@ -51,7 +53,7 @@ def ends(sim_farm: Farm, jobs: Sequence[JobId]) -> list[float]:
 def _ignore_queues(sim_farm: Farm, index: int) -> None:
     """Release 0.3.0 passes a queue's edits on, and ranks its jobs as if there were none."""
     ranking = sim_farm.scheduler(index)._components.ranking
-    ranking._queue_up = lambda jobs: None  # type: ignore[method-assign]  # noqa: ARG005
+    ranking._rebuild_queues = lambda jobs: None  # type: ignore[method-assign]  # noqa: ARG005
 
 
 def queue(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
@@ -116,7 +118,7 @@ def crowded(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures
         )
         if (chance := sim_farm.rng.random()) < 0.03:
             sim_farm.simulation.deliver(
-                sim_farm.hosts[0], ActOnJob(sim_farm.rng.choice(jobs), EditName.FIRST)
+                sim_farm.hosts[0], EditJobRegister(sim_farm.rng.choice(jobs), EditName.FIRST)
             )
         elif chance < 0.05:
             sim_farm.kill(worker := sim_farm.rng.randrange(1, nodes))

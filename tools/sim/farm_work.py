@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from mesh.model.policy import JobPolicy
-from mesh.sched.events import ActOnJob
+from mesh.sched.events import EditJobRegister
 from mesh.wire.jobs import EditName
 from tools.sim.farm import LIMIT, begin, farm, manifest, settle
 from tools.sim.log import Log
@@ -112,7 +112,7 @@ def cancelled(seed: int, nodes: int, log: Log | None, check_every: int) -> Figur
     job_manifest = manifest(frames=40 * nodes, buckets=16)
     job = sim_farm.submit(0, job_manifest)
     sim_farm.simulation.run(4.0)
-    sim_farm.simulation.deliver(sim_farm.hosts[nodes - 1], ActOnJob(job, EditName.CANCELLED, number=1))
+    sim_farm.simulation.deliver(sim_farm.hosts[nodes - 1], EditJobRegister(job, EditName.CANCELLED, number=1))
     sim_farm.simulation.run(5.0)
     before = sim_farm.world.rendered
     sim_farm.simulation.run(15.0)
@@ -127,12 +127,12 @@ def paused(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     job_manifest = manifest(frames=6 * nodes, buckets=16)
     job = sim_farm.submit(0, job_manifest)
     sim_farm.simulation.run(3.0)
-    sim_farm.simulation.deliver(sim_farm.hosts[1], ActOnJob(job, EditName.PAUSED, number=1))
+    sim_farm.simulation.deliver(sim_farm.hosts[1], EditJobRegister(job, EditName.PAUSED, number=1))
     sim_farm.simulation.run(6.0)
     before = sim_farm.world.rendered
     sim_farm.simulation.run(16.0)
     assert sim_farm.world.rendered == before, "somebody went on rendering"
-    sim_farm.simulation.deliver(sim_farm.hosts[nodes - 1], ActOnJob(job, EditName.PAUSED, number=0))
+    sim_farm.simulation.deliver(sim_farm.hosts[nodes - 1], EditJobRegister(job, EditName.PAUSED, number=0))
     seconds = sim_farm.run_until_done(job, LIMIT)
     sim_farm.check_results(job, job_manifest)
     assert sim_farm.world.rendered == 96 * nodes, "something was rendered twice"

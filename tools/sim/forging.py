@@ -13,7 +13,7 @@ from dataclasses import replace
 from mesh.model.ids import Boot, JobId, NodeId
 from mesh.model.units import Unit
 from mesh.node.machines.core import NodeCore
-from mesh.sched.ledger.logs import digests_of, last_of, read
+from mesh.sched.ledger.logs import decode_entry, digests_of, last_digest
 from mesh.sched.rights import Rights
 from mesh.wire.codec import encode_record
 from mesh.wire.effects import Effect, MessageReceived, Send
@@ -63,7 +63,7 @@ class ForgingNode(WholeNode):
 
     def _lie(self, run: LogRun) -> bytes:
         """Return a false entry, which states that a frame has failed or that a result is gone."""
-        result = read(self._rng.choice(run.entries)).result
+        result = decode_entry(self._rng.choice(run.entries)).result
         if result is not None and self._rng.random() < 0.5:
             return encode_record(Entry(holder=HolderFact(result.pixels, held=False)))
         unit = Unit(self._rng.randint(1, 20), 0, 1)
@@ -90,7 +90,7 @@ class ForgingNode(WholeNode):
     def _signed_here(self, job: JobId, run: LogRun) -> tuple[JobId, LogRun]:
         """Return the best possible forgery: a log that is valid except for who signed it."""
         _, lying = self._add(job, run)
-        head = LogHead(job, run.boot, run.first - 1 + len(lying.entries), last_of(digests_of(lying)))
+        head = LogHead(job, run.boot, run.first - 1 + len(lying.entries), last_digest(digests_of(lying)))
         return job, replace(lying, proof=self._rights.sign_log(head))
 
     def _replay(self, _job: JobId, _run: LogRun) -> tuple[JobId, LogRun]:

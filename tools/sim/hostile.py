@@ -18,8 +18,8 @@ from mesh.model.ids import Boot, JobId
 from mesh.net.links.connection import ConnectionKind
 from mesh.node.machines.core import NodeCore
 from mesh.node.network.transport import MAX_DATAGRAM
-from mesh.sched.ledger.edits import makes_sense, rerender_subject
-from mesh.sched.ledger.logs import digests_of, last_of, read
+from mesh.sched.ledger.edits import is_valid_edit, rerender_subject
+from mesh.sched.ledger.logs import decode_entry, digests_of, last_digest
 from mesh.wire.base import Message
 from mesh.wire.blocks import BlockData
 from mesh.wire.codec import BUNDLE_HEAD, BadMessage, Unencodable, encode_record, job_id
@@ -136,7 +136,7 @@ class HostileNode(WholeNode):
             self._recent.append(message)
             if isinstance(message, LedgerDelta):
                 for entry in (entry for run in message.runs for entry in run.entries):
-                    self._forger.observe(read(entry))
+                    self._forger.observe(decode_entry(entry))
         return effects
 
     # --- fuzzing ------------------------------------------------------------------------------------
@@ -225,12 +225,12 @@ class HostileNode(WholeNode):
     def _log(self, like: LogRun, job: JobId) -> LogRun:
         """Return a signed log under a random boot, with mutated or generated entries."""
         entries = [
-            self._forger.make(Entry) if self._rng.random() < 0.3 else self._forger.alter(read(entry))
+            self._forger.make(Entry) if self._rng.random() < 0.3 else self._forger.alter(decode_entry(entry))
             for entry in like.entries or (b"",)
         ]
         written = tuple(encode_record(self._sign(entry, job)) for entry in entries)
         run = LogRun(self._me.node_id, Boot(self._rng.randint(1, 2**32)), 1, written)
-        head = LogHead(job, run.boot, len(written), last_of(digests_of(run)))
+        head = LogHead(job, run.boot, len(written), last_digest(digests_of(run)))
         return replace(run, proof=self._rights.sign_log(head))
 
     def _made_valid(self, edit: Edit) -> Edit:
@@ -241,7 +241,7 @@ class HostileNode(WholeNode):
         if edit.name is EditName.SCENE:
             edit = replace(edit, subject=b"", nodes=(), words=(self._rng.randbytes(32).hex(),))
         for _ in range(20):
-            if makes_sense(edit):
+            if is_valid_edit(edit):
                 break
             edit = replace(
                 edit,

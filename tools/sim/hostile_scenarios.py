@@ -10,7 +10,7 @@ from functools import partial
 from mesh.model.ids import JobId, NodeId
 from mesh.model.policy import JobPolicy
 from mesh.node.machines.core import NodeCore
-from mesh.sched.events import ActOnJob, RetryJob, SubmitJob
+from mesh.sched.events import EditJobRegister, RetryJob, SubmitJob
 from mesh.sched.notifications import EntryRefused, FrameGivenUp, LogContradicted, PixelsLost, UnitFailed
 from mesh.sched.rights import AllowAll
 from mesh.wire.codec import job_id
@@ -142,7 +142,7 @@ def _override_as_admin(mesh: WholeMesh, job: JobId) -> None:
                 (EditName.PAUSED, 0),
                 (EditName.CANCELLED, cancelled),
             ):
-                mesh.simulation.deliver(mesh.hosts[0], ActOnJob(edited, name, number=number))
+                mesh.simulation.deliver(mesh.hosts[0], EditJobRegister(edited, name, number=number))
         mesh.simulation.run(mesh.simulation.now + 15.0)
         if agreed():
             break

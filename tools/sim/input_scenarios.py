@@ -12,7 +12,7 @@ from mesh.model.manifest import Manifest
 from mesh.model.status import JobState
 from mesh.model.traits import Picture
 from mesh.model.units import Unit
-from mesh.sched.events import ActOnJob, RerenderFrames
+from mesh.sched.events import EditJobRegister, RerenderFrames
 from mesh.sched.notifications import AuditDiffers, NodeConvicted, UnitStarted
 from mesh.wire.effects import Render
 from mesh.wire.gossip import EngineBuild
@@ -195,7 +195,9 @@ def inputs_cancelled(seed: int, nodes: int, log: Log | None, check_every: int) -
     """Cancelling the source cancels the whole chain on every node."""
     chain = Chain(farm(seed, nodes, log=log, check_every=check_every), manifest("frames", 40 * nodes))
     chain.run(2.0)
-    chain.made.simulation.deliver(chain.made.hosts[-1], ActOnJob(chain.jobs[0], EditName.CANCELLED, number=1))
+    chain.made.simulation.deliver(
+        chain.made.hosts[-1], EditJobRegister(chain.jobs[0], EditName.CANCELLED, number=1)
+    )
     chain.run(2.0)
     views = [chain.made.scheduler(index).views.job(job) for index in range(nodes) for job in chain.jobs]
     assert {view and view.state for view in views} == {JobState.CANCELLED}

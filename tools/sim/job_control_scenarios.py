@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 from collections.abc import Callable
 
-from mesh.sched.events import ActOnJob
+from mesh.sched.events import EditJobRegister
 from mesh.wire.jobs import EditName, Participation
 from tools.sim.farm import LIMIT, farm, manifest
 from tools.sim.log import Log
@@ -28,7 +28,7 @@ def cancelled_in_rain(seed: int, nodes: int, log: Log | None, check_every: int) 
     assert len(sim_farm.world.rendering) >= 0.9 * nodes, "not everybody was at work"
     at = sim_farm.simulation.now
     sim_farm.simulation.deliver(
-        sim_farm.hosts[rng.randrange(nodes)], ActOnJob(job, EditName.CANCELLED, number=1)
+        sim_farm.hosts[rng.randrange(nodes)], EditJobRegister(job, EditName.CANCELLED, number=1)
     )
     while sim_farm.world.rendering:
         busy = len(sim_farm.world.rendering)
@@ -54,7 +54,7 @@ def turned_away(seed: int, nodes: int, log: Log | None, check_every: int) -> Fig
     sim_farm.simulation.run(sim_farm.simulation.now + rng.uniform(0.0, 0.2))
     last, *others = rng.sample(range(nodes), nodes)
     for host in others:
-        away = ActOnJob(job, EditName.EXCLUDED, sim_farm.node(host), Participation.EXCLUDED.value)
+        away = EditJobRegister(job, EditName.EXCLUDED, sim_farm.node(host), Participation.EXCLUDED.value)
         sim_farm.simulation.deliver(sim_farm.hosts[rng.randrange(nodes)], away)
         sim_farm.simulation.run(sim_farm.simulation.now + rng.choice((0.0, 0.02)))
     needed = sim_farm.run_until_done(job, LIMIT)

@@ -150,7 +150,7 @@ class ManagedFarm:
         return self.mesh.core(index).orders.hold.hold
 
     def renders(self, index: int) -> bool:
-        return self.mesh.core(index).scheduler.views.renders()
+        return self.mesh.core(index).scheduler.views.is_rendering()
 
     def wait(self, seconds: float) -> None:
         self.simulation.run(self.now + seconds)

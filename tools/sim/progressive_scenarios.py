@@ -8,7 +8,7 @@ from dataclasses import replace
 from mesh.model.ids import JobId
 from mesh.model.progressive import Progressive, StopReason
 from mesh.model.traits import Traits
-from mesh.sched.events import ActOnJob
+from mesh.sched.events import EditJobRegister
 from mesh.sched.ledger.sessions import continue_words
 from mesh.sched.notifications import SpeculativeStart
 from mesh.sched.state.sampling import MAX_BACKLOG
@@ -130,7 +130,7 @@ def limits(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     job = submit_still(sim_farm, total, time_limit=limit)
 
     def act(name: EditName, *words: str) -> None:
-        sim_farm.simulation.deliver(sim_farm.hosts[0], ActOnJob(job, name, words=words))
+        sim_farm.simulation.deliver(sim_farm.hosts[0], EditJobRegister(job, name, words=words))
         sim_farm.simulation.run(sim_farm.simulation.now + 0.5)
 
     timed = finished_still(sim_farm, job)

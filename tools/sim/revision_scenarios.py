@@ -46,7 +46,7 @@ def rerender(seed: int, nodes: int, log: Log | None, check_every: int) -> Figure
     for index in range(nodes):
         views = sim_farm.scheduler(index).views
         assert len(views.rerenders(job)) == 2, f"node {index} lost a request"
-        assert sim_farm.knows_finished(index, job) or not views.keeps(job), sim_farm.explain(job)
+        assert sim_farm.knows_finished(index, job) or not views.is_keeper(job), sim_farm.explain(job)
         replaced = [
             result for result in views.results(job, 0)[1] if result.unit.frame in again and not result.epoch
         ]

@@ -30,8 +30,8 @@ class SharedPeers(Peers):
     def nodes(self) -> list[NodeId]:
         return [node for node in self._all_peers.nodes() if node != self._me]
 
-    def row(self, low: bytes, high: bytes) -> list[bytes]:
-        return [key for key in self._all_peers.row(low, high) if node_of(key) != self._me]
+    def keys_between(self, low: bytes, high: bytes) -> list[bytes]:
+        return [key for key in self._all_peers.keys_between(low, high) if node_of(key) != self._me]
 
     def infos(self) -> Iterable[PeerInfo]:
         return (info for info in self._all_peers.infos() if info.node != self._me)

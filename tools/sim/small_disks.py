@@ -17,7 +17,7 @@ from mesh.model.manifest import Manifest
 from mesh.model.status import JobState
 from mesh.model.traits import Traits
 from mesh.sched.config import SchedConfig
-from mesh.sched.events import ActOnJob, DiskRoom, ResultsDelivered, WantFrames
+from mesh.sched.events import EditJobRegister, FreeSpaceMeasured, ResultsDelivered, WantFrames
 from mesh.sched.ledger.delivery import delivery_words
 from mesh.sched.notifications import JobResult
 from mesh.sched.storage.eviction import FETCH_SECONDS
@@ -65,7 +65,7 @@ class Submitter:
             )
             words = delivery_words(state, self.written)
             sim_farm.simulation.deliver(
-                host, ActOnJob(self.job, EditName.DELIVERED, number=len(self.written), words=words)
+                host, EditJobRegister(self.job, EditName.DELIVERED, number=len(self.written), words=words)
             )
 
     def read(self, frame: int) -> list[JobResult]:
@@ -170,7 +170,7 @@ def _plan_trouble(sim_farm: Farm, rng: random.Random) -> float:
 def _turn(sim_farm: Farm, submitter: Submitter) -> None:
     for host in sim_farm.hosts:
         if host.running:
-            sim_farm.simulation.deliver(host, DiskRoom(sim_farm.world.disk(host).room))
+            sim_farm.simulation.deliver(host, FreeSpaceMeasured(sim_farm.world.disk(host).room))
     submitter.turn()
     sim_farm.simulation.run(sim_farm.simulation.now + _TURN_SECONDS)
 

@@ -125,7 +125,7 @@ class JobWatch:
 
     def _entry(self, view: JobView, record: JobHistoryRecord) -> JournalEntry:
         """The version grows with the ledger and the edits, so the node that knows the most wins."""
-        size = min(self._views.ledger_sum(view.job)[0], _MAX_LEDGER_SIZE)
+        size = min(self._views.ledger_checksum(view.job)[0], _MAX_LEDGER_SIZE)
         version = size << _COUNTER_BITS | min(self._newest_edit(view.job, *EditName), 2**_COUNTER_BITS - 1)
         submitted = view.manifest.submitted_ms
         return JournalEntry(

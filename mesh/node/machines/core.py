@@ -137,20 +137,20 @@ _MACHINE_OF_EVENT: dict[type[object], MachineKind] = {
             sched.Restore,
             sched.SubmitJob,
             sched.SetCapacity,
-            sched.ActOnJob,
+            sched.EditJobRegister,
             sched.RetryJob,
             sched.RerenderFrames,
             sched.DeleteJob,
             sched.ReplaceScene,
             sched.ReportThumbnail,
             sched.ReportWarning,
-            sched.GoOnWithout,
+            sched.ContinueWithoutOffline,
             sched.WantFrames,
             sched.Watch,
             sched.PeerVanished,
             sched.Removed,
             sched.DiskDamaged,
-            sched.DiskRoom,
+            sched.FreeSpaceMeasured,
             sched.SetRenderers,
             sched.ResultsDelivered,
             sched.Leave,
@@ -252,7 +252,9 @@ class NodeCore:
         self._work_off(effects, now)
         if self.orders.awaits_work:
             views = self.scheduler.views
-            self._inbox.append((MachineKind.ORDERS, orders.Workload(views.renders(), views.awaits_copies())))
+            self._inbox.append(
+                (MachineKind.ORDERS, orders.Workload(views.is_rendering(), views.awaits_copies()))
+            )
             self._work_off(effects, now)
         return effects
 

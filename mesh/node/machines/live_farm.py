@@ -94,7 +94,7 @@ class CoreLiveFarm:
         return ""
 
     def renders_jobs(self) -> bool:
-        return self._views.renders()
+        return self._views.is_rendering()
 
     def is_near(self, node: NodeId) -> bool:
         member = self._membership.view(node)

@@ -123,13 +123,13 @@ class NodeRights:
             return False
         return self.may_edit(job, submitter, edit)
 
-    def has_written(self, author: NodeId, head: LogHead, proof: bytes) -> bool:
+    def verify_log(self, author: NodeId, head: LogHead, proof: bytes) -> bool:
         return len(proof) == _PROOF + WARRANT and self._is_own(author, self._of_log(head), proof[:_PROOF])
 
     def is_member(self, proof: bytes) -> bool:
         return self._trust.former_role(proof[:_KEY], proof[_PROOF:]) is not None
 
-    def has_found(self, job: JobId, submitter: NodeId, auditor: NodeId, fact: AuditFact) -> bool:
+    def verify_finding(self, job: JobId, submitter: NodeId, auditor: NodeId, fact: AuditFact) -> bool:
         return self._is_members(auditor, _of_finding(job, submitter, fact), fact.proof)
 
     def _of_job(self, job: JobId, policy: JobPolicy) -> bytes:

@@ -21,7 +21,7 @@ from mesh.model.words import listed, plural
 from mesh.node.monitoring.event_log import EventLog
 from mesh.roster.roster import RosterChanged
 from mesh.sched import notifications as sched
-from mesh.sched.ledger.edits import makes_sense
+from mesh.sched.ledger.edits import is_valid_edit
 from mesh.sched.state.constraints import jobs_in
 from mesh.wire.jobs import BOOKKEEPING, Edit, EditName, Participation
 from mesh.wire.roster import Deed, Statement
@@ -232,7 +232,7 @@ class EventFormatter:
                 return f"{who} set the frame timeout of {what} to {time_span(edit.number) or 'none'}"
             case EditName.MAX_NODES:
                 return f"{who} set the machine limit of {what} to {edit.number or 'none'}"
-            case EditName.START_AT if makes_sense(edit):
+            case EditName.START_AT if is_valid_edit(edit):
                 return f"{who} set {what} to start at {start_in_words(int(edit.words[0])) if edit.words else 'once'}"
             case EditName.RERENDER:
                 return f"{who} asked to render {what} again (frames {edit.words[0]})"

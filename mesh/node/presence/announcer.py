@@ -117,7 +117,7 @@ class Announcer:
             return stage
         if not busy and self._has_closed_link() and self._core.scheduler.views.lacks_far_scene():
             return Stage.OFF_HOURS
-        if not busy and self._core.scheduler.views.fetches():
+        if not busy and self._core.scheduler.views.is_fetching_scene():
             return Stage.FETCHING
         return Stage.READY if self._engine_discovery.done else Stage.EXPLORING
 

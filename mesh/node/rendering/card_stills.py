@@ -11,7 +11,7 @@ from mesh.model.features import Feature
 from mesh.model.manifest import Manifest
 from mesh.model.needs import CARD_KINDS, GPU
 from mesh.model.policy import JobPolicy
-from mesh.sched.state.constraints import obstacle, unsubmitted
+from mesh.sched.state.constraints import obstacle, placeholder_job
 from mesh.sched.views import Views
 
 
@@ -42,7 +42,7 @@ def _on_device(manifest: Manifest, device: str, *, is_split: bool) -> Manifest:
 
 def _offers_of_able_machines(manifest: Manifest, policy: JobPolicy, jobs: Views) -> list[tuple[str, ...]]:
     me, able = jobs.myself(), jobs.could_render(manifest, policy)
-    if obstacle(unsubmitted(manifest, policy, me.node), me) is None:
+    if obstacle(placeholder_job(manifest, policy, me.node), me) is None:
         able.append(me)
     builds = (build_for(manifest, peer.engines) for peer in able if peer.features & Feature.CARDS)
     return [build.all_offers for build in builds if build]

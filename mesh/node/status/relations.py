@@ -20,7 +20,7 @@ from mesh.model.status_problems import problem_of, ref_of, with_problem
 from mesh.model.verdict import Verdict
 from mesh.node.status.job_context import JobContext
 from mesh.node.status.wait_reasons import wait_problem
-from mesh.sched.ledger.verdict import Cause
+from mesh.sched.ledger.submitter_report import Cause
 from mesh.sched.view_types import JobView
 from mesh.sched.views import Views
 

@@ -52,7 +52,7 @@ from mesh.node.status.stills import still_status
 from mesh.node.status.time_left import fraction_done, running_work, time_left
 from mesh.node.status.turns import TURN_KINDS
 from mesh.node.status.wait_reasons import WaitReasons, missing_paths
-from mesh.sched.trust.convictions import case
+from mesh.sched.trust.bans import evidence_of
 from mesh.sched.view_types import ActivityView, JobView
 from mesh.sites.events import NOWHERE
 from mesh.system.confined import Confined
@@ -223,13 +223,11 @@ def _expiry(member: Member, *, here: bool) -> str:
 
 def verdicts(node: Node, convicted: NodeId) -> tuple[str, ...]:
     """Describe a node's bans, with one message for each job in which it produced an incorrect result."""
-    return tuple(
-        _verdict(node, convicted, one) for one in node.core.scheduler.convictions.standing(convicted)
-    )
+    return tuple(_verdict(node, convicted, one) for one in node.core.scheduler.bans.bans_in_force(convicted))
 
 
 def _verdict(node: Node, convicted: NodeId, conviction: Conviction) -> str:
-    unit, witnesses = case(conviction)
+    unit, witnesses = evidence_of(conviction)
     job, name = node.directory.job_name(conviction.job), node.directory.node_name(convicted)
     manifest = node.core.scheduler.views.manifest(conviction.job)
     what = describe(unit, manifest)

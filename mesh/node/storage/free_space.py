@@ -22,7 +22,7 @@ from mesh.blocks.errors import DiskFault, DiskFull
 from mesh.blocks.retention import Pins
 from mesh.blocks.store import BlockStore
 from mesh.config.aside import make_folder
-from mesh.sched.storage.room import MAX_RESERVE
+from mesh.sched.storage.free_space import MAX_RESERVE
 from mesh.system import resources
 
 POLL_SECONDS = 2.0

@@ -14,7 +14,7 @@ from mesh.model.scene_parts import FileSelection
 from mesh.model.words import size
 from mesh.node.storage.free_space import free_floor, next_walk
 from mesh.sched.fairness.needed_scenes import Need
-from mesh.sched.storage.room import reserve_of
+from mesh.sched.storage.free_space import reserve_of
 from mesh.system import resources
 
 _MAX_RESERVE_FACTOR = 32

@@ -22,9 +22,9 @@ from mesh.model.ids import short
 from mesh.node.monitoring.event_log import EventLog
 from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.free_space import FreeSpaceMonitor
-from mesh.sched.events import DiskDamaged, DiskRoom, RestoredRecord
+from mesh.sched.events import DiskDamaged, FreeSpaceMeasured, RestoredRecord
 from mesh.sched.notifications import JobUnreadable
-from mesh.sched.recovery.migration import JobUnverified, Origin
+from mesh.sched.recovery.mesh_change import JobUnverified, Origin
 from mesh.system import sandbox
 from mesh.wire.codec import BadMessage, decode_record
 from mesh.wire.records import OF_MESH, RECORDS
@@ -157,7 +157,7 @@ class Stores:
 
     def _on_measured(self, room: int) -> None:
         self.disk.leases.room = room
-        self._feed(DiskRoom(room))
+        self._feed(FreeSpaceMeasured(room))
 
     def _on_room(self, fault: DiskFault | None) -> None:
         if fault is None:

@@ -6,9 +6,9 @@ from collections.abc import Callable
 
 from mesh.model.controls import scout_frames
 from mesh.sched.notifications import JobChanged
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
+from mesh.sched.state.timer import SchedTimer
 
 _CHECK_SECONDS = 10.0
 _STEP_MS = 500
@@ -49,13 +49,15 @@ class Gates:
         if job.ended:
             return
         if gate.is_early:
-            core.wake((Alarm.CONTROLS, job.id), core.now + seconds_to_start)
-        elif gate.scouts and not core.keeps(job):
+            core.set_timer((SchedTimer.CONTROLS, job.id), core.now + seconds_to_start)
+        elif gate.scouts and not core.is_keeper(job):
             self._watch(job)  # only the ledger shows when the job pauses, or loses a scout frame
-            core.wake((Alarm.CONTROLS, job.id), core.now + _CHECK_SECONDS)
+            core.set_timer((SchedTimer.CONTROLS, job.id), core.now + _CHECK_SECONDS)
 
 
 def _is_scouted(job: Job) -> bool:
     """Return whether the job has scout frames, none of them is missing, and no frame waits for files."""
     scouts, facts = job.gate.scouts, job.facts
-    return scouts is not None and not facts.missing.common(scouts) and not any(facts.waiting_for_files())
+    return (
+        scouts is not None and not facts.missing.intersection(scouts) and not any(facts.waiting_for_files())
+    )

@@ -13,7 +13,7 @@ from mesh.sched.fairness.quotas import Quotas
 from mesh.sched.fairness.ranking import waits_for
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
-from mesh.sched.stealing.last_steps import busy_for
+from mesh.sched.stealing.post_processing import busy_for
 from mesh.wire.stealing import AssignSeat
 
 _ROUND_SECONDS = 0.25
@@ -41,10 +41,10 @@ class Seats:
         is_limited = job.controls.max_nodes and not job.ended
         if gate.seat and not is_limited:
             self.take(job, 0)
-        while not core.has_seat(job, core.me) and (step := job.work.gathered()) is not None:
+        while not core.has_seat(job, core.me) and (step := job.work.ready_post_processing()) is not None:
             job.work.release([(step, step + 1)])  # it cannot be stolen, so have it assigned again
             core.claims_changed(job)
-        if not is_limited or not core.leads(job):
+        if not is_limited or not core.is_first_keeper(job):
             gate.next_round = None
             gate.offered.clear()
         elif gate.next_round is None or self._may_lack_claims():
@@ -57,7 +57,11 @@ class Seats:
     def _may_lack_claims(self) -> bool:
         """Return whether this node has just started or woken, and has not heard from the others yet."""
         core = self._core
-        return core.knows_others and not core.heard and core.now < core.woke_at + core.config.lease_seconds
+        return (
+            core.knows_others
+            and not core.has_heard_peer
+            and core.now < core.woke_at + core.config.lease_seconds
+        )
 
     def _assign(self, job: Job) -> None:
         """Decide which nodes have seats, and notify each node whose seat changes.
@@ -72,7 +76,9 @@ class Seats:
         # Free a seat for a node that has not failed at that unit yet.
         if tried and len(kept) == limit:
             kept.pop()
-        working = {node for node, claim in job.replica.claims.items() if claim.activities and core.here(node)}
+        working = {
+            node for node, claim in job.replica.claims.items() if claim.activities and core.is_online(node)
+        }
         working |= {core.me} if job.work.runs else set()
         # A node that has lost its seat counts towards the limit until its running units end.
         occupied = working | seats.keys()
@@ -98,7 +104,7 @@ class Seats:
                 del gate.offered[node]
             else:
                 seats[node] = seat
-        return {node: seat for node, seat in seats.items() if seat and core.here(node)}
+        return {node: seat for node, seat in seats.items() if seat and core.is_online(node)}
 
     def _eligible_nodes(self, job: Job) -> set[NodeId]:
         """Return the online nodes that may render the job, have its scene and are within the user's quota.
@@ -109,7 +115,7 @@ class Seats:
         core = self._core
         if job.paused or not job.open_work() or waits_for(core, job):
             return set()
-        nodes = [core.me] * core.i_can_render(job) + list(filter(core.here, core.other_able(job)))
+        nodes = [core.me] * core.i_can_render(job) + list(filter(core.is_online, core.eligible_peers(job)))
         return {node for node in nodes if node in job.facts.scene_holders and self._quotas.allows(job, node)}
 
     def _preference(self, job: Job, node: NodeId) -> tuple[float, ...]:

@@ -53,7 +53,7 @@ class Blockers:
             self._queues = dict(queue_statuses(queues, self._core.jobs.values()))
         return self._queues.get(job.id)
 
-    def before(self, job: Job) -> QueueView:
+    def waiting_behind(self, job: Job) -> QueueView:
         """Return what the job is waiting for: the jobs ahead of it, the nodes that they occupy, and why idle
         nodes cannot take it.
 
@@ -65,7 +65,7 @@ class Blockers:
             bool(job.facts.results)
             and core.now - job.replica.worked_at < _WAITING_TURNS * core.config.turn_seconds
         )
-        if ran_recently or job.nodes_at_work() or not core.follows(job):
+        if ran_recently or job.nodes_at_work() or not core.follows_ledger(job):
             return QueueView()
         self._scan_nodes()
         obstacles: Counter[Obstacle] = Counter()
@@ -127,5 +127,5 @@ class Blockers:
         self._unfollowed = tuple(
             job.id
             for job in core.jobs.values()
-            if not core.follows(job) and job.state(False) is JobState.RUNNING
+            if not core.follows_ledger(job) and job.state(False) is JobState.RUNNING
         )

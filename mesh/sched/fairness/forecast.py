@@ -81,7 +81,7 @@ def queue_statuses(queues: Queues, jobs: Collection[Job]) -> Iterator[tuple[JobI
 
 
 def _lanes_at_work(job: Job) -> int:
-    return len(job.work.begun()) + sum(
+    return len(job.work.active_runs()) + sum(
         claim.lanes for claim in job.replica.claims.values() if claim.activities
     )
 

@@ -46,7 +46,7 @@ def _has_work_here(job: Job) -> bool:
     """Return whether this node is working on the job or could start to. Owned frames count only with the
     scene: after a restart, a keeper owns frames of many waiting jobs, which other nodes can steal."""
     work = job.work
-    return bool(work.runs or work.last_steps or (work.owned and job.stored.scene is SceneState.HERE))
+    return bool(work.runs or work.post_processing or (work.owned and job.stored.scene is SceneState.HERE))
 
 
 def _can_run(core: Core, job: Job) -> bool:

@@ -44,7 +44,7 @@ class Quotas:
             core.peers.version,
             core.capacity,
             core.leaving,
-            tuple((job.id, job.edits.brief(), job.barred.blocked, job.barred.distrusted) for job in jobs),
+            tuple((job.id, job.edits.checksum(), job.barred.blocked, job.barred.banned) for job in jobs),
         )
         if key == self._key:
             return
@@ -52,7 +52,7 @@ class Quotas:
         able: dict[str, dict[NodeId, None]] = {}
         for job in jobs:
             nodes = able.setdefault(user_of(job.manifest), {})
-            nodes.update(dict.fromkeys(core.other_able(job)))
+            nodes.update(dict.fromkeys(core.eligible_peers(job)))
             if core.i_can_render(job):
                 nodes[core.me] = None
         user_counts: dict[NodeId, int] = {}

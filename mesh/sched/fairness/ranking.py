@@ -17,10 +17,10 @@ from mesh.sched.fairness.queues import Queues
 from mesh.sched.fairness.quotas import Quotas
 from mesh.sched.fairness.turns import Turns
 from mesh.sched.ledger.chains import is_broken
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.dependencies import dependencies
 from mesh.sched.state.job import Job
+from mesh.sched.state.timer import SchedTimer
 
 _FEW_JOBS = 32
 """With up to this many jobs, the ranking is recomputed after every change."""
@@ -42,7 +42,7 @@ def waits_for(core: Core, job: Job) -> tuple[JobId, ...]:
 
 def is_done(core: Core, job_id: JobId) -> bool:
     job = core.jobs.get(job_id)
-    return job is not None and (job.end.forgotten or job.state(core.follows(job)) is JobState.DONE)
+    return job is not None and (job.end.forgotten or job.state(core.follows_ledger(job)) is JobState.DONE)
 
 
 def is_readable(core: Core, job_id: JobId) -> bool:
@@ -104,14 +104,14 @@ class Ranking:
             return self._ranking
         if key != self._made_for or core.now >= self._good_until or len(core.awake) <= _FEW_JOBS:
             candidates = [job for job in core.awake.values() if not job.ended and not job.paused]
-            self._queue_up(candidates)
+            self._rebuild_queues(candidates)
             self._with_inputs = self.queues.in_order([job for job in candidates if job.layout.has_inputs])
             self._ranking = self._rank([job for job in candidates if not job.layout.has_inputs])
             self._made_for, self._is_outdated, self._ranked_at = key, False, core.events
             self._good_until = core.now + max(0, len(candidates) - _FEW_JOBS) * _REUSED_SECONDS
             self._renderable = [job for job in self._ranking if core.i_can_render(job)]
         elif self._is_outdated:
-            core.wake((Alarm.SEEK,), self._good_until)
+            core.set_timer((SchedTimer.SEEK,), self._good_until)
         return self._ranking
 
     def renderable(self) -> list[Job]:
@@ -137,7 +137,7 @@ class Ranking:
         for.
         """
         jobs = [job for job in jobs if self.may_start(job)]
-        turn_job = self._turns.mine(jobs, self.queues)
+        turn_job = self._turns.current_job(jobs, self.queues)
         if len(jobs) < 2:
             return jobs
         starved, ratings = {job.id for job in self._starved(jobs)}, self._ratings(jobs)
@@ -190,20 +190,20 @@ class Ranking:
         }
         for queue in queues.values():
             is_overdue = core.now - self._served_at(queue) >= limit
-            if is_overdue and (core.follows(queue[0]) or sum(map(self._turns.due, queue)) < 1):
+            if is_overdue and (core.follows_ledger(queue[0]) or sum(map(self._turns.share_of, queue)) < 1):
                 yield from queue
 
     def _served_at(self, queue: list[Job]) -> float:
         return max(max(job.replica.worked_at, self._served.get(job.id, 0.0)) for job in queue)
 
-    def _queue_up(self, jobs: list[Job]) -> None:
+    def _rebuild_queues(self, jobs: list[Job]) -> None:
         """Rebuild the queues if the jobs or their edits have changed.
 
         The time when each old queue was last served is carried over, so that work on a job still counts for
         the others once that job has ended.
         """
         jobs = queueable(self._core, jobs) if len(jobs) > 1 else jobs
-        if (key := tuple((job.id, job.edits.brief()) for job in jobs)) == self._queued_for:
+        if (key := tuple((job.id, job.edits.checksum()) for job in jobs)) == self._queued_for:
             return
         for queue in self.queues.queues:
             self._served |= dict.fromkeys((job.id for job in queue), self._served_at(queue))
@@ -214,7 +214,7 @@ class Ranking:
         """The jobs whose test frame this node is to render."""
         if len(queue) < 2:
             return iter(())
-        nodes = max(1, *(len(self._turns.able(job)) for job in queue))
+        nodes = max(1, *(len(self._turns.able_nodes(job)) for job in queue))
         return filter(self._turns.is_tester, worth_testing(queue, nodes))
 
     def _ratings(self, jobs: list[Job]) -> dict[JobId, float]:

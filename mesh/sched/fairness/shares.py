@@ -8,7 +8,7 @@ Usage is measured in nodes, and averaged over time. At equilibrium, all jobs tha
 the same rating. Finding it needs no master: every node solves for it from the jobs and nodes that it knows.
 Those are nearly the same everywhere, so no node has to watch what the others do, and stale views cannot make
 nodes swing from job to job. Instead of averaging the usage, nodes take turns to realize fractional shares
-(see `whole`).
+(see `round_shares`).
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ _ROUNDING = 1e-9
 _GOLDEN = 0.6180339887498949
 
 Kind = tuple[int, float]
-"""A job's `priority` and `most`. A queue of hundreds of jobs has only a few kinds."""
+"""A job's `priority` and `max_nodes`. A queue of hundreds of jobs has only a few kinds."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,11 +33,11 @@ class Demand:
     job: JobId
     priority: int
     category: str
-    most: float
+    max_nodes: float
     """The most nodes that the job may have and could use."""
 
 
-def due(demands: Sequence[Demand], nodes: float) -> dict[JobId, float]:
+def fair_shares(demands: Sequence[Demand], nodes: float) -> dict[JobId, float]:
     """Return each job's fair share in nodes.
     The shares add up to `nodes`, or to what all jobs together could use.
 
@@ -45,11 +45,11 @@ def due(demands: Sequence[Demand], nodes: float) -> dict[JobId, float]:
     """
     if not demands:
         return {}
-    if sum(demand.most for demand in demands) <= nodes:
-        return {demand.job: demand.most for demand in demands}
+    if sum(demand.max_nodes for demand in demands) <= nodes:
+        return {demand.job: demand.max_nodes for demand in demands}
     categories: dict[str, Counter[Kind]] = {}
     for demand in demands:
-        categories.setdefault(demand.category, Counter())[demand.priority, demand.most] += 1
+        categories.setdefault(demand.category, Counter())[demand.priority, demand.max_nodes] += 1
     low, high = 0.0, 2.0 * nodes + 1.0
     for _ in range(_BISECTION_STEPS):
         rating = (low + high) / 2
@@ -58,7 +58,9 @@ def due(demands: Sequence[Demand], nodes: float) -> dict[JobId, float]:
         else:
             high = rating
     levels = {category: _level(kinds, high) for category, kinds in categories.items()}
-    return {demand.job: _use(demand.priority, demand.most, levels[demand.category]) for demand in demands}
+    return {
+        demand.job: _usage(demand.priority, demand.max_nodes, levels[demand.category]) for demand in demands
+    }
 
 
 def _level(kinds: Counter[Kind], rating: float) -> float:
@@ -76,14 +78,14 @@ def _level(kinds: Counter[Kind], rating: float) -> float:
 
 
 def _total_usage(kinds: Counter[Kind], level: float) -> float:
-    return sum(count * _use(*kind, level) for kind, count in kinds.items())
+    return sum(count * _usage(*kind, level) for kind, count in kinds.items())
 
 
-def _use(priority: int, max_nodes: float, level: float) -> float:
+def _usage(priority: int, max_nodes: float, level: float) -> float:
     return min(max(0.0, priority * level), max_nodes)
 
 
-def whole(dues: dict[JobId, float], turn: int) -> dict[JobId, int]:
+def round_shares(dues: dict[JobId, float], turn: int) -> dict[JobId, int]:
     """Round the shares to whole nodes for one turn,
     so that each job gets its exact share on average over the turns.
 

@@ -16,7 +16,7 @@ from mesh.model.ids import JobId, NodeId
 from mesh.model.lanes import OPEN_JOBS
 from mesh.sched.fairness.queues import Queues
 from mesh.sched.fairness.quotas import Quotas
-from mesh.sched.fairness.shares import Demand, due, whole
+from mesh.sched.fairness.shares import Demand, fair_shares, round_shares
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.peers import rendezvous
@@ -43,10 +43,10 @@ class Turns:
         self.is_long = False
         """Whether changing jobs costs too much to follow the clock."""
 
-    def due(self, job: Job) -> float:
+    def share_of(self, job: Job) -> float:
         return self._dues.get(job.id, 0.0)
 
-    def able(self, job: Job) -> list[NodeId]:
+    def able_nodes(self, job: Job) -> list[NodeId]:
         return self._able.get(job.id, [])
 
     def is_tester(self, job: Job) -> bool:
@@ -56,11 +56,11 @@ class Turns:
             return job.gate.seat == 1
         if job.id not in self._tests:
             older = {peer.node for peer in core.peers.infos() if not peer.features & Feature.QUEUES}
-            nodes = (node for node in self.able(job) if node not in older)
+            nodes = (node for node in self.able_nodes(job) if node not in older)
             self._tests[job.id] = core.me in rendezvous(job.id, nodes, 1)
         return self._tests[job.id]
 
-    def mine(self, jobs: list[Job], queues: Queues) -> Job | None:
+    def current_job(self, jobs: list[Job], queues: Queues) -> Job | None:
         """Return the job whose turn it is on this node, or None if the node is assigned to none.
 
         Turns follow the wall clock while changing jobs is cheap. If scenes load slowly, this node counts its
@@ -104,11 +104,13 @@ class Turns:
         early only for a higher priority, for a job or queue that is due a whole node, or if this node can no
         longer render its job."""
         core, mine = self._core, self._current
-        if mine is None or core.me not in self.able(mine):
+        if mine is None or core.me not in self.able_nodes(mine):
             return False
         if drawn is None or drawn is mine:
             return True
-        return core.priority(drawn) <= core.priority(mine) and sum(map(self.due, queues.of(drawn))) < 0.999
+        return (
+            core.priority(drawn) <= core.priority(mine) and sum(map(self.share_of, queues.of(drawn))) < 0.999
+        )
 
     def _compute_shares(self, jobs: list[Job], clock: int) -> None:
         """Recompute each job's possible nodes and fair share, unless the inputs are unchanged.
@@ -124,10 +126,10 @@ class Turns:
             tuple(
                 (
                     job.id,
-                    job.edits.brief(),
+                    job.edits.checksum(),
                     job.gate.seat,
                     job.barred.blocked,
-                    job.barred.distrusted,
+                    job.barred.banned,
                     _usable_nodes(job),
                     self.first_frames(job),
                 )
@@ -152,17 +154,17 @@ class Turns:
             )
             for job in jobs
         ]
-        self._dues = due(demands, left)
+        self._dues = fair_shares(demands, left)
 
     def _find_able(self, job: Job) -> list[NodeId]:
         core = self._core
-        nodes = [*core.other_able(job), *([core.me] if core.i_can_render(job) else [])]
+        nodes = [*core.eligible_peers(job), *([core.me] if core.i_can_render(job) else [])]
         return [node for node in nodes if self._quotas.allows(job, node)]
 
     def _job_of_turn(self, jobs: list[Job], turn: int) -> Job | None:
         """Return the job that this node is assigned to in a turn, from a cache."""
         if turn not in self._jobs_by_turn:
-            self._jobs_by_turn[turn] = self._assigned(jobs, whole(self._dues, turn))
+            self._jobs_by_turn[turn] = self._assigned(jobs, round_shares(self._dues, turn))
         return self._jobs_by_turn[turn]
 
     def _assigned(self, jobs: list[Job], counts: dict[JobId, int]) -> Job | None:

@@ -18,7 +18,7 @@ def unbroken_frames(facts: Facts, layout: Layout) -> int:
         found = {
             fact.pieces
             for author, fact in results
-            if facts.is_true(author, fact) and not facts.is_replaced(fact)
+            if facts.is_trusted(author, fact) and not facts.is_replaced(fact)
         }
         if len(found) != 1 or not continues(previous, min(found)):
             return place

@@ -28,7 +28,7 @@ def delivery_words(state: DeliveryState, frames: Iterable[int]) -> tuple[str, st
     return state.value, text if len(text) <= _MAX_SET else text[:_MAX_SET].rpartition(",")[0]
 
 
-def is_settled(edits: Edits, submitter: NodeId, rerenders: Rerenders) -> bool:
+def is_fully_delivered(edits: Edits, submitter: NodeId, rerenders: Rerenders) -> bool:
     """Whether every frame was delivered, and no work has been requested since."""
     edit = _report(edits, submitter)
     return (

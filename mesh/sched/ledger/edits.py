@@ -22,7 +22,7 @@ from mesh.model.rerenders import Rerender, Rerenders
 from mesh.wire.codec import encode_record
 from mesh.wire.jobs import BOOKKEEPING, MAX_EDITS, MAX_REPLACED, UNSIGNED, Edit, EditName
 
-AHEAD_MS = 24 * 3600 * 1000
+MAX_CLOCK_SKEW_MS = 24 * 3600 * 1000
 """How far a node's clock may be ahead of another's before that other node holds back its edits."""
 
 _NUMBERS = {
@@ -157,7 +157,7 @@ class Edits:
             if current is not None and _precedence(current) >= _precedence(edit):
                 continue
             size = len(encode_record(edit)) if features_of(edit) else 0
-            if self._fits_budget(key, size) and makes_sense(edit) and is_authorized(edit):
+            if self._fits_budget(key, size) and is_valid_edit(edit) and is_authorized(edit):
                 self._extended.pop(key, None)
                 if size:
                     self._extended[key] = size
@@ -186,7 +186,7 @@ class Edits:
     def all(self) -> tuple[Edit, ...]:
         return tuple(self._registers.values())
 
-    def brief(self, *, extensions: bool = True) -> int:
+    def checksum(self, *, extensions: bool = True) -> int:
         """A checksum of the edits. Without `extensions`, it covers those that 0.1.0 can read."""
         return self._brief if extensions else self._released_brief
 
@@ -208,7 +208,7 @@ def rerender_subject(frames: str) -> bytes:
     return blake2b(frames.encode(), digest_size=DIGEST_SIZE).digest()
 
 
-def makes_sense(edit: Edit) -> bool:
+def is_valid_edit(edit: Edit) -> bool:
     """Return whether the edit's subject and value are valid for its register. An unknown register of a later release
     may hold anything."""
     name = edit.name

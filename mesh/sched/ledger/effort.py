@@ -32,7 +32,7 @@ class Effort:
     def share(self, node: NodeId) -> Share:
         return self.shares.setdefault(node, Share())
 
-    def spend(self, node: NodeId, buckets: int, seconds: float, *, redone: int) -> None:
+    def add_result(self, node: NodeId, buckets: int, seconds: float, *, redone: int) -> None:
         """Count a result of `buckets` buckets, of which `redone` already had a result. Also record how far its time
         deviates from the node's pace so far."""
         share = self.share(node)
@@ -46,13 +46,13 @@ class Effort:
         self.seconds += seconds
         self.buckets += buckets
 
-    def finish(self, node: NodeId, seconds: float) -> None:
+    def add_post_processing(self, node: NodeId, seconds: float) -> None:
         """Count post-processing that ran as a separate unit. It says nothing about the time per bucket."""
         self.share(node).finishing += seconds
         self._post_processing_count += 1
 
     @property
-    def last_step(self) -> float:
+    def post_processing_seconds(self) -> float:
         """The mean seconds of post-processing that ran as a separate unit, or 0 if none has."""
         return sum(share.finishing for share in self.shares.values()) / max(1, self._post_processing_count)
 

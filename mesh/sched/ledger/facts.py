@@ -19,6 +19,7 @@ from mesh.model.ids import Boot, Digest, NodeId
 from mesh.model.rerenders import Rerenders
 from mesh.model.reuse import is_copy
 from mesh.model.scene_parts import ALL_PARTS, unpack_parts
+from mesh.sched.ledger.audit_votes import AuditVotes
 from mesh.sched.ledger.effort import Effort
 from mesh.sched.ledger.failures import Failures
 from mesh.sched.ledger.holders import Holders
@@ -27,7 +28,6 @@ from mesh.sched.ledger.intervals import Interval, IntervalSet
 from mesh.sched.ledger.layout import Layout
 from mesh.sched.ledger.phases import NodePhases
 from mesh.sched.ledger.reuse import ReuseFacts
-from mesh.sched.ledger.verdicts import Verdicts
 from mesh.sched.notifications import JobResult
 from mesh.wire.ledger import (
     AuditFact,
@@ -42,7 +42,7 @@ from mesh.wire.ledger import (
     is_named,
 )
 
-FIRST_LIFE = Boot(0)
+FIRST_BOOT = Boot(0)
 _MAX_WARNINGS = 20
 _MAX_ABSENT_FILES = 10_000
 
@@ -75,7 +75,7 @@ class Facts:
         """Neither done nor failed."""
         self.failed = IntervalSet()
         self.frames_done = 0
-        self.awaiting_last_step: dict[int, None] = {}
+        self.awaiting_post_processing: dict[int, None] = {}
         """The places of the frames that lack only their post-processing."""
         self.results: list[tuple[NodeId, ResultFact]] = []
         """Each result with its author, in the order in which this node learned of them. `counts` decides which are
@@ -85,7 +85,7 @@ class Facts:
         """The render time of the longest frame so far, summed over its pieces."""
         self.failures = Failures(layout, attempts)
         self.holders = Holders()
-        self.verdicts = Verdicts()
+        self.audit_votes = AuditVotes()
         self.reuse = ReuseFacts()
         self.scene_holders: dict[NodeId, int] = {}
         """The nodes that have the scene, each with the mask of its parts there."""
@@ -93,7 +93,7 @@ class Facts:
         self.too_far: dict[NodeId, float] = {}
         """Nodes that the scene would reach only after the job's end, each with the seconds that the transfer would
         take."""
-        self.without_room: dict[NodeId, None] = {}
+        self.nodes_without_space: dict[NodeId, None] = {}
         """The nodes that have no disk space for more results."""
         self._free_space_boots: dict[NodeId, Boot] = {}
         self.warnings: dict[str, NodeId] = {}
@@ -119,7 +119,7 @@ class Facts:
         return (
             report
             for report in self.failures.for_files
-            if self.failed.meets(*self._layout.span(report[1].unit))
+            if self.failed.overlaps(*self._layout.span(report[1].unit))
         )
 
     @property
@@ -131,7 +131,7 @@ class Facts:
     @property
     def rejections(self) -> int:
         """Increases when results are found incorrect. It is 0 if no result is rejected."""
-        return len(self.verdicts.convicted) + self.reuse.is_refuted
+        return len(self.audit_votes.banned) + self.reuse.is_refuted
 
     @property
     def rerenders(self) -> Rerenders:
@@ -142,7 +142,7 @@ class Facts:
         size, failed = self._layout.buckets, self.failed_for_good
         return len({place for start, stop in failed for place in range(start // size, -(-stop // size))})
 
-    def learn(self, author: NodeId, entry: Entry, boot: Boot = FIRST_LIFE) -> Change:
+    def learn(self, author: NodeId, entry: Entry, boot: Boot = FIRST_BOOT) -> Change:
         """Apply one entry of the log (author, boot), and return what it changed.
 
         Pass each entry exactly once. Entries about frames that the job does not have are ignored.
@@ -159,11 +159,11 @@ class Facts:
         elif entry.holder is not None:
             self._learn_holder(author, boot, entry.holder, change)
         elif entry.away is not None:
-            change.away = away = self.holders.heed(author, entry.away)
-            self._change_holders(away.pixels, lambda: self.holders.miss(away), change)
+            change.away = away = self.holders.admit_away_report(author, entry.away)
+            self._change_holders(away.pixels, lambda: self.holders.record_away(away), change)
         elif entry.audit is not None:
             change.audit = entry.audit
-            change.recounted = self.verdicts.learn(author, entry.audit)
+            change.recounted = self.audit_votes.learn(author, entry.audit)
             if change.recounted:
                 self._recount_all_frames()
         elif entry.speculation is not None:
@@ -212,7 +212,7 @@ class Facts:
 
     def pardon(self, nodes: frozenset[NodeId]) -> None:
         """Set the nodes that users have included again despite incorrect results, and recount if that matters."""
-        if self.verdicts.pardon(nodes):
+        if self.audit_votes.pardon(nodes):
             self._recount_all_frames()
 
     def counts(self, index: int) -> bool:
@@ -224,34 +224,34 @@ class Facts:
     def _counts(self, author: NodeId, fact: ResultFact) -> bool:
         if self.is_replaced(fact):
             return False
-        return self.is_true(author, fact) and self.holders.anybody(author, fact)
+        return self.is_trusted(author, fact) and self.holders.is_held(author, fact)
 
-    def is_true(self, author: NodeId, fact: ResultFact) -> bool:
+    def is_trusted(self, author: NodeId, fact: ResultFact) -> bool:
         """Return whether a result is trusted: no audit or spot check has rejected it, its author or a piece that it
         was made from."""
-        if not self.verdicts.counts(author, fact.pixels) or self.reuse.rejects(fact):
+        if not self.audit_votes.counts(author, fact.pixels) or self.reuse.rejects(fact):
             return False
-        return not (fact.pieces and self.verdicts.convicted) or not self._has_rejected_piece(fact)
+        return not (fact.pieces and self.audit_votes.banned) or not self._has_rejected_piece(fact)
 
     def _has_rejected_piece(self, fact: ResultFact) -> bool:
         """Return whether a post-processed frame was made from a piece that no trusted node has published."""
         indices = self._by_frame.of(self._layout.place(fact.unit.frame))
         pieces = dict.fromkeys(self.results[index][1].pixels for index in indices)
-        return any(not self.believes(piece) and is_named(piece, fact.pieces) for piece in pieces)
+        return any(not self.has_trusted_publisher(piece) and is_named(piece, fact.pieces) for piece in pieces)
 
-    def believes(self, pixels: Digest) -> bool:
+    def has_trusted_publisher(self, pixels: Digest) -> bool:
         """Return whether a trusted node has published this result, or no publisher is known yet."""
         results = [self.results[index] for index in self._by_pixels.of(pixels)]
-        return not results or any(self.verdicts.counts(author, pixels) for author, _ in results)
+        return not results or any(self.audit_votes.counts(author, pixels) for author, _ in results)
 
     def lost(self) -> Iterator[Digest]:
         """Yield the results that are trusted and not replaced, but that no node is believed to hold any more."""
         for pixels in self.holders.ever_lost:
             results = [self.results[index] for index in self._by_pixels.of(pixels)]
-            trusted = [(author, fact) for author, fact in results if self.is_true(author, fact)]
+            trusted = [(author, fact) for author, fact in results if self.is_trusted(author, fact)]
             if all(self.is_replaced(fact) for _, fact in trusted):
                 continue
-            if not any(self.holders.anybody(author, fact) for author, fact in trusted):
+            if not any(self.holders.is_held(author, fact) for author, fact in trusted):
                 yield pixels
 
     def out_of_reach(self, here: Callable[[NodeId], bool]) -> Iterator[int]:
@@ -297,8 +297,8 @@ class Facts:
     def check(self) -> None:
         total = self._layout.total
         assert self.done.size + self.failed.size + self.missing.size == total, "the ledger does not add up"
-        assert not self.missing.common(self.done), "done is missing"
-        assert not self.missing.common(self.failed), "failed is missing"
+        assert not self.missing.intersection(self.done), "done is missing"
+        assert not self.missing.intersection(self.failed), "failed is missing"
 
     def facts_of(self, pixels: Digest) -> list[ResultFact]:
         """All results with these pixels."""
@@ -319,7 +319,7 @@ class Facts:
         place = start // self._layout.buckets
         if not self._counts(author, fact):
             self._remember_result(author, fact, place)
-            if self._layout.has_last_step:
+            if self._layout.has_post_processing:
                 self._recount_frame(place)  # this may invalidate post-processing that was made from it
             return
         covered = self._layout.covered_by(start, stop)
@@ -327,10 +327,10 @@ class Facts:
         self.missing.remove(*covered)
         self.failed.remove(*covered)
         size = stop - start
-        if size == 1 and self._layout.is_last_step(start):
-            self.effort.finish(author, fact.seconds)
+        if size == 1 and self._layout.is_post_processing(start):
+            self.effort.add_post_processing(author, fact.seconds)
         else:
-            self.effort.spend(author, size, fact.seconds, redone=size - newly_done)
+            self.effort.add_result(author, size, fact.seconds, redone=size - newly_done)
         self._remember_result(author, fact, place)
         self._update_post_processing(place)
         change.result = fact
@@ -397,7 +397,7 @@ class Facts:
         """Mark as failed the positions in this range of one frame that are not done and have no attempts left. Return
         whether any position is newly failed."""
         newly_failed = 0
-        for exhausted in self.failures.in_vain(start, stop):
+        for exhausted in self.failures.exhausted(start, stop):
             for undone in self.done.outside(*exhausted):
                 newly_failed += self.failed.add(*undone)
                 self.missing.remove(*undone)
@@ -407,17 +407,17 @@ class Facts:
         """Update the state of a frame's post-processing, unless it is done.
 
         It fails if it has no attempts left, or if a bucket has failed and no other is still missing. Otherwise it
-        is missing, and is listed in `awaiting_last_step` once all buckets are done.
+        is missing, and is listed in `awaiting_post_processing` once all buckets are done.
         """
-        if not self._layout.has_last_step:
+        if not self._layout.has_post_processing:
             return
         start, stop = self._layout.bounds(place)
         last = stop - 1
-        self.awaiting_last_step.pop(place, None)
+        self.awaiting_post_processing.pop(place, None)
         if last in self.done:
             return
-        if self.failures.in_vain(last, stop) or (
-            self.failed.meets(start, last) and not self.missing.meets(start, last)
+        if self.failures.exhausted(last, stop) or (
+            self.failed.overlaps(start, last) and not self.missing.overlaps(start, last)
         ):
             self.failed.add(last, stop)
             self.missing.remove(last, stop)
@@ -425,7 +425,7 @@ class Facts:
         self.failed.remove(last, stop)
         self.missing.add(last, stop)
         if self.done.covers(start, last):
-            self.awaiting_last_step[place] = None
+            self.awaiting_post_processing[place] = None
 
     def _learn_scene(self, author: NodeId, fact: SceneFact) -> None:
         """Record how long a node has spent on the scene, whether it is too far away, and which parts it holds."""
@@ -441,9 +441,9 @@ class Facts:
     def _learn_free_space(self, author: NodeId, boot: Boot, *, has_room: bool) -> None:
         """Record whether a node has disk space for more results. `learn` then ignores reports from its earlier boots."""
         self._free_space_boots[author] = boot
-        self.without_room.pop(author, None)
+        self.nodes_without_space.pop(author, None)
         if not has_room:
-            self.without_room[author] = None
+            self.nodes_without_space[author] = None
 
     def _learn_speculation(self, author: NodeId, fact: SpeculationFact) -> None:
         try:
@@ -455,11 +455,13 @@ class Facts:
 
     def _learn_holder(self, author: NodeId, boot: Boot, fact: HolderFact, change: Change) -> None:
         """Apply a node's statement that it holds or has lost a result, unless it has made too many such statements."""
-        if self.holders.is_fickle(author, fact.pixels):
+        if self.holders.exceeds_statement_limit(author, fact.pixels):
             return
         if not fact.held:
             change.lost = fact.pixels
-        self._change_holders((fact.pixels,), lambda: self.holders.say(author, boot, fact), change)
+        self._change_holders(
+            (fact.pixels,), lambda: self.holders.record_statement(author, boot, fact), change
+        )
 
     def _change_holders(self, pixels: Iterable[Digest], apply: Callable[[], None], change: Change) -> None:
         """Call `apply`, which changes the holders of these results. Then recompute each frame in which a result has

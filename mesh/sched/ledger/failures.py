@@ -32,12 +32,12 @@ class Failures:
         """Every failure, including forgiven ones, in the order in which this node learned of them."""
         self.by_node: dict[NodeId, int] = {}
         """The number of failures that each node is blamed for in this epoch."""
-        self.too_small: dict[NodeId, int] = {}
+        self.memory_too_small: dict[NodeId, int] = {}
         """The nodes that ran out of memory for the scene in this epoch, each with the bytes that it reported the
         scene to need."""
         self.memory = 0
         """The bytes that the scene needs according to at least two nodes: the second highest report."""
-        self.no_room: set[NodeId] = set()
+        self.disk_too_small: set[NodeId] = set()
         """Nodes whose disks the scene's files do not fit onto, in this epoch."""
         self.small_cards: set[NodeId] = set()
         """Nodes that have left the job in this epoch, because it does not fit onto their graphics cards."""
@@ -61,8 +61,8 @@ class Failures:
         """Make `epoch` the current epoch, and rebuild all counts from the failures that are not forgiven."""
         self.epoch = epoch
         self.by_node.clear()
-        self.too_small.clear()
-        self.no_room.clear()
+        self.memory_too_small.clear()
+        self.disk_too_small.clear()
         self.small_cards.clear()
         self.overflows.clear()
         self.for_files.clear()
@@ -80,12 +80,12 @@ class Failures:
         if self.forgives(fact):
             return
         if fact.memory:
-            self.too_small[author] = max(fact.memory, self.too_small.get(author, 0))
-            _, self.memory = nlargest(2, (*self.too_small.values(), 0))
+            self.memory_too_small[author] = max(fact.memory, self.memory_too_small.get(author, 0))
+            _, self.memory = nlargest(2, (*self.memory_too_small.values(), 0))
         elif fact.no_room and fact.card_full:
             self.small_cards.add(author)
         elif fact.no_room:
-            self.no_room.add(author)
+            self.disk_too_small.add(author)
         elif fact.missing:
             self.for_files.append((author, fact))
         else:
@@ -115,7 +115,7 @@ class Failures:
             if first < stop and start < last
         ]
 
-    def in_vain(self, start: int, stop: int) -> list[Interval]:
+    def exhausted(self, start: int, stop: int) -> list[Interval]:
         """Return the parts of this range of one frame that have no attempts left in this epoch. They have failed
         often enough, or once in a way that would recur on any node."""
         levels = self._failure_levels.get(start // self._layout.buckets)

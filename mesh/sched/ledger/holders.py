@@ -22,9 +22,9 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Boot, Digest, NodeId
 from mesh.wire.ledger import AwayFact, HolderFact, ResultFact
 
-MOST_WORDS = 32
+MAX_STATEMENTS = 32
 """How many statements of one node about one result are accepted. An honest node makes only a few."""
-MOST_MISSED = 16
+MAX_AWAY_REPORTS = 16
 """How many of one node's reports that the holders of a result are offline are accepted."""
 
 
@@ -54,32 +54,32 @@ class Holders:
         """The results that any node has ever reported as lost or unreachable. All others still have their first
         holders."""
 
-    def say(self, author: NodeId, boot: Boot, fact: HolderFact) -> None:
+    def record_statement(self, author: NodeId, boot: Boot, fact: HolderFact) -> None:
         """Record a node's statement that it holds or has lost a result. One from an earlier boot than the current
         statement only adds to the count of statements."""
         statements = self._statements.setdefault(fact.pixels, {})
         before = statements.get(author, _NO_STATEMENT)
         latest = _Statement(boot, fact.held, fact.after) if before.boot <= boot else before
         statements[author] = replace(latest, number=before.number + 1)
-        if not fact.held or fact.after or self.is_fickle(author, fact.pixels):
+        if not fact.held or fact.after or self.exceeds_statement_limit(author, fact.pixels):
             self.ever_lost[fact.pixels] = None
 
-    def is_fickle(self, node: NodeId, pixels: Digest) -> bool:
+    def exceeds_statement_limit(self, node: NodeId, pixels: Digest) -> bool:
         """Return whether the node has made so many statements about this result that they are ignored."""
-        return self._statements.get(pixels, {}).get(node, _NO_STATEMENT).number > MOST_WORDS
+        return self._statements.get(pixels, {}).get(node, _NO_STATEMENT).number > MAX_STATEMENTS
 
-    def heed(self, author: NodeId, fact: AwayFact) -> AwayFact:
+    def admit_away_report(self, author: NodeId, fact: AwayFact) -> AwayFact:
         """Count a report of offline holders against its author's limit. Return the report without the results that
         `author` has already reported too often."""
         accepted = []
         for pixels in dict.fromkeys(fact.pixels):
             reports = self._away_reports.get((author, pixels), 0)
-            if reports < MOST_MISSED:
+            if reports < MAX_AWAY_REPORTS:
                 self._away_reports[author, pixels] = reports + 1
                 accepted.append(pixels)
         return replace(fact, pixels=tuple(accepted))
 
-    def miss(self, fact: AwayFact) -> None:
+    def record_away(self, fact: AwayFact) -> None:
         """Record that the fact's nodes are offline, so that they no longer count as holders of its results."""
         for pixels in fact.pixels:
             away = self._away_counts.setdefault(pixels, {})
@@ -87,13 +87,13 @@ class Holders:
                 away[node] = away.get(node, 0) + 1
             self.ever_lost[pixels] = None
 
-    def missed(self, node: NodeId, pixels: Digest) -> int:
+    def away_count(self, node: NodeId, pixels: Digest) -> int:
         """Return how often `node` was reported offline as a holder of this result."""
         return self._away_counts.get(pixels, {}).get(node, 0)
 
     def statement(self, node: NodeId, pixels: Digest) -> HolderFact:
         """Return the fact that `node` must publish to count as a holder of this result, whatever was reported before."""
-        return HolderFact(pixels, held=True, after=self.missed(node, pixels))
+        return HolderFact(pixels, held=True, after=self.away_count(node, pixels))
 
     def of(self, author: NodeId, fact: ResultFact) -> tuple[NodeId, ...]:
         """Return the nodes that are believed to hold a result that `author` published."""
@@ -103,7 +103,7 @@ class Holders:
         """Filter the reported holders `nodes` down to those that have not lost the result, without duplicates."""
         return tuple(node for node in dict.fromkeys(nodes) if not self.has_lost(node, pixels))
 
-    def anybody(self, author: NodeId, fact: ResultFact) -> bool:
+    def is_held(self, author: NodeId, fact: ResultFact) -> bool:
         """Return whether any node holds the result. An offline node counts until an `AwayFact` names it, because it
         may return with its disk."""
         return fact.pixels not in self.ever_lost or bool(self.of(author, fact))
@@ -112,4 +112,8 @@ class Holders:
         """Return whether `node` last stated that it lost the result, has been reported offline since its last
         statement, or is ignored."""
         latest = self._statements.get(pixels, {}).get(node, _NO_STATEMENT)
-        return not latest.held or self.missed(node, pixels) != latest.after or self.is_fickle(node, pixels)
+        return (
+            not latest.held
+            or self.away_count(node, pixels) != latest.after
+            or self.exceeds_statement_limit(node, pixels)
+        )

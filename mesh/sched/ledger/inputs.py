@@ -18,7 +18,7 @@ def frame_results(
     results = [facts.result(index) for index in _indices(facts, layout, frame) if facts.counts(index)]
     results = [result for result in results if any(map(online, result.holders))]
     # The result of post-processing is the whole frame, so the newest one is enough.
-    if layout.has_last_step:
+    if layout.has_post_processing:
         return [result for result in results if layout.is_progressive or result.unit.stop == layout.buckets][
             -1:
         ] or None
@@ -30,7 +30,9 @@ def invalid_results(facts: Facts, layout: Layout, frames: Iterable[int]) -> set[
     """Return the results of these frames that are incorrect or replaced, unless a valid one has the same bytes."""
     results = [facts.results[index] for frame in frames for index in _indices(facts, layout, frame)]
     valid = {
-        fact.pixels for author, fact in results if facts.is_true(author, fact) and not facts.is_replaced(fact)
+        fact.pixels
+        for author, fact in results
+        if facts.is_trusted(author, fact) and not facts.is_replaced(fact)
     }
     return {fact.pixels for _, fact in results} - valid
 

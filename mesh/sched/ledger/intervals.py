@@ -114,7 +114,7 @@ class IntervalSet:
         at = bisect_right(self._starts, position) - 1
         return max(position, self._stops[at]) if at >= 0 else position
 
-    def meets(self, start: int, stop: int) -> bool:
+    def overlaps(self, start: int, stop: int) -> bool:
         """Whether any position of the interval is here."""
         at = bisect_right(self._stops, start)
         return at < len(self._starts) and self._starts[at] < stop
@@ -147,7 +147,7 @@ class IntervalSet:
     def remove_all(self, others: Iterable[Interval]) -> int:
         return sum(self.remove(start, stop) for start, stop in others)
 
-    def common(self, others: Iterable[Interval]) -> IntervalSet:
+    def intersection(self, others: Iterable[Interval]) -> IntervalSet:
         """The positions that are here and in `others`."""
         both = IntervalSet()
         for start, stop in others:
@@ -160,7 +160,7 @@ class IntervalSet:
         rest.remove_all(others)
         return rest
 
-    def back(self, count: int) -> list[Interval]:
+    def tail(self, count: int) -> list[Interval]:
         """The last `count` positions, in ascending intervals."""
         taken: list[Interval] = []
         for start, stop in zip(reversed(self._starts), reversed(self._stops), strict=True):
@@ -171,7 +171,7 @@ class IntervalSet:
             count -= stop - cut
         return taken[::-1]
 
-    def numbers(self, max_numbers: int) -> tuple[int, ...]:
+    def to_numbers(self, max_numbers: int) -> tuple[int, ...]:
         """Flatten the set to (start, stop, start, stop, ...) for a message. If that would exceed `max_numbers`, only
         the largest intervals are kept."""
         pairs = list(self)
@@ -181,7 +181,7 @@ class IntervalSet:
 
 
 def from_numbers(numbers: tuple[int, ...], limit: int) -> IntervalSet:
-    """Invert `IntervalSet.numbers`. Positions from `limit` on, empty intervals and an unpaired last number are
+    """Invert `IntervalSet.to_numbers`. Positions from `limit` on, empty intervals and an unpaired last number are
     dropped."""
     return IntervalSet(
         (start, min(stop, limit)) for start, stop in zip(numbers[::2], numbers[1::2], strict=False)

@@ -29,7 +29,7 @@ class Layout:
         "_order",
         "buckets",
         "has_inputs",
-        "has_last_step",
+        "has_post_processing",
         "is_progressive",
         "step",
         "total",
@@ -41,11 +41,11 @@ class Layout:
         never owned."""
         self.buckets = 1 if self.has_inputs else manifest.picture.positions
         """The positions of one frame, including its post-processing."""
-        self.has_last_step = manifest.picture.has_last_step and not self.has_inputs
+        self.has_post_processing = manifest.picture.has_last_step and not self.has_inputs
         """Whether the last position of each frame is post-processing."""
         self.is_progressive, self.step = manifest.is_progressive, 1
         if manifest.progressive is not None and self.is_progressive:
-            self.buckets, self.has_last_step = manifest.traits.samples + 1, True
+            self.buckets, self.has_post_processing = manifest.traits.samples + 1, True
             self.step = manifest.progressive.step
         self._frames = FrameSet.of(manifest.frames)
         forward = order is FrameOrder.FORWARD or not self._frames
@@ -58,7 +58,7 @@ class Layout:
 
     def place(self, frame: int) -> int:
         """Return a frame's place in the render order. Raises KeyError if the job does not have the frame."""
-        return self.turn(self._frames.place(frame))
+        return self.place_of_index(self._frames.place(frame))
 
     def positions(self, ranges: Iterable[range]) -> IntervalSet:
         """Return the positions of the frames in `ranges`, ignoring frames that the job does not have. Consecutive
@@ -72,21 +72,21 @@ class Layout:
                 found.add_all((first * self.buckets, last * self.buckets) for first, last in places)
         return found
 
-    def whole(self, positions: Iterable[Interval]) -> FrameSet:
+    def whole_frames(self, positions: Iterable[Interval]) -> FrameSet:
         """Return the frames whose positions are all in `positions`."""
         size = self.buckets
         return self._frames_at((-(-start // size), stop // size) for start, stop in positions)
 
-    def touched(self, positions: Iterable[Interval]) -> FrameSet:
+    def touched_frames(self, positions: Iterable[Interval]) -> FrameSet:
         """Return the frames that have at least one position in `positions`."""
         size = self.buckets
         return self._frames_at((start // size, -(-stop // size)) for start, stop in positions)
 
-    def turn(self, index: int) -> int:
+    def place_of_index(self, index: int) -> int:
         """Return the place of the frame that has this index in ascending frame order."""
         return self._order.place(index) if self._order else index
 
-    def run(self, place: int, positions: IntervalSet) -> int:
+    def consecutive_frames(self, place: int, positions: IntervalSet) -> int:
         """Count the consecutive frames from `place` on that lie entirely in one interval of `positions`. The count is
         at most 1 unless the job renders its frames in ascending order."""
         start = place * self.buckets
@@ -108,27 +108,27 @@ class Layout:
         """One past the last position of the frame that `position` belongs to."""
         return (position // self.buckets + 1) * self.buckets
 
-    def is_last_step(self, position: int) -> bool:
-        return self.has_last_step and position % self.buckets == self.buckets - 1
+    def is_post_processing(self, position: int) -> bool:
+        return self.has_post_processing and position % self.buckets == self.buckets - 1
 
     def is_sum(self, unit: Unit) -> bool:
         """Return whether the unit is a range of samples."""
         return self.is_progressive and unit.stop < self.buckets
 
-    def is_gathered(self, position: int) -> bool:
+    def needs_fetched_inputs(self, position: int) -> bool:
         """Return whether the work at this position needs results that are fetched first."""
-        return self.has_inputs or self.is_last_step(position)
+        return self.has_inputs or self.is_post_processing(position)
 
     def covered_by(self, start: int, stop: int) -> Interval:
         """Return the positions that a result for this range completes: the range itself, or the whole frame if the
         range includes the post-processing."""
-        return self.bounds(start // self.buckets) if self.is_last_step(stop - 1) else (start, stop)
+        return self.bounds(start // self.buckets) if self.is_post_processing(stop - 1) else (start, stop)
 
-    def without_last_step(self, start: int, stop: int) -> Interval:
+    def without_post_processing(self, start: int, stop: int) -> Interval:
         """Return the range without the frame's post-processing, unless the range consists of nothing else."""
-        return start, stop - (stop - start > 1 and self.is_last_step(stop - 1))
+        return start, stop - (stop - start > 1 and self.is_post_processing(stop - 1))
 
-    def loose_last_steps(self, spans: Iterable[Interval]) -> IntervalSet:
+    def separate_steps(self, spans: Iterable[Interval]) -> IntervalSet:
         """Return the positions in `spans` that must be assigned as separate units, instead of being owned.
 
         These are the post-processing of frames that `spans` does not contain whole, the post-processing of a
@@ -137,8 +137,8 @@ class Layout:
         if self.has_inputs:
             return IntervalSet(spans)
         if self.is_progressive:
-            return IntervalSet([(self.total - 1, self.total)]).common(spans)
-        if not self.has_last_step:
+            return IntervalSet([(self.total - 1, self.total)]).intersection(spans)
+        if not self.has_post_processing:
             return IntervalSet()
         # Only the first frame of a span can have its last position in the span without its first.
         ends = ((start, self.frame_end(start)) for start, stop in spans if self.frame_end(start) <= stop)
@@ -152,25 +152,25 @@ class Layout:
         while start < stop:
             end = min(stop, self.frame_end(start), start + max_size)
             whole = end - start == self.buckets
-            last = end if whole or not self.is_last_step(end - 1) else end - 1
+            last = end if whole or not self.is_post_processing(end - 1) else end - 1
             if start < last:
                 yield start, last
             start = end
 
     def buckets_in(self, spans: IntervalSet) -> int:
         """Count the positions in `spans` that are not post-processing."""
-        if not self.has_last_step:
+        if not self.has_post_processing:
             return spans.size
         return sum(self._buckets_before(stop) - self._buckets_before(start) for start, stop in spans)
 
-    def back(self, spans: IntervalSet, count: int) -> list[Interval]:
+    def tail(self, spans: IntervalSet, count: int) -> list[Interval]:
         """Return the last `count` buckets of `spans`, plus the post-processing of each frame that is among them
         whole.
 
         In a progressive still, the cut is rounded to a multiple of `step` samples.
         """
-        if not self.has_last_step:
-            return spans.back(count)
+        if not self.has_post_processing:
+            return spans.tail(count)
         taken = IntervalSet()
         for start, stop in reversed(spans):
             if count <= 0:
@@ -184,7 +184,7 @@ class Layout:
                 break
             taken.add(cut, stop)
             count -= self._buckets_before(stop) - self._buckets_before(cut)
-        return list(taken.without(self.loose_last_steps(taken)))
+        return list(taken.without(self.separate_steps(taken)))
 
     def _buckets_before(self, position: int) -> int:
         """Count the positions before this one that are not post-processing. The job must have post-processing."""
@@ -199,7 +199,7 @@ class Layout:
         if not 0 <= unit.start < unit.stop <= self.buckets:
             raise KeyError(unit)
         may_end_frame = unit.size == 1 or (unit.start == 0 and not self.is_progressive)
-        if self.has_last_step and unit.stop == self.buckets and not may_end_frame:
+        if self.has_post_processing and unit.stop == self.buckets and not may_end_frame:
             raise KeyError(unit)
         base = self.place(unit.frame) * self.buckets
         return base + unit.start, base + unit.stop

@@ -115,10 +115,10 @@ class Logs:
     def append(self, name: LogName, entry: bytes) -> int:
         """Append an entry to this node's own log, and return the entry's number."""
         fresh = LogRun(*name, self.height(name) + 1, (entry,), self._digest(name))
-        self.take(fresh, digests_of(fresh))
+        self.extend(fresh, digests_of(fresh))
         return fresh.first
 
-    def news(self, run: LogRun) -> LogRun | None:
+    def new_part(self, run: LogRun) -> LogRun | None:
         """Return the entries of `run` that are new here, as a run that continues the local log. Return None if there
         is a gap between the local log and `run`."""
         name = (run.author, run.boot)
@@ -127,7 +127,7 @@ class Logs:
             return None
         return LogRun(*name, height + 1, run.entries[height + 1 - run.first :], self._digest(name), run.proof)
 
-    def take(self, news: LogRun, digests: bytes) -> None:
+    def extend(self, news: LogRun, digests: bytes) -> None:
         """Append a run that continues the local log. `digests` is `digests_of(news)`.
 
         The caller must be the author, or must have verified the author's signature of the last digest.
@@ -152,7 +152,7 @@ class Logs:
                 log.prove(height, sign(name, height, log.digest(height)))
         self._unsigned.clear()
 
-    def run(self, name: LogName, first: int) -> Iterator[LogRun]:
+    def runs_from(self, name: LogName, first: int) -> Iterator[LogRun]:
         """Return a log's entries from number `first` on, in runs that each fit into a message."""
         log = self._logs.get(name)
         return iter(()) if log is None else log.runs(name, first)
@@ -204,11 +204,11 @@ def digests_of(run: LogRun) -> bytes:
     return bytes(digests)
 
 
-def last_of(digests: bytes) -> Digest:
+def last_digest(digests: bytes) -> Digest:
     return Digest(digests[-_DIGEST_BYTES:])
 
 
-def read(entry: bytes) -> Entry:
+def decode_entry(entry: bytes) -> Entry:
     """Decode an entry. A malformed one becomes an empty entry, so that it means the same on every node."""
     try:
         return decode_record(Entry, entry, MAX_ENTRY)

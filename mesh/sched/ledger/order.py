@@ -1,7 +1,7 @@
 """The render order of a job whose frames are not rendered in ascending order.
 
 The order takes a few kilobytes, however many frames there are. That matters because a job of a million frames is
-announced in a few hundred bytes, and every node holds it. A job with more than `MOST` frames is divided into that
+announced in a few hundred bytes, and every node holds it. A job with more than `MAX_RUNS` frames is divided into that
 many *runs* of consecutive frames. The runs are reordered, and each is rendered in ascending order.
 """
 
@@ -14,7 +14,7 @@ from itertools import accumulate
 
 from mesh.model.policy import FrameOrder
 
-MOST = 4096
+MAX_RUNS = 4096
 
 
 class Order:
@@ -25,7 +25,7 @@ class Order:
     def __init__(self, count: int, order: FrameOrder) -> None:
         """`count` is the number of frames, which must be at least 1."""
         self._count = count
-        run_count = min(count, MOST)
+        run_count = min(count, MAX_RUNS)
         self._runs = array(
             "l", _bit_reversed(run_count) if order is FrameOrder.SCATTERED else _halving(run_count)
         )

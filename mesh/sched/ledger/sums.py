@@ -45,7 +45,7 @@ class LedgerSum:
         return not self.is_merged, -self.samples.size, self.fact.pixels, self.author
 
     def overlaps(self, samples: IntervalSet) -> bool:
-        return any(samples.meets(*span) for span in self.samples)
+        return any(samples.overlaps(*span) for span in self.samples)
 
 
 def choose_disjoint(sums: Iterable[LedgerSum]) -> tuple[list[LedgerSum], IntervalSet]:
@@ -59,8 +59,8 @@ def choose_disjoint(sums: Iterable[LedgerSum]) -> tuple[list[LedgerSum], Interva
 
 
 class SumFacts(Facts):
-    """Entries take effect at the next `add_up`. A node that catches up learns thousands of sums before it learns that they
-    were freed, and choosing among them after each entry would take quadratic time."""
+    """Entries take effect at the next `recount`. A node that catches up learns thousands of sums before it learns
+    that they were freed, and choosing among them after each entry would take quadratic time."""
 
     def __init__(self, layout: Layout, attempts: int, picture: Picture, limits: Progressive) -> None:
         super().__init__(layout, attempts)
@@ -86,7 +86,7 @@ class SumFacts(Facts):
     def enter_session(self, session: SamplingSession) -> None:
         self.session, self._is_stale = session, True
 
-    def add_up(self) -> bool:
+    def recount(self) -> bool:
         """Apply the entries and edits since the last call, and return whether there were any.
 
         This chooses the disjoint sums again, and derives from them which positions are done, missing and failed.
@@ -106,13 +106,13 @@ class SumFacts(Facts):
         else:
             self.done = self.samples.copy()
         rest = IntervalSet(self.done.outside(0, total))
-        has_failed = any(self.failures.in_vain(*span) for span in rest)
+        has_failed = any(self.failures.exhausted(*span) for span in rest)
         if self._frames or self.frames_done or has_failed or self.failed:
             self.changed_frames.append(self._frame_unit.frame)
         # If any remaining position has no attempts left, all of them fail.
         self.failed, self.missing = (rest, IntervalSet()) if has_failed else (IntervalSet(), rest)
         self.frames_done = int(bool(self._frames))
-        self.awaiting_last_step = {_PLACE: None} if self.missing.size == 1 else {}
+        self.awaiting_post_processing = {_PLACE: None} if self.missing.size == 1 else {}
         return True
 
     def shown(self) -> tuple[list[LedgerSum], Counter[NodeId]]:
@@ -169,7 +169,7 @@ class SumFacts(Facts):
         """Yield the current finished frames that no node holds. Sums are never reported."""
         frames = (self.results[index] for index in self.results_of(_PLACE))
         current = ((author, fact) for author, fact in frames if not self.is_replaced(fact))
-        return (fact.pixels for author, fact in current if not self.holders.anybody(author, fact))
+        return (fact.pixels for author, fact in current if not self.holders.is_held(author, fact))
 
     def is_replaced(self, fact: ResultFact) -> bool:
         return fact.epoch < (
@@ -182,7 +182,7 @@ class SumFacts(Facts):
         return result if index in self._sums else replace(result, unit=self._frame_unit)
 
     def _learn_result(self, author: NodeId, fact: ResultFact, change: Change) -> None:
-        """Record a sum or a finished frame. The positions change only at the next `add_up`."""
+        """Record a sum or a finished frame. The positions change only at the next `recount`."""
         if not self._layout.has(fact.unit):
             return
         index, self._is_stale = len(self.results), True
@@ -190,7 +190,7 @@ class SumFacts(Facts):
             self._learn_sum(index, author, fact)
         else:
             self._remember_result(author, fact, _PLACE)
-            self.effort.finish(author, fact.seconds)
+            self.effort.add_post_processing(author, fact.seconds)
         if self.counts(index):
             change.result = fact
 
@@ -202,7 +202,7 @@ class SumFacts(Facts):
         """
         samples = IntervalSet([self._layout.span(fact.unit)])
         if fact.merged is None:
-            self.effort.spend(
+            self.effort.add_result(
                 author, samples.size, fact.seconds, redone=samples.size - self._rendered.add_all(samples)
             )
         else:
@@ -211,7 +211,7 @@ class SumFacts(Facts):
         self._by_pixels.add(fact.pixels, index)
         self.results.append((author, fact))
 
-    def _change_holders(self, pixels: Iterable[Digest], apply: Callable[[], None], change: Change) -> None:  # noqa: ARG002 - `add_up` recounts
+    def _change_holders(self, pixels: Iterable[Digest], apply: Callable[[], None], change: Change) -> None:  # noqa: ARG002 - `recount` recounts
         apply()
         indices = (index for digest in pixels for index in self._by_pixels.of(digest))
         self._candidates |= {index: self._sums[index] for index in indices if index in self._sums}

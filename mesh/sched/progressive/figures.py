@@ -35,7 +35,7 @@ def with_figures(view: JobView, job: Job, facts: SumFacts) -> JobView:
     if view.state is JobState.DONE:
         stage, fraction = StillStage.FINISHED, 1.0
         seconds = merged.seconds if merged and sums[0].fact.epoch == facts.session.epoch else seconds
-    elif facts.awaiting_last_step:
+    elif facts.awaiting_post_processing:
         stage, fraction, eta = StillStage.FINISHING, 0.99, None
     else:
         fraction = min(fraction, 0.99)

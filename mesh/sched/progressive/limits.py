@@ -12,9 +12,9 @@ from collections.abc import Iterator
 from mesh.model.progressive import StopReason
 from mesh.sched.ledger.sessions import limit_words
 from mesh.sched.ledger.sums import SumFacts
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.sync.dissemination import Dissemination
 from mesh.wire.jobs import EditName
 
@@ -27,7 +27,7 @@ _DRAIN_SECONDS = 10.0
 class StillLimits:
     def __init__(self, core: Core, dissemination: Dissemination) -> None:
         self._core = core
-        self._write = dissemination.write
+        self._write = dissemination.write_edit
 
     def update(self, job: Job, facts: SumFacts) -> None:
         """Update the still's render time and stop state.
@@ -39,8 +39,8 @@ class StillLimits:
         elif state.stopped_at is None:
             state.stopped_at = core.now
         state.is_drained = self._is_drained(job)
-        is_sampling = not (job.ended or facts.session.stopped_by or facts.awaiting_last_step)
-        if is_sampling and core.leads(job) and (reason := self._limit_reached(job, facts)):
+        is_sampling = not (job.ended or facts.session.stopped_by or facts.awaiting_post_processing)
+        if is_sampling and core.is_first_keeper(job) and (reason := self._limit_reached(job, facts)):
             self._write(job, EditName.LIMIT_REACHED, words=limit_words(reason, facts.session.epoch))
 
     def _count_time(self, job: Job, facts: SumFacts) -> None:
@@ -57,12 +57,14 @@ class StillLimits:
         state.seconds = max([state.seconds, *(fact.merged.seconds for fact in recent if fact.merged)])
         # Opening the scene does not count, so the clock starts with the first progress.
         is_running = any(fraction or recent for fraction in self._progress(job))
-        state.counted_at = core.now if is_running and core.follows(job) and not job.ended else None
+        state.counted_at = core.now if is_running and core.follows_ledger(job) and not job.ended else None
 
     def _progress(self, job: Job) -> Iterator[float]:
         """Yield the progress of each unit of samples that any node is rendering."""
         layout = job.layout
-        yield from (run.fraction for run in job.work.runs.values() if not layout.is_last_step(run.start))
+        yield from (
+            run.fraction for run in job.work.runs.values() if not layout.is_post_processing(run.start)
+        )
         for claim in job.replica.claims.values():
             yield from (activity.fraction for activity in claim.activities if layout.is_sum(activity.unit))
 
@@ -79,7 +81,7 @@ class StillLimits:
         if limits.time_limit and left < 0.001:
             return StopReason.TIME
         if limits.time_limit and state.counted_at is not None:
-            core.wake((Alarm.SUMS, job.id), core.now + min(left, core.config.settle_seconds))
+            core.set_timer((SchedTimer.SUMS, job.id), core.now + min(left, core.config.settle_seconds))
         return StopReason.NONE
 
     def _is_drained(self, job: Job) -> bool:
@@ -91,8 +93,8 @@ class StillLimits:
         core, stopped_at = self._core, job.sampling.stopped_at
         if stopped_at is None:
             return True
-        claims = (claim.spans for node, claim in job.replica.claims.items() if core.here(node))
-        if not any(spans.meets(0, job.layout.total - 1) for spans in (job.work.claimed(), *claims)):
+        claims = (claim.spans for node, claim in job.replica.claims.items() if core.is_online(node))
+        if not any(spans.overlaps(0, job.layout.total - 1) for spans in (job.work.claimed(), *claims)):
             return True
         paces = (share.seconds / share.buckets for share in job.facts.effort.shares.values() if share.buckets)
         return core.now - stopped_at > _DRAIN_SECONDS + max(paces, default=0.0)

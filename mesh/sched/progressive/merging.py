@@ -11,10 +11,10 @@ from mesh.model.bounds import cut_to_bytes
 from mesh.model.ids import Digest, JobId
 from mesh.sched.ledger.intervals import IntervalSet
 from mesh.sched.ledger.sums import LedgerSum, SumFacts
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.sampling import sums_to_merge
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.storage.copies import Copies
 from mesh.sched.sync.recorder import Recorder
 from mesh.wire.effects import Attempt, Fetch, MergeFailed, MergeInput, MergeSums, Pin, SumsMerged
@@ -45,7 +45,7 @@ class SumMerger:
         """Free the superseded sums, count this node's unmerged ones, and start a merge if this node is the
         merger and has none in progress."""
         core = self._core
-        for pixels in [root for root in job.stored.copies if facts.is_superseded(root, core.here)]:
+        for pixels in [root for root in job.stored.copies if facts.is_superseded(root, core.is_online)]:
             self._copies.free(job, pixels)
         unpublished = self._copies.unpublished(job)
         own = [chosen for chosen in facts.chosen if chosen.author == core.me and not chosen.is_merged]
@@ -86,28 +86,32 @@ class SumMerger:
     def _is_merger(self, job: Job) -> bool:
         core = self._core
         infos = (core.myself() if node == core.me else core.peers.get(node) for node in job.keepers)
-        able = (info.node for info in infos if info is not None and core.here(info.node) and not info.full)
+        able = (
+            info.node for info in infos if info is not None and core.is_online(info.node) and not info.full
+        )
         return next(able, None) == core.me
 
     def _begin(self, job: Job, facts: SumFacts) -> None:
         """Fetch the inputs of the next merge, if there are any and the pause since the last merge is over."""
         core, state = self._core, job.sampling
-        inputs = sums_to_merge(facts, core.here)
+        inputs = sums_to_merge(facts, core.is_online)
         if not inputs or not state.is_drained:
             return
         # While samples are being rendered, wait for the sums of several nodes: a merge costs as much as sending one.
         pause = (
-            0.0 if facts.awaiting_last_step else min(facts.session.limits.sync_interval, state.seconds) / 2
+            0.0
+            if facts.awaiting_post_processing
+            else min(facts.session.limits.sync_interval, state.seconds) / 2
         )
         if core.now < (due := state.merged_at + pause):
-            core.wake((Alarm.SUMS, job.id), due)
+            core.set_timer((SchedTimer.SUMS, job.id), due)
             return
         state.merged_at = core.now
         awaited = {ledger_sum.fact.pixels for ledger_sum in inputs}
         self._merges[job.id] = _Merge(core.next_attempt(), facts.session.epoch, inputs, awaited)
         for ledger_sum in inputs:
             holders = tuple(node for node in facts.result(ledger_sum.index).holders if node != core.me)
-            core.out.append(Fetch(ledger_sum.fact.pixels, holders))
+            core.effects.append(Fetch(ledger_sum.fact.pixels, holders))
 
     def _run(self, job_id: JobId, merge: _Merge) -> None:
         """Merge the fetched inputs. If none is left, or only a sum that is merged already, retry later."""
@@ -118,7 +122,7 @@ class SumMerger:
         inputs = tuple(
             MergeInput(ledger_sum.fact.pixels, tuple(ledger_sum.samples)) for ledger_sum in merge.inputs
         )
-        self._core.out.append(MergeSums(job_id, job.manifest, merge.attempt, inputs))
+        self._core.effects.append(MergeSums(job_id, job.manifest, merge.attempt, inputs))
 
     def _postpone(self, job: Job) -> None:
         job.sampling.merged_at = self._core.now + self._core.config.settle_seconds
@@ -130,9 +134,9 @@ class SumMerger:
             self._postpone(job)
             return
         seconds = min(job.sampling.seconds, MAX_SECONDS)
-        merged = MergedSum(samples.numbers(2 * MAX_SUM_RANGES), event.noise, seconds)
+        merged = MergedSum(samples.to_numbers(2 * MAX_SUM_RANGES), event.noise, seconds)
         unit = job.layout.unit(*next(iter(samples)))
-        self._core.out.append(Pin(job.id, event.pixels))
+        self._core.effects.append(Pin(job.id, event.pixels))
         record = StoredRecord(unit, event.pixels, event.size, 0.0, epoch=merge.epoch, merged=merged)
         self._copies.copy_then_publish(job, record)
 

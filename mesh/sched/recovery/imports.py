@@ -105,7 +105,7 @@ class Imports:
         """Sign the converted edits that this node may sign. An edit stays unsigned if its author has lost the
         right to make it."""
         signed = [self._rights.sign_edit(job.id, edit) for edit in self._edits_to_sign(job)]
-        self._recorder.edit(job, signed, partial(self._rights.may_edit, job.id, job.submitter))
+        self._recorder.merge_edits(job, signed, partial(self._rights.may_edit, job.id, job.submitter))
 
     def _edits_to_sign(self, job: Job) -> Iterator[Edit]:
         me = self._core.me

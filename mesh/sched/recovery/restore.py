@@ -1,7 +1,8 @@
 """Restores, after a restart, the records that earlier runs of this node persisted.
 
 A run writes only its own log, which is named by its boot number, so this node's earlier logs are read-only. Entries that a
-torn write lost are either on other nodes or were never sent. `migration.py` handles jobs that are not signed for this mesh.
+torn write lost are either on other nodes or were never sent. `mesh_change.py` handles jobs that are not signed for
+this mesh.
 """
 
 from __future__ import annotations
@@ -12,15 +13,15 @@ from mesh.model.ids import JobId
 from mesh.sched.events import RestoredRecord
 from mesh.sched.notifications import JobUnreadable
 from mesh.sched.recovery.imports import Imports
-from mesh.sched.recovery.migration import Migration, Origin
-from mesh.sched.state.alarm import Alarm
+from mesh.sched.recovery.mesh_change import MeshChange, Origin
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.stored import COPYING, READING
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.storage.copies import Copies
 from mesh.sched.sync.recorder import Recorder
+from mesh.sched.trust.bans import BanList
 from mesh.sched.trust.blocked import reconsider_blocked
-from mesh.sched.trust.convictions import ConvictionBook
 from mesh.wire.effects import Pin, Unpin
 from mesh.wire.ledger import LogRun
 from mesh.wire.records import ConvictionsRecord, CopyRecord, EditsRecord, EndedRecord, JobRecord, StoredRecord
@@ -32,18 +33,18 @@ class Recovery:
         core: Core,
         recorder: Recorder,
         copies: Copies,
-        convictions: ConvictionBook,
-        migration: Migration,
+        bans: BanList,
+        mesh_change: MeshChange,
         imports: Imports,
     ) -> None:
         self._core = core
         self._recorder = recorder
         self._copies = copies
-        self._convictions = convictions
-        self._migration = migration
+        self._bans = bans
+        self._mesh_change = mesh_change
         self._imports = imports
         self._records: dict[JobId, list[RestoredRecord]] = {}
-        self.sift: Callable[[list[RestoredRecord]], list[RestoredRecord]] | None = None
+        self.select_usable: Callable[[list[RestoredRecord]], list[RestoredRecord]] | None = None
         """Selects the usable records of a job that fails to open. Without it, the error propagates."""
 
     @property
@@ -55,9 +56,9 @@ class Recovery:
         """Records arrive in any order, and are not used before `finish`."""
         for record in records:
             if isinstance(record.record, ConvictionsRecord):
-                self._convictions.restore(record.record)
+                self._bans.restore(record.record)
             elif isinstance(record.record, Origin):
-                self._migration.origin = record.record
+                self._mesh_change.origin = record.record
             else:
                 self._records.setdefault(record.job, []).append(record)
 
@@ -70,16 +71,16 @@ class Recovery:
             try:
                 self._open(job_id, records)
             except Exception as error:
-                if self.sift is None:
+                if self.select_usable is None:
                     raise
                 self._core.jobs.pop(job_id, None)
-                kept = self.sift(records)
+                kept = self.select_usable(records)
                 if kept:
                     self._open(job_id, kept)
                 else:
                     self._core.notify(JobUnreadable(job_id, f"{type(error).__name__}: {error}"))
         self._records.clear()
-        self._core.out += (Unpin(READING), Unpin(COPYING))
+        self._core.effects += (Unpin(READING), Unpin(COPYING))
 
     def _open(self, job_id: JobId, stored: list[RestoredRecord]) -> None:
         """Open one job from its stored records,
@@ -98,8 +99,8 @@ class Recovery:
                         self._core.tombstones[job_id] = ended.tombstone
                 case _:
                     self._core.persist(job_id, (), None)
-        elif not self._migration.is_of_this_mesh(job_id, job_record):
-            self._migration.resolve(job_id, job_record, stored)
+        elif not self._mesh_change.is_of_this_mesh(job_id, job_record):
+            self._mesh_change.resolve(job_id, job_record, stored)
         else:
             written = (record for record in records if isinstance(record, EditsRecord))
             edits = [edit for record in written for edit in (*record.replaced, *record.edits)]
@@ -123,9 +124,9 @@ class Recovery:
                 others = job.facts.holders.believed(record.pixels, record.holders)
                 job.stored.restore(record, others)
                 if not record.is_evictable:  # the record may have reached the disk before the pin
-                    self._core.out.append(Pin(job.id, record.pixels))
+                    self._core.effects.append(Pin(job.id, record.pixels))
         for index in range(len(job.facts.results)):
-            self._copies.recall(job, job.facts.result(index))
+            self._copies.restore_from_ledger(job, job.facts.result(index))
         for record in records:
             if isinstance(record, StoredRecord):
                 self._resume_unit(job, record)
@@ -133,5 +134,5 @@ class Recovery:
     def _resume_unit(self, job: Job, record: StoredRecord) -> None:
         """Resumes publishing a unit that the last run had rendered."""
         job.work.restore(job.layout.span(record.unit))
-        self._core.wake((Alarm.PUBLISH, job.id), self._core.now + self._core.config.settle_seconds)
-        job.stored.take_up(record)
+        self._core.set_timer((SchedTimer.PUBLISH, job.id), self._core.now + self._core.config.settle_seconds)
+        job.stored.restore_unpublished(record)

@@ -14,16 +14,16 @@ from mesh.sched.fairness.ranking import Ranking
 from mesh.sched.ledger.intervals import Interval, IntervalSet
 from mesh.sched.ledger.sums import SumFacts
 from mesh.sched.notifications import UnitStarted
-from mesh.sched.running.failing import Failing
 from mesh.sched.running.samples import final_stop, next_samples, time_left, unit_seconds
 from mesh.sched.running.slots import Slots
 from mesh.sched.running.stills import next_piece
-from mesh.sched.state.alarm import Alarm
+from mesh.sched.running.unit_failures import UnitFailures
 from mesh.sched.state.core import Core
 from mesh.sched.state.estimates import inverse, seconds_left, usual_pace
 from mesh.sched.state.job import Job
 from mesh.sched.state.stalls import limits_of
 from mesh.sched.state.stored import SceneState
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.state.work import Run
 from mesh.sched.storage.parts import PartFetcher
 from mesh.wire.effects import (
@@ -63,7 +63,7 @@ class Runner:
         self,
         core: Core,
         slots: Slots,
-        failing: Failing,
+        unit_failures: UnitFailures,
         ranking: Ranking,
         parts: PartFetcher,
         stored: Callable[[Job, RenderDone, tuple[Digest, ...]], None],
@@ -72,7 +72,7 @@ class Runner:
         post-processing."""
         self._core = core
         self._slots = slots
-        self._failing = failing
+        self._unit_failures = unit_failures
         self._ranking = ranking
         self._parts = parts
         self._stored = stored
@@ -93,7 +93,7 @@ class Runner:
             and core.i_can_render(job)
         )
 
-    def wanted(self) -> tuple[list[Job], bool]:
+    def jobs_to_steal(self) -> tuple[list[Job], bool]:
         """Return the jobs to steal work of, best first,
         and whether this node already owns a unit that it can start.
 
@@ -102,7 +102,7 @@ class Runner:
         jobs: list[Job] = []
         for job in self._ranking.renderable():
             if self.ready(job):
-                if self.first_to_try(job) is not None:
+                if self.next_unit(job) is not None:
                     return jobs, True
                 # Otherwise nodes would keep stealing work that none of them can start.
                 if not (job.stored.parts.failed or job.sampling.is_congested):
@@ -112,7 +112,7 @@ class Runner:
     def has_overdue_unit(self) -> bool:
         return any(run.is_overdue for run in self._slots.begun())
 
-    def second_tries(self) -> list[tuple[Job, Run, NodeId]]:
+    def speculative_runs(self) -> list[tuple[Job, Run, NodeId]]:
         """Return the units that run here only because they are overdue on another node, each with that node."""
         runs = ((self._core.jobs[run.job], run) for run in self._slots.begun())
         return [(job, run, node) for job, run in runs if (node := job.original_renderer(run)) is not None]
@@ -123,17 +123,17 @@ class Runner:
         """Start units in all free slots. Then queue enough further units that the engine does not have to
         wait for the scheduler when it finishes one."""
         slots = self._slots
-        slots.kept = False
+        slots.has_reservation = False
         if self._core.renderers:
             self._make_way()
         self._fill_free_slots()
         if self._return_second_tries():
             self._fill_free_slots()
-        if slots.idle() or not slots.may_look_ahead() or self.has_overdue_unit() or self.second_tries():
+        if slots.idle() or not slots.may_queue() or self.has_overdue_unit() or self.speculative_runs():
             return
         ahead = self._core.config.engine_ahead_seconds
         left = slots.busy_for()
-        while left < ahead + _SLACK_SECONDS and not slots.engine_has_enough:
+        while left < ahead + _SLACK_SECONDS and not slots.is_queue_full:
             run = self._start_best()
             if run is None:
                 break
@@ -148,7 +148,7 @@ class Runner:
     def _return_second_tries(self) -> bool:
         """Stop speculative runs of overdue units: all of them if other work is waiting, or else those that
         two other nodes started earlier. Returns whether any was stopped."""
-        tries = self.second_tries()
+        tries = self.speculative_runs()
         if not tries:
             return False
         jobs = (*self._ranking.with_inputs(), *self._ranking.renderable())
@@ -159,19 +159,19 @@ class Runner:
             self._end_second_try(job, (run.start, run.stop), node)
         return bool(tries)
 
-    def return_blocked_second_tries(self, job: Job) -> None:
+    def return_blocked_speculation(self, job: Job) -> None:
         """Return the unstarted speculative units if this node can no longer render the job, for example
         because it is paused or full. Its claim would keep every other helper from them."""
-        if not job.trade.speculative or self._core.i_can_render(job):
+        if not job.stealing.speculative or self._core.i_can_render(job):
             return
-        for helped, spans in job.trade.speculative.items():
-            for span in job.work.owned.common(spans):
+        for helped, spans in job.stealing.speculative.items():
+            for span in job.work.owned.intersection(spans):
                 job.work.release([span])
                 self._core.claims_changed(job)
                 self._end_second_try(job, span, helped)
 
     def _end_second_try(self, job: Job, span: Interval, helped: NodeId) -> None:
-        job.trade.end_second_try(*span)
+        job.stealing.end_second_try(*span)
         self._core.send(helped, WorkReturned(job.id, span, is_second_try=True))
 
     def _earlier_tries(self, job: Job, run: Run) -> int:
@@ -191,7 +191,9 @@ class Runner:
         )
 
     def _has_waiting_unit(self, job: Job) -> bool:
-        return self.ready(job) and (job.work.gathered() is not None or self.first_to_try(job) is not None)
+        return self.ready(job) and (
+            job.work.ready_post_processing() is not None or self.next_unit(job) is not None
+        )
 
     def _start_best(self) -> Run | None:
         """Start the next unit of the best-ranked job that has one here, and return its run, or None if
@@ -206,16 +208,16 @@ class Runner:
             ranked = sorted(ranked, key=lambda job: job is not self._awaited)
         reserved_until = 0.0
         for job in (*self._ranking.with_inputs(), *ranked):
-            if job.work.last_steps and self.ready(job):
-                last_step = job.work.gathered()
+            if job.work.post_processing and self.ready(job):
+                last_step = job.work.ready_post_processing()
                 if last_step is not None and self._awaits_copy(job):
                     reserved_until = max(reserved_until, core.now + _RESERVE_SLOT_SECONDS)
                 elif last_step is not None and self._parts.prepare(job, last_step):
                     return self._start_if_compatible(job, (last_step, last_step + 1))
                 reserved_until = max(reserved_until, job.work.slot_kept_until())
         if core.now < reserved_until:
-            self._slots.kept = True
-            core.wake((Alarm.SEEK,), reserved_until)
+            self._slots.has_reservation = True
+            core.set_timer((SchedTimer.SEEK,), reserved_until)
             if not self._slots.idle():
                 return None
         return self._start_owned(ranked)
@@ -225,7 +227,7 @@ class Runner:
         for work of a better job."""
         for rank, job in enumerate(ranked):
             if job.work.owned and self.ready(job):
-                span = self.first_to_try(job)
+                span = self.next_unit(job)
                 if span is not None and self._parts.prepare(job, span[0]):
                     if self._awaits_better(job, ranked[:rank]):
                         return None
@@ -246,7 +248,7 @@ class Runner:
         unasked = (
             other
             for other in better
-            if other.trade.refused_until <= since and ranking.is_worth_asking(other, job)
+            if other.stealing.refused_until <= since and ranking.is_worth_asking(other, job)
         )
         assigned = (
             other
@@ -259,7 +261,7 @@ class Runner:
             for other in chain(unasked, assigned)
         )
         if waits and is_idle:
-            core.wake((Alarm.SEEK,), since + core.config.steal_seconds)
+            core.set_timer((SchedTimer.SEEK,), since + core.config.steal_seconds)
         return waits
 
     def _awaits_copy(self, job: Job) -> bool:
@@ -267,12 +269,14 @@ class Runner:
 
         This node's death then costs such a job one unit for each slot.
         """
-        return job.layout.has_inputs and len(job.work.runs) + job.work.stored.size >= self._core.at_once(job)
+        return job.layout.has_inputs and len(
+            job.work.runs
+        ) + job.work.stored.size >= self._core.concurrent_units(job)
 
     def _start_if_compatible(self, job: Job, span: Interval) -> Run | None:
         """Start the unit, unless it cannot run beside those that the engine has. It then waits for them, and
         nothing else starts before it."""
-        return self._start(job, span) if self._slots.takes(job) else None
+        return self._start(job, span) if self._slots.is_compatible(job) else None
 
     def _plan_ahead(self, left: float) -> None:
         """Set a timer for shortly before the engine runs out of work in `left` seconds,
@@ -281,15 +285,15 @@ class Runner:
         The timer queues the next unit. It fires earlier if that unit has to be stolen first.
         """
         core = self._core
-        if left >= 3600 or core.waiting_for((Alarm.AHEAD,)):
+        if left >= 3600 or core.has_timer((SchedTimer.NEXT_UNIT,)):
             return
         ranked = self._ranking.ranked()
         owns_next_unit = bool(ranked) and bool(ranked[0].work.owned)
-        ahead = core.config.engine_ahead_seconds if owns_next_unit else 0.9 * core.ahead()
+        ahead = core.config.engine_ahead_seconds if owns_next_unit else 0.9 * core.prefetch_seconds()
         if left >= ahead + _SLACK_SECONDS:
-            core.wake((Alarm.AHEAD,), core.now + left - ahead)
+            core.set_timer((SchedTimer.NEXT_UNIT,), core.now + left - ahead)
 
-    def first_to_try(self, job: Job) -> Interval | None:
+    def next_unit(self, job: Job) -> Interval | None:
         """Return the next owned unit that this node may start, or None.
 
         Units that a dead node was rendering come first, because their frames have waited longest. Frames
@@ -302,9 +306,9 @@ class Runner:
         too_large = job.facts.failures.overflows.get(self._core.me)
         if too_large and not job.manifest.traits.in_order:  # the other frames may fit onto the card
             startable = startable.without(too_large) or startable
-        return self._first_unit_in(job, startable.common(job.trade.interrupted)) or self._first_unit_in(
-            job, startable
-        )
+        return self._first_unit_in(
+            job, startable.intersection(job.stealing.interrupted)
+        ) or self._first_unit_in(job, startable)
 
     def _first_unit_in(self, job: Job, spans: IntervalSet) -> Interval | None:
         """Return the first unit in `spans` that this node should try. A progressive still and a split still
@@ -319,14 +323,14 @@ class Runner:
             if not self._is_left_to_others(job, *unit)
         )
         first = next(units, None)
-        is_still = layout.has_last_step and layout.total == layout.buckets
+        is_still = layout.has_post_processing and layout.total == layout.buckets
         if first is None or not is_still or first == (0, layout.total):
             return first
         speed = inverse(usual_pace(job, self._core.me))
         return next_piece(list(IntervalSet((first, *units))), job.manifest.picture.grid, speed)
 
     def _first_samples(self, job: Job, facts: SumFacts, spans: IntervalSet) -> Interval | None:
-        wanted = spans.common(facts.missing.within(0, job.layout.total - 1))
+        wanted = spans.intersection(facts.missing.within(0, job.layout.total - 1))
         units = (next_samples(job, facts, span) for span in wanted)
         return next((unit for unit in units if not self._is_left_to_others(job, *unit)), None)
 
@@ -344,7 +348,7 @@ class Runner:
         tried = job.facts.failures.tried_by(start, stop)
         if self._core.me not in tried:
             return False
-        return any(node not in tried for node in self._core.other_able(job))
+        return any(node not in tried for node in self._core.eligible_peers(job))
 
     def _start(self, job: Job, span: Interval) -> Run:
         """Give a unit to the engine: mark it as running, emit the `Render` effect,
@@ -353,37 +357,37 @@ class Runner:
         run = Run(job.id, core.next_attempt(), span[0], span[1], span[1], core.now, core.now)
         self._awaited = None
         job.work.start(run)
-        self.release_last_steps(job)
-        job.trade.begun(*span)
+        self.release_post_processing(job)
+        job.stealing.clear_interrupted(*span)
         self._slots.take(run)
-        job.replica.worked(core.now)
+        job.replica.note_work(core.now)
         unit = job.layout.unit(*span)
-        step = job.work.last_steps.get(run.start)
+        step = job.work.post_processing.get(run.start)
         pieces = ((), ()) if step is None else (step.pieces, step.frames)
         parts = job.stored.parts.to_unpack(unit.frame)
         seconds = None if job.sums is None or step is not None else unit_seconds(job, job.sums)
         timing = seconds, time_left(job, core.now)
-        core.out.append(
+        core.effects.append(
             Render(job.id, job.current_manifest, unit, run.attempt, job.submitter, *pieces, parts, *timing)
         )
         core.notify(UnitStarted(job.id, unit))
-        core.wake((Alarm.STALL, job.id), run.clock.next_check(limits_of(core, job), core.now))
+        core.set_timer((SchedTimer.STALL, job.id), run.clock.next_check(limits_of(core, job), core.now))
         core.claims_changed(job)
         return run
 
     def _pieces(self, job: Job, run: Run) -> tuple[Digest, ...]:
-        step = job.work.last_steps.get(run.start)
+        step = job.work.post_processing.get(run.start)
         return () if step is None else step.pieces
 
-    def release_last_steps(self, job: Job) -> None:
+    def release_post_processing(self, job: Job) -> None:
         """Release the post-processing of frames that this node does not own whole. No node owns such a step
         until a keeper assigns it."""
-        loose = job.layout.loose_last_steps(job.work.owned)
+        loose = job.layout.separate_steps(job.work.owned)
         if loose:
             job.work.release(loose)
             self._core.claims_changed(job)
 
-    def go_on(self, job: Job, runs: Iterable[Run]) -> None:
+    def resume_runs(self, job: Job, runs: Iterable[Run]) -> None:
         """Take over the runs that the engine got from the previous scheduler, before an internal error.
 
         A run is stopped if some of it is already done or held, or if it is post-processing.
@@ -392,7 +396,7 @@ class Runner:
             span = (run.start, run.stop)
             if (
                 run.start < run.stop
-                and not job.layout.is_gathered(run.start)  # its input pieces are forgotten
+                and not job.layout.needs_fetched_inputs(run.start)  # its input pieces are forgotten
                 and job.facts.missing.covers(*span)
                 and not job.work.claimed().within(*span)
             ):
@@ -401,11 +405,11 @@ class Runner:
                 if not run.rendered:
                     self._slots.take(run)
             else:
-                self._core.out.append(
-                    StopRender(job.id, job.layout.unit(run.start, run.begun_stop), run.attempt)
+                self._core.effects.append(
+                    StopRender(job.id, job.layout.unit(run.start, run.original_stop), run.attempt)
                 )
         if job.work.runs:
-            self._core.wake((Alarm.STALL, job.id), self._core.now)
+            self._core.set_timer((SchedTimer.STALL, job.id), self._core.now)
 
     def _free_slot(self, job: Job, attempt: Attempt) -> Run | None:
         """Free the slot of a unit that has left the engine and the disk queue. Returns its run, or None if it
@@ -427,8 +431,8 @@ class Runner:
         if event.fraction < run.fraction:
             return  # the views keep the highest fraction of a program with several passes
         size = event.unit.stop - event.unit.start
-        run.fraction = min(1.0, event.fraction * size / (run.begun_stop - run.start))
-        run.moved = core.now
+        run.fraction = min(1.0, event.fraction * size / (run.original_stop - run.start))
+        run.progress_at = core.now
         core.touch(job)
         if core.now - job.replica.flushed_at >= _REPORT_SECONDS:
             core.claims_changed(job)
@@ -442,9 +446,9 @@ class Runner:
         run.clock.note_activity(now, is_progress=event.is_progress)
         self._update_overdue(job, run)
         if event.kernel_seconds:
-            run.began = min(run.began + event.kernel_seconds, now)
+            run.started_at = min(run.started_at + event.kernel_seconds, now)
         if event.kernel_seconds or not run.fraction:  # the estimates must not take loading for rendering
-            run.moved = now
+            run.progress_at = now
 
     def _update_overdue(self, job: Job, run: Run) -> None:
         """Mark or unmark the run as overdue, and announce a change in this node's claim."""
@@ -455,7 +459,7 @@ class Runner:
             return
         run.is_overdue = is_overdue
         core.claims_changed(job)
-        core.wake((Alarm.STALL, job.id), core.now)
+        core.set_timer((SchedTimer.STALL, job.id), core.now)
         if is_overdue:  # other nodes can steal the queued units only once the engine has given them back
             for queued in self._slots.queued():
                 self.take_back(core.jobs[queued.job], queued)
@@ -470,8 +474,8 @@ class Runner:
             if event.load_seconds:
                 job.work.loads += 1
                 job.work.load_seconds = event.load_seconds + event.preparing_seconds
-            if event.seconds > 0 and not job.layout.is_last_step(run.start):
-                job.work.count(event.unit.size, event.seconds)
+            if event.seconds > 0 and not job.layout.is_post_processing(run.start):
+                job.work.record_rendered(event.unit.size, event.seconds)
             if job.layout.is_sum(event.unit) and event.unit.stop < run.stop:
                 job.work.shorten(run, run.stop - event.unit.stop)  # the next unit continues there at once
             self._slots.leave(event.attempt)
@@ -504,9 +508,9 @@ class Runner:
     def _fail(self, job: Job, run: Run, event: RenderFailed) -> None:
         helped = None if run.rendered else job.helped_node(run)
         if helped is None:
-            self._failing.failed(job, (run.start, run.stop), event)
+            self._unit_failures.on_failed(job, (run.start, run.stop), event)
         else:
-            self._failing.second_try_failed(job, (run.start, run.stop), event, helped)
+            self._unit_failures.on_speculation_failed(job, (run.start, run.stop), event, helped)
 
     def on_stall(self, job: Job) -> None:
         """Fail the units that the stall rule ends, and plan the next check of the others."""
@@ -514,21 +518,21 @@ class Runner:
         for run in list(job.work.runs.values()):
             if not run.queued and (stall := run.clock.stall(limits, core.now)):
                 self._stop(job, run, keep=True)
-                unit = job.layout.unit(run.start, run.begun_stop)
+                unit = job.layout.unit(run.start, run.original_stop)
                 self._fail(job, run, RenderFailed(job.id, unit, run.attempt, _stall_reason(stall, limits)))
-        for run in job.work.begun():
+        for run in job.work.active_runs():
             self._update_overdue(job, run)
         for run in job.work.runs.values():
             clock = StallClock(core.now) if run.queued else run.clock
-            core.wake((Alarm.STALL, job.id), clock.next_check(limits, core.now))
+            core.set_timer((SchedTimer.STALL, job.id), clock.next_check(limits, core.now))
 
-    def slept(self, seconds: float) -> None:
+    def on_slept(self, seconds: float) -> None:
         """Shift the clocks of all runs after the machine slept, so that the sleep counts neither as a stall
         nor as render time."""
         for job in self._core.jobs.values():
             for run in job.work.runs.values():
-                run.began += seconds
-                run.moved = self._core.now
+                run.started_at += seconds
+                run.progress_at = self._core.now
                 run.clock.skip(self._core.now, seconds)
 
     # --- stopping -----------------------------------------------------------------------------------
@@ -541,7 +545,7 @@ class Runner:
             core.renderers.pop(job.id, None)
             if event.count > 1:
                 core.renderers[job.id] = event.count
-            self._keep_oldest(job, 0 if event.restart else core.at_once(job))
+            self._keep_oldest(job, 0 if event.restart else core.concurrent_units(job))
             self._slots.advance()
             core.touch(job)
 
@@ -556,11 +560,11 @@ class Runner:
             is_awaited = (
                 len(first.manifest.frames) == 1 and not ranking.queues.place(first) and not first.work.loads
             )
-            if is_awaited and self.ready(first) and self.first_to_try(first):
+            if is_awaited and self.ready(first) and self.next_unit(first):
                 for job_id, count in core.renderers.items():
                     if (job := core.jobs.get(job_id)) and job.work.runs and not job.layout.has_inputs:
                         self._awaited = first
-                        self._keep_oldest(job, core.at_once(job) // count)
+                        self._keep_oldest(job, core.concurrent_units(job) // count)
 
     def _keep_oldest(self, job: Job, count: int) -> None:
         """Stop all but the oldest `count` of the job's units in the engine. They stay owned."""
@@ -578,8 +582,8 @@ class Runner:
             self._prune_samples(job, job.sums)
             return
         for run in list(job.work.runs.values()):
-            wanted = missing.meets(*job.layout.without_last_step(run.start, run.stop))
-            if ended or not wanted or not all(map(job.facts.believes, self._pieces(job, run))):
+            wanted = missing.overlaps(*job.layout.without_post_processing(run.start, run.stop))
+            if ended or not wanted or not all(map(job.facts.has_trusted_publisher, self._pieces(job, run))):
                 self._stop(job, run, keep=False)
 
     def _prune_samples(self, job: Job, facts: SumFacts) -> None:
@@ -589,13 +593,15 @@ class Runner:
         Once the still has stopped, units that have begun are shortened so that they deliver what they have,
         and the others are stopped.
         """
-        for run in [run for run in job.work.runs.values() if not job.layout.is_last_step(run.start)]:
+        for run in [run for run in job.work.runs.values() if not job.layout.is_post_processing(run.start)]:
             has_begun = run.rendered or (not run.queued and (run.fraction or job.work.rendered.buckets))
-            if facts.samples.meets(run.start, run.stop) or (facts.is_stopped and not has_begun):
+            if facts.samples.overlaps(run.start, run.stop) or (facts.is_stopped and not has_begun):
                 self._stop(job, run, keep=True)
             elif facts.is_stopped and not (run.is_ending or run.rendered):
-                run.is_ending, unit = True, job.layout.unit(run.start, run.begun_stop)
-                self._core.out.append(Shorten(job.id, unit, run.attempt, final_stop(job, facts, run.start)))
+                run.is_ending, unit = True, job.layout.unit(run.start, run.original_stop)
+                self._core.effects.append(
+                    Shorten(job.id, unit, run.attempt, final_stop(job, facts, run.start))
+                )
         if unwanted := job.work.owned.without(facts.missing):
             job.work.release(unwanted)
             self._core.claims_changed(job)
@@ -606,17 +612,17 @@ class Runner:
         if job.layout.is_progressive:
             return
         for run in list(job.work.runs.values()):
-            if run.start < run.stop and done.covers(*job.layout.without_last_step(run.start, run.stop)):
+            if run.start < run.stop and done.covers(*job.layout.without_post_processing(run.start, run.stop)):
                 self._stop(job, run, keep=False)
 
     def restart(self, job: Job, is_outdated: Callable[[int], bool]) -> None:
         """Abandon the units and post-processing steps of outdated frames. The units stay owned, and start again."""
         for run in list(job.work.runs.values()):
-            if is_outdated(job.layout.unit(run.start, run.begun_stop).frame):
+            if is_outdated(job.layout.unit(run.start, run.original_stop).frame):
                 self._stop(job, run, keep=True)
         steps = [
             (position, position + 1)
-            for position in job.work.last_steps
+            for position in job.work.post_processing
             if is_outdated(job.layout.unit(position, position + 1).frame)
         ]
         if steps:
@@ -629,10 +635,10 @@ class Runner:
 
     def shorten(self, job: Job, run: Run, count: int) -> Interval:
         """Takes the last `count` buckets of a unit from the engine; returns their positions."""
-        whole = job.layout.unit(run.start, run.begun_stop)
+        whole = job.layout.unit(run.start, run.original_stop)
         back = job.work.shorten(run, count)
         stop = whole.start + run.stop - run.start
-        self._core.out.append(Shorten(job.id, whole, run.attempt, stop))
+        self._core.effects.append(Shorten(job.id, whole, run.attempt, stop))
         return back
 
     def stop_all(self, job: Job, *, keep: bool) -> None:
@@ -643,6 +649,6 @@ class Runner:
     def _stop(self, job: Job, run: Run, *, keep: bool) -> None:
         self._free_slot(job, run.attempt)
         job.work.stop(run, keep=keep)
-        unit = job.layout.unit(run.start, run.begun_stop)
-        self._core.out.append(StopRender(job.id, unit, run.attempt))
+        unit = job.layout.unit(run.start, run.original_stop)
+        self._core.effects.append(StopRender(job.id, unit, run.attempt))
         self._core.claims_changed(job)

@@ -31,7 +31,7 @@ class Slots:
         """The sizes of the results that are being written to disk."""
         self.freed: tuple[float, JobId | None] = -math.inf, None
         """When a unit last left the engine, and its job."""
-        self.kept = False
+        self.has_reservation = False
         """Whether a slot is reserved for a post-processing step that is waiting to start."""
 
     # --- questions ----------------------------------------------------------------------------------
@@ -45,22 +45,22 @@ class Slots:
 
     def idle(self) -> bool:
         """Whether a slot is free, and the disk keeps up with what was rendered."""
-        busy = len(self._engine) + self._core.audits_running + self.kept
+        busy = len(self._engine) + self._core.audits_running + self.has_reservation
         return busy < self._slot_count and self._disk_keeps_up()
 
-    def takes(self, job: Job) -> bool:
+    def is_compatible(self, job: Job) -> bool:
         """Return whether a unit of the job may join those in the engine. Jobs can share the engine only if
         they render the same number of units at once."""
-        return not self._engine or self._core.at_once(job) == self._slot_count
+        return not self._engine or self._core.concurrent_units(job) == self._slot_count
 
     @property
     def _slot_count(self) -> int:
         """The number of slots, which depends on the job that the engine is rendering."""
         first = next(iter(self._engine.values()), None)
         job = None if first is None else self._core.jobs.get(first.job)
-        return self._core.capacity.slots if job is None else self._core.at_once(job)
+        return self._core.capacity.slots if job is None else self._core.concurrent_units(job)
 
-    def room_for_one(self) -> bool:
+    def can_take_unit(self) -> bool:
         """Return whether the engine can take one more unit, because a slot is free or is about to be."""
         if self.idle():
             return True
@@ -70,7 +70,7 @@ class Slots:
     @property
     def _is_reserved(self) -> bool:
         """Whether an audit or a reservation has a slot, or gets the next free one."""
-        return self.kept or bool(self._core.audits_running)
+        return self.has_reservation or bool(self._core.audits_running)
 
     def _disk_keeps_up(self) -> bool:
         return len(self._storing) < _MAX_STORING or sum(self._storing.values()) < _MAX_STORING_BYTES
@@ -79,7 +79,7 @@ class Slots:
         """Whether a slot is free, or will be soon."""
         if self._core.capacity.slots <= 0:
             return False
-        return self.idle() or (not self.kept and self.busy_for() <= seconds)
+        return self.idle() or (not self.has_reservation and self.busy_for() <= seconds)
 
     def busy_for(self) -> float:
         """Estimate the seconds until a slot runs out of work, including its share of the queued units. The
@@ -95,12 +95,12 @@ class Slots:
         seconds = sum(seconds_for(core.jobs[job], buckets, core.me) for job, buckets in queued.items())
         return min(begun) + seconds / max(1, self._slot_count)
 
-    def may_look_ahead(self) -> bool:
+    def may_queue(self) -> bool:
         """Return whether units may be queued behind the running ones."""
         return bool(self._engine) and not self._is_reserved and self._disk_keeps_up()
 
     @property
-    def engine_has_enough(self) -> bool:
+    def is_queue_full(self) -> bool:
         """Whether the engine's queue is full."""
         return len(self._engine) >= self._slot_count + _MAX_QUEUED
 
@@ -124,7 +124,7 @@ class Slots:
         for run in islice(self._engine.values(), self._slot_count):
             if run.queued:
                 run.queued = False
-                run.began = run.moved = core.now
+                run.started_at = run.progress_at = core.now
                 run.clock.note_activity(core.now, is_progress=True)
 
     def storing(self, attempt: Attempt, size: int) -> None:

@@ -12,5 +12,5 @@ class Barred:
 
     blocked: frozenset[NodeId] = frozenset()
     """Too many of the job's units failed on them."""
-    distrusted: frozenset[NodeId] = frozenset()
+    banned: frozenset[NodeId] = frozenset()
     """They published incorrect results, of this job or another."""

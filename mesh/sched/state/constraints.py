@@ -24,7 +24,7 @@ from mesh.wire.jobs import Edit, EditName, Participation
 _HEX = re.compile("([0-9a-f]{2}){1,32}")
 
 
-def unsubmitted(manifest: Manifest, policy: JobPolicy, submitter: NodeId, features: int = 0) -> Job:
+def placeholder_job(manifest: Manifest, policy: JobPolicy, submitter: NodeId, features: int = 0) -> Job:
     """Return a placeholder job, so that the constraints can be checked for work that is not a job, or not yet."""
     layout = Layout(manifest, policy.order)
     return Job(
@@ -60,7 +60,7 @@ def jobs_in(edit: Edit) -> tuple[JobId, ...]:
 def memory_of(job: Job) -> int:
     """Return the bytes of memory that the job needs: what the user asked for, or more if nodes have reported that the
     scene takes more."""
-    return max(job.policy.memory_bytes, *job.facts.failures.too_small.values(), 0)
+    return max(job.policy.memory_bytes, *job.facts.failures.memory_too_small.values(), 0)
 
 
 def participation(job: Job, node: NodeId) -> Participation:
@@ -74,7 +74,7 @@ def excluded_nodes(job: Job) -> tuple[NodeId, ...]:
     return tuple(node for node in named if participation(job, node) is Participation.EXCLUDED)
 
 
-def understands(job: Job, peer: PeerInfo) -> bool:
+def has_features(job: Job, peer: PeerInfo) -> bool:
     """Whether the node has every feature that the job needs."""
     return not job.features & ~peer.features
 
@@ -84,7 +84,7 @@ def ignores_controls(job: Job, peer: PeerInfo) -> bool:
     return not peer.features & Feature.JOB_CONTROLS and job.controls != NO_CONTROLS
 
 
-def is_current(job: Job, peer: PeerInfo) -> bool:
+def knows_missing_frames(job: Job, peer: PeerInfo) -> bool:
     """Whether the node can know which frames are missing. A node of 0.1.0 never hears of a rerender, or of added files."""
     if ignores_controls(job, peer):
         return False
@@ -93,9 +93,9 @@ def is_current(job: Job, peer: PeerInfo) -> bool:
     return not job.facts.rerenders or bool(peer.features & Feature.RERENDER)
 
 
-def may_have(job: Job, peer: PeerInfo) -> bool:
+def may_receive_data(job: Job, peer: PeerInfo) -> bool:
     """Return whether the node may receive any data of the job's scene and results."""
-    return understands(job, peer) and _is_at_site(job, peer)
+    return has_features(job, peer) and _is_at_site(job, peer)
 
 
 def _is_at_site(job: Job, peer: PeerInfo) -> bool:
@@ -107,9 +107,9 @@ def _lacks_memory(job: Job, peer: PeerInfo) -> bool:
     if it has already run out of memory."""
     failures = job.facts.failures
     if peer.memory_bytes:
-        needs = max(job.policy.memory_bytes, failures.memory, failures.too_small.get(peer.node, 0))
+        needs = max(job.policy.memory_bytes, failures.memory, failures.memory_too_small.get(peer.node, 0))
         return peer.memory_bytes < needs
-    return peer.node in failures.too_small
+    return peer.node in failures.memory_too_small
 
 
 def _renderer_obstacle(manifest: Manifest, engines: Sequence[EngineBuild]) -> Obstacle | None:
@@ -124,7 +124,7 @@ def _renderer_obstacle(manifest: Manifest, engines: Sequence[EngineBuild]) -> Ob
 
 def obstacle(job: Job, peer: PeerInfo) -> Obstacle | None:
     """Return the first reason why `peer` cannot render the job, or None if it can."""
-    if not understands(job, peer) or not is_current(job, peer):
+    if not has_features(job, peer) or not knows_missing_frames(job, peer):
         return Obstacle.FEATURES
     return _renderer_obstacle(job.manifest, peer.engines) or restriction(job, peer)
 
@@ -132,13 +132,13 @@ def obstacle(job: Job, peer: PeerInfo) -> Obstacle | None:
 def named_nodes(job: Job) -> set[NodeId]:
     """The nodes that `restriction` may treat differently from others with the same equipment and settings."""
     failures, excluded = job.facts.failures, map(NodeId, job.edits.subjects(EditName.EXCLUDED))
-    barred = (*job.barred.distrusted, *job.barred.blocked)
+    barred = (*job.barred.banned, *job.barred.blocked)
     return {
         *nodes_of(job),
-        *failures.too_small,
-        *failures.no_room,
+        *failures.memory_too_small,
+        *failures.disk_too_small,
         *failures.small_cards,
-        *job.stored.without_room,
+        *job.stored.nodes_without_space,
         *excluded,
         *barred,
     }
@@ -149,7 +149,7 @@ def restriction(job: Job, peer: PeerInfo) -> Obstacle | None:
     if there is none. `Obstacle` explains each reason."""
     if peer.quarantined:
         return Obstacle.QUARANTINED
-    if peer.full or peer.node in job.stored.without_room:
+    if peer.full or peer.node in job.stored.nodes_without_space:
         return Obstacle.FULL
     nodes, tags = nodes_of(job), tags_of(job)
     if nodes and peer.node not in nodes:
@@ -164,11 +164,11 @@ def restriction(job: Job, peer: PeerInfo) -> Obstacle | None:
         return Obstacle.MEMORY
     if peer.node in job.facts.failures.small_cards:
         return Obstacle.CARD
-    if peer.node in job.facts.failures.no_room:
+    if peer.node in job.facts.failures.disk_too_small:
         return Obstacle.DISK
     if participation(job, peer.node) is Participation.EXCLUDED:
         return Obstacle.EXCLUDED
-    if peer.node in job.barred.distrusted:
+    if peer.node in job.barred.banned:
         return Obstacle.DISTRUSTED
     if peer.node in job.barred.blocked:
         return Obstacle.BLOCKED

@@ -12,17 +12,23 @@ from mesh.model.ids import Boot, JobId, NodeId
 from mesh.model.lanes import places_for
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import PeerInfo, SetCapacity
-from mesh.sched.ledger.edits import AHEAD_MS
+from mesh.sched.ledger.edits import MAX_CLOCK_SKEW_MS
 from mesh.sched.ledger.logs import LogName
-from mesh.sched.state.alarm import AlarmKey
-from mesh.sched.state.allowance import Allowance
-from mesh.sched.state.constraints import ignores_controls, is_current, may_have, obstacle, understands
-from mesh.sched.state.costs import Costs
+from mesh.sched.state.constraints import (
+    has_features,
+    ignores_controls,
+    knows_missing_frames,
+    may_receive_data,
+    obstacle,
+)
+from mesh.sched.state.costs import StealCosts
 from mesh.sched.state.estimates import seconds_to_end
 from mesh.sched.state.job import Job
 from mesh.sched.state.links import Link
+from mesh.sched.state.memory_quota import SubmitterQuota
 from mesh.sched.state.peers import Peers
 from mesh.sched.state.releases import without_extensions, without_unsigned
+from mesh.sched.state.timer import SchedTimerKey
 from mesh.wire.base import Message
 from mesh.wire.effects import Attempt, Effect, Notify, Persist, Send, SetTimer
 from mesh.wire.jobs import EditName
@@ -30,7 +36,7 @@ from mesh.wire.records import Tombstone
 
 
 class Core:
-    """Components read and change this state, and append to `out` the effects that `Scheduler.handle` returns."""
+    """Components read and change this state, and append to `effects` the effects that `Scheduler.handle` returns."""
 
     def __init__(
         self, me: NodeId, boot: Boot, config: SchedConfig, rng: random.Random, peers: Peers | None
@@ -60,12 +66,12 @@ class Core:
         their work."""
         self.removed: frozenset[NodeId] = frozenset()
         """Nodes that were removed from the mesh."""
-        self.heard = False
+        self.has_heard_peer = False
         """Whether a message has arrived since this node started or woke from sleep. If none has, this node is
         probably cut off."""
         self.unread_until = 0.0
-        """Messages that arrive before this time do not set `heard`, because they may have been buffered since before
-        the sleep."""
+        """Messages that arrive before this time do not set `has_heard_peer`, because they may have been buffered
+        since before the sleep."""
         self.woke_at = 0.0
         """When this process run began, or the machine last woke from sleep."""
         self.knows_others = False
@@ -75,36 +81,36 @@ class Core:
         """The jobs that may have work or workers. Loop over these in anything that runs often."""
         self.first_listed: list[JobId] | None = None
         """The unknown jobs in the first list that another node has sent, or None until one has."""
-        self.links = 0
+        self.graph_version = 0
         """Counts the new jobs and the edits that link one job to another, so that the graph knows when to index them again."""
         self.foreign_deliveries = 0
         """Counts the reports that another machine has begun, finished or given up writing a job's frames."""
-        self.allowance = Allowance(me, config.submitter_bytes)
+        self.quota = SubmitterQuota(me, config.submitter_bytes)
         self.dropped: dict[JobId, int | None] = {}
         """Jobs that this node must not accept again. The value is the Unix time in milliseconds at which a forgotten
         job ended, or None for a job that was set aside because its records crash the scheduler."""
         self.tombstones: dict[JobId, Tombstone] = {}
         """The tombstones of the `dropped` jobs that were deleted."""
-        self.left_out: dict[tuple[JobId, LogName], None] = {}
-        """Logs from which no more entries are accepted. Either they crash this scheduler (`recovery/sifting.py`), or
-        their author has signed conflicting versions (`sync/recorder.py`)."""
+        self.ignored_logs: dict[tuple[JobId, LogName], None] = {}
+        """Logs from which no more entries are accepted. Either they crash this scheduler
+        (`recovery/crash_isolation.py`), or their author has signed conflicting versions (`sync/recorder.py`)."""
         self.capacity = SetCapacity(slots=0, engines=())
         self.renderers: dict[JobId, int] = {}
         """The number of renderers of each job that has more than one. See `SetRenderers`."""
         self.leaving = False
         self.audits_running = 0
         """Slots taken by audits."""
-        self.out: list[Effect] = []
-        self.costs = Costs(config)
+        self.effects: list[Effect] = []
+        self.costs = StealCosts(config)
         self._uplink = Link(is_uplink=True)
         self._local_links: dict[NodeId, Link] = {}
         self.touched: dict[JobId, None] = {}
         """The jobs that the current event has affected, and that `Settling` has yet to update."""
         self.numbers = count(1)
         """Numbers attempts, steal requests and claims. No number is used twice in a process run."""
-        self._alarms: dict[AlarmKey, float] = {}
+        self._timers: dict[SchedTimerKey, float] = {}
 
-    def successor(self) -> Core:
+    def copy_for_restart(self) -> Core:
         """Return a new core for a restart after an internal error.
 
         It keeps the state that can still be trusted, such as the clock, the peers and the dropped jobs. It has no
@@ -114,9 +120,13 @@ class Core:
         core.now, core.unix_offset_ms, core.numbers = self.now, self.unix_offset_ms, self.numbers
         core.clock_step_ms = self.clock_step_ms
         core.names, core.gone, core.out_of_reach = dict(self.names), dict(self.gone), dict(self.out_of_reach)
-        core.dropped, core.left_out = dict(self.dropped), dict(self.left_out)
+        core.dropped, core.ignored_logs = dict(self.dropped), dict(self.ignored_logs)
         core.tombstones, core.renderers = dict(self.tombstones), dict(self.renderers)
-        core.heard, core.unread_until, core.knows_others = self.heard, self.unread_until, self.knows_others
+        core.has_heard_peer, core.unread_until, core.knows_others = (
+            self.has_heard_peer,
+            self.unread_until,
+            self.knows_others,
+        )
         core.capacity, core.leaving, core.removed = self.capacity, self.leaving, self.removed
         return core
 
@@ -127,13 +137,13 @@ class Core:
         """Return the Unix time in milliseconds. Records that outlive this process use it instead of `now`."""
         return self.unix_offset_ms + round(self.now * 1000)
 
-    def since(self, unix_ms: int) -> float:
+    def seconds_since(self, unix_ms: int) -> float:
         """Return the seconds since a Unix time, or 0 if that time is in the future."""
         return max(0, self.unix_ms() - unix_ms) / 1000
 
-    def latest(self) -> int:
+    def max_edit_counter(self) -> int:
         """Return the highest edit counter that is accepted now. A higher one is too far in the future."""
-        return self.unix_ms() + AHEAD_MS
+        return self.unix_ms() + MAX_CLOCK_SKEW_MS
 
     def touch(self, job: Job) -> None:
         """Mark the job as affected by the current event, so that `Settling` updates it."""
@@ -141,7 +151,7 @@ class Core:
 
     def claims_changed(self, job: Job) -> None:
         """Note that this node's work on the job has changed, so that its claim is sent again."""
-        job.replica.say()
+        job.replica.mark_claim_changed()
         self.touch(job)
 
     # --- effects, timers and links -------------------------------------------------------------------
@@ -153,46 +163,46 @@ class Core:
         if readable is not None and not self.reads_extensions(to):
             readable = without_extensions(readable, self.jobs)
         if readable is not None:
-            self.out.append(Send(to, readable))
+            self.effects.append(Send(to, readable))
 
     def notify(self, event: object) -> None:
-        self.out.append(Notify(event))
+        self.effects.append(Notify(event))
 
     def persist(self, job: JobId, key: tuple[str, ...], record: object | None) -> None:
-        self.out.append(Persist(job, key, record))
+        self.effects.append(Persist(job, key, record))
 
-    def wake(self, alarm: AlarmKey, at: float) -> None:
-        """Set the timer `alarm` to fire at time `at`, unless it is already set to fire no later."""
-        due = self._alarms.get(alarm)
+    def set_timer(self, timer: SchedTimerKey, at: float) -> None:
+        """Set the timer `timer` to fire at time `at`, unless it is already set to fire no later."""
+        due = self._timers.get(timer)
         if due is None or at < due:
-            self._alarms[alarm] = at
-            self.out.append(SetTimer((*alarm, at), at))
+            self._timers[timer] = at
+            self.effects.append(SetTimer((*timer, at), at))
 
-    def due(self, token: object) -> AlarmKey | None:
+    def pop_timer(self, token: object) -> SchedTimerKey | None:
         """Clear the timer that has fired and return its key. Return None if the token is stale.
 
-        Timers cannot be cancelled, so a token ends with its due time. If `wake` has moved the timer since, that
+        Timers cannot be cancelled, so a token ends with its due time. If `set_timer` has moved the timer since, that
         time no longer matches.
         """
         if not isinstance(token, tuple) or len(token) < 2:
             return None
-        alarm: AlarmKey = token[:-1]
-        if self._alarms.get(alarm) != token[-1]:
+        timer: SchedTimerKey = token[:-1]
+        if self._timers.get(timer) != token[-1]:
             return None
-        del self._alarms[alarm]
-        return alarm
+        del self._timers[timer]
+        return timer
 
-    def waiting_for(self, alarm: AlarmKey) -> bool:
-        return alarm in self._alarms
+    def has_timer(self, timer: SchedTimerKey) -> bool:
+        return timer in self._timers
 
-    def alarms_set(self) -> int:
-        return len(self._alarms)
+    def timer_count(self) -> int:
+        return len(self._timers)
 
-    def ahead(self) -> float:
+    def prefetch_seconds(self) -> float:
         """Return how many seconds before the end of a unit this node asks for more work."""
-        return max(self.config.prefetch_seconds, 3 * self.costs.latest)
+        return max(self.config.prefetch_seconds, 3 * self.costs.average)
 
-    def cost(self, node: NodeId) -> float:
+    def steal_cost(self, node: NodeId) -> float:
         """Estimate the seconds that a steal between `node` and this node takes."""
         return self.costs.of(self.peers.get(node), self.capacity.site)
 
@@ -210,7 +220,7 @@ class Core:
         """Return whether the node is this one or is online according to gossip."""
         return node == self.me or node in self.peers
 
-    def here(self, node: NodeId) -> bool:
+    def is_online(self, node: NodeId) -> bool:
         """Return whether the node is `alive`, and there is also no sign that its process has ended."""
         return node == self.me or (node in self.peers and node not in self.vanished)
 
@@ -227,7 +237,7 @@ class Core:
     def may_keep(self, job: Job, node: NodeId) -> bool:
         """Whether the node is alive, is not a pool's worker, and has the features to keep the job's ledger."""
         info = self.myself() if node == self.me else self.peers.get(node)
-        if info is None or info.pooled or not understands(job, info):
+        if info is None or info.pooled or not has_features(job, info):
             return False
         return node == job.submitter or not ignores_controls(job, info)  # a submitter would put itself back
 
@@ -239,7 +249,7 @@ class Core:
     def seconds_left(self, job: Job) -> float | None:
         """Estimate the seconds until the job is done, from the ledger or from a keeper's summary. Return None before
         the first result, and while no node is working on the job."""
-        if not self.follows(job):
+        if not self.follows_ledger(job):
             return job.replica.summary_seconds_left
         return seconds_to_end(job, job.facts.missing.size, self.me, self.now) if job.facts.results else None
 
@@ -253,30 +263,37 @@ class Core:
         That is the case if it has heard from no other node since it started or woke, because the others are
         probably rendering the job out of its reach. A user can override this.
         """
-        return job.submitter != self.me and self.knows_others and not self.heard and not job.stored.insisted
+        return (
+            job.submitter != self.me
+            and self.knows_others
+            and not self.has_heard_peer
+            and not job.stored.ignores_offline_nodes
+        )
 
-    def keeps(self, job: Job) -> bool:
+    def is_keeper(self, job: Job) -> bool:
         """Return whether this node is one of the job's keepers."""
         return self.me in job.keepers
 
-    def follows(self, job: Job) -> bool:
+    def follows_ledger(self, job: Job) -> bool:
         """Return whether this node currently receives the job's whole ledger, as a keeper or as a watcher."""
-        return self.keeps(job) or job.replica.watching_until > self.now
+        return self.is_keeper(job) or job.replica.watching_until > self.now
 
-    def leads(self, job: Job) -> bool:
+    def is_first_keeper(self, job: Job) -> bool:
         """Return whether this node is the job's first keeper, which does the tasks that only one node should do.
         Keepers before it in the list are skipped if they are offline or too old for the job."""
-        before = job.keepers[: job.keepers.index(self.me)] if self.keeps(job) else ()
-        return self.keeps(job) and not any(self.here(node) and self.is_current(job, node) for node in before)
+        before = job.keepers[: job.keepers.index(self.me)] if self.is_keeper(job) else ()
+        return self.is_keeper(job) and not any(
+            self.is_online(node) and self.knows_missing_frames(job, node) for node in before
+        )
 
-    def is_current(self, job: Job, node: NodeId) -> bool:
+    def knows_missing_frames(self, job: Job, node: NodeId) -> bool:
         """Whether the node can know which frames of the job are missing."""
         peer = self.peers.get(node)
-        return peer is None or is_current(job, peer)
+        return peer is None or knows_missing_frames(job, peer)
 
     def current_keepers(self, job: Job) -> list[NodeId]:
         """The live keepers that can know which frames are missing. The others still store and pass on the ledger."""
-        return [node for node in self.live_keepers(job) if self.is_current(job, node)]
+        return [node for node in self.live_keepers(job) if self.knows_missing_frames(job, node)]
 
     def pool_keepers(self, job: Job) -> list[NodeId]:
         """The live keepers that a pool's workers can report to, which may include this node."""
@@ -307,7 +324,7 @@ class Core:
             pooled=self.pooled,
         )
 
-    def at_once(self, job: Job) -> int:
+    def concurrent_units(self, job: Job) -> int:
         """Return how many units of the job this node renders at the same time."""
         manifest, renderers_per_lane = job.manifest, self.renderers.get(job.id, 1)
         for build, lanes in self.capacity.lanes:
@@ -347,8 +364,8 @@ class Core:
         """Return the peers that may store safety copies of the job's scene and results."""
         if not job.policy.site and not job.features:
             return [node for node in self.peers.nodes() if not self.peers.is_pooled(node)]
-        return [info.node for info in self.peers.infos() if may_have(job, info) and not info.pooled]
+        return [info.node for info in self.peers.infos() if may_receive_data(job, info) and not info.pooled]
 
-    def other_able(self, job: Job) -> list[NodeId]:
+    def eligible_peers(self, job: Job) -> list[NodeId]:
         """Return the peers that the job's constraints allow to render it."""
         return [info.node for info in self.peers.infos() if self.can_render(job, info)]

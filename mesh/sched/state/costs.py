@@ -10,17 +10,17 @@ _WEIGHT = 0.2
 """The weight of the newest measurement in the moving average."""
 
 
-class Costs:
+class StealCosts:
     def __init__(self, config: SchedConfig) -> None:
         self._config = config
         self._by_site: dict[str, float] = {}
-        self.latest = config.steal_cost_seconds
+        self.average = config.steal_cost_seconds
         """The moving average of all steals, in seconds."""
 
-    def measured(self, victim: PeerInfo | None, seconds: float) -> None:
+    def add_sample(self, victim: PeerInfo | None, seconds: float) -> None:
         """Record that a steal took `seconds`, from the request to the grant."""
         base = self._config.steal_cost_seconds
-        self.latest = max(base, (1 - _WEIGHT) * self.latest + _WEIGHT * seconds)
+        self.average = max(base, (1 - _WEIGHT) * self.average + _WEIGHT * seconds)
         if victim is not None:
             before = self._by_site.get(victim.site, seconds)
             self._by_site[victim.site] = max(base, (1 - _WEIGHT) * before + _WEIGHT * seconds)

@@ -50,7 +50,7 @@ TRANSITIONS: dict[tuple[EndState, JobCondition], EndState] = {
 
 
 @dataclass(slots=True)
-class End:
+class JobEndRecord:
     """Whether and when the job ended. Written by `lifecycle`."""
 
     state: EndState = EndState.OPEN

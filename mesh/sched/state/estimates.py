@@ -38,10 +38,10 @@ def pace_of(job: Job, node: NodeId, now: float) -> float:
         return share.seconds / share.buckets
     fallback = _unpublished_pace(job)
     for run in job.work.runs.values():
-        if job.layout.is_last_step(run.start):
+        if job.layout.is_post_processing(run.start):
             continue
-        size = run.begun_stop - run.start
-        elapsed = now - run.began
+        size = run.original_stop - run.start
+        elapsed = now - run.started_at
         if run.fraction > 0:
             return elapsed / (run.fraction * size)
         if elapsed > 0:
@@ -51,11 +51,11 @@ def pace_of(job: Job, node: NodeId, now: float) -> float:
 
 def _unpublished_pace(job: Job) -> float:
     """The best estimate for this node while the ledger has no result of it."""
-    return job.work.latest_pace or job.trade.overtaken_pace or _pace_of_others(job)
+    return job.work.latest_pace or job.stealing.overtaken_pace or _pace_of_others(job)
 
 
 def _pace_of_others(job: Job) -> float:
-    return job.facts.effort.pace or job.trade.heard_pace
+    return job.facts.effort.pace or job.stealing.peer_pace
 
 
 def speed_of(job: Job, node: NodeId, now: float) -> float:
@@ -76,40 +76,40 @@ def seconds_to_end(job: Job, missing: int, node: NodeId, now: float) -> float | 
     working = [claim for claim in job.replica.claims.values() if claim.activities or claim.uploads]
     speed = sum(delivery_speed(claim, claim.lanes) for claim in working)
     if job.work.runs:
-        speed += speed_of(job, node, now) * max(1, len(job.work.begun()))
+        speed += speed_of(job, node, now) * max(1, len(job.work.active_runs()))
     if speed <= 0 or job.ended:
         return None
     arrivals = {
         upload.unit: left
         for claim in working
-        for upload, left in sending_of(claim, now)
-        if job.facts.missing.meets(*job.layout.span(upload.unit))
+        for upload, left in pending_uploads(claim, now)
+        if job.facts.missing.overlaps(*job.layout.span(upload.unit))
     }
     # If all that is missing is already being uploaded, the job ends no later than the last upload.
     is_rendered = 0 < missing <= sum(unit.size for unit in arrivals)
     return min(missing * inverse(speed), max(arrivals.values()) if is_rendered else math.inf)
 
 
-def rendered_of(job: Job, run: Run, node: NodeId, now: float) -> float:
+def estimate_rendered(job: Job, run: Run, node: NodeId, now: float) -> float:
     """Estimate how many buckets of a running unit the engine has rendered.
 
     The estimate is the reported progress, plus the buckets that fit into the time since that report. If the engine
     has reported progress, the estimate is at most twice that. Nothing is added while the pace is unknown.
     """
-    size = run.begun_stop - run.start
+    size = run.original_stop - run.start
     reported = run.fraction * size
     share = job.facts.effort.shares.get(node)
     if share is not None and share.buckets:
         pace = share.seconds / share.buckets
     else:
-        pace = (run.moved - run.began) / reported if reported else _unpublished_pace(job)
+        pace = (run.progress_at - run.started_at) / reported if reported else _unpublished_pace(job)
     if run.queued or pace <= 0:
         return reported
-    extrapolated = (now - run.moved) / pace
+    extrapolated = (now - run.progress_at) / pace
     return min(size, reported + (min(extrapolated, reported) if reported else extrapolated))
 
 
-def untouched(job: Job, run: Run, node: NodeId, threads: int, now: float) -> Interval:
+def unstarted_tail(job: Job, run: Run, node: NodeId, threads: int, now: float) -> Interval:
     """Return the tail of a running unit that the engine has not started, without the frame's post-processing.
 
     The engine renders buckets in ascending order, `threads` at a time. The tail of a progressive still's unit is
@@ -117,8 +117,8 @@ def untouched(job: Job, run: Run, node: NodeId, threads: int, now: float) -> Int
     """
     if job.layout.is_progressive:
         return run.stop, run.stop
-    begun = math.ceil(rendered_of(job, run, node, now)) + threads
-    start, stop = job.layout.without_last_step(run.start, run.stop)
+    begun = math.ceil(estimate_rendered(job, run, node, now)) + threads
+    start, stop = job.layout.without_post_processing(run.start, run.stop)
     return min(stop, start + begun), stop
 
 
@@ -137,13 +137,15 @@ def seconds_left(job: Job, run: Run, node: NodeId, now: float) -> float:
     if run.is_overdue:
         return math.inf
     size = run.stop - run.start
-    if job.layout.is_last_step(run.start):
-        total_seconds = job.facts.effort.last_step or math.inf
+    if job.layout.is_post_processing(run.start):
+        total_seconds = job.facts.effort.post_processing_seconds or math.inf
     elif run.fraction > 0:
-        total_seconds = (run.moved - run.began) / (run.fraction * (run.begun_stop - run.start)) * size
+        total_seconds = (
+            (run.progress_at - run.started_at) / (run.fraction * (run.original_stop - run.start)) * size
+        )
     else:
         total_seconds = seconds_for(job, size, node)
-    return total_seconds if run.queued else max(0.0, run.began + total_seconds - now)
+    return total_seconds if run.queued else max(0.0, run.started_at + total_seconds - now)
 
 
 def usual_pace(job: Job, node: NodeId) -> float:
@@ -164,7 +166,7 @@ def time_left(size: int, done: float, moved: float, age: float, pace: float) -> 
     return max(by_usual, abs(moved / done * size - age)) if done > 0 else by_usual
 
 
-def under_way(job: Job, claim: WorkClaim, now: float) -> Iterator[tuple[Unit, float]]:
+def running_units(job: Job, claim: WorkClaim, now: float) -> Iterator[tuple[Unit, float]]:
     """Yield each unit that a claim reports as running, with the estimated seconds until it is rendered."""
     pace = inverse(claim.speed) or job.facts.effort.pace
     for activity in claim.activities:
@@ -172,13 +174,13 @@ def under_way(job: Job, claim: WorkClaim, now: float) -> Iterator[tuple[Unit, fl
         yield activity.unit, time_left(size, activity.fraction * size, activity.age, age, pace)
 
 
-def sending_of(claim: WorkClaim, now: float) -> Iterator[tuple[Upload, float]]:
+def pending_uploads(claim: WorkClaim, now: float) -> Iterator[tuple[Upload, float]]:
     """The results that a node is sending over a slow link, and the seconds until each has arrived."""
     for upload in claim.uploads:
         yield upload, abs(upload.seconds_left - (now - claim.at))
 
 
-def spare_of(job: Job, node: NodeId, threads: int, now: float) -> int:
+def spare_positions(job: Job, node: NodeId, threads: int, now: float) -> int:
     """Count the positions that this node could give to a thief: unstarted work, and the tails of running units."""
-    tails = (untouched(job, run, node, threads, now) for run in job.to_cut())
-    return job.lendable().size + sum(stop - start for start, stop in tails)
+    tails = (unstarted_tail(job, run, node, threads, now) for run in job.splittable_runs())
+    return job.grantable().size + sum(stop - start for start, stop in tails)

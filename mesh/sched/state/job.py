@@ -12,7 +12,7 @@ from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
 from mesh.model.rerenders import Rerender
 from mesh.model.status import JobState
-from mesh.sched.ledger.delivery import DeliveredFrames, is_settled
+from mesh.sched.ledger.delivery import DeliveredFrames, is_fully_delivered
 from mesh.sched.ledger.edits import Edits
 from mesh.sched.ledger.facts import Facts
 from mesh.sched.ledger.intervals import IntervalSet
@@ -20,13 +20,13 @@ from mesh.sched.ledger.layout import Layout
 from mesh.sched.ledger.logs import Logs
 from mesh.sched.ledger.sums import SumFacts
 from mesh.sched.state.barred import Barred
-from mesh.sched.state.end import End
+from mesh.sched.state.end import JobEndRecord
 from mesh.sched.state.gate import Gate
 from mesh.sched.state.replica import Replica
 from mesh.sched.state.sampling import SamplingState
+from mesh.sched.state.steal_state import StealState
 from mesh.sched.state.stored import Stored
-from mesh.sched.state.trade import Trade
-from mesh.sched.state.tree import Tree
+from mesh.sched.state.tree import BroadcastPlace
 from mesh.sched.state.work import Run, Work
 from mesh.wire.jobs import EditName
 from mesh.wire.records import JobRecord
@@ -57,16 +57,16 @@ class Job:
     work: Work = field(default_factory=Work)
     barred: Barred = field(default_factory=Barred)
     replica: Replica = field(default_factory=Replica)
-    tree: Tree = field(default_factory=Tree)
-    trade: Trade = field(default_factory=Trade)
+    tree: BroadcastPlace = field(default_factory=BroadcastPlace)
+    stealing: StealState = field(default_factory=StealState)
     stored: Stored = field(default_factory=Stored)
     sampling: SamplingState = field(default_factory=SamplingState)
-    end: End = field(default_factory=End)
+    end: JobEndRecord = field(default_factory=JobEndRecord)
 
-    def succeed(self, before: Job) -> None:
+    def carry_over_from(self, before: Job) -> None:
         """After a restart on an internal error, copy from the old object for this job what its stored records lack."""
-        self.stored.succeed(before.stored)
-        self.replica.succeed(before.replica)
+        self.stored.carry_over_from(before.stored)
+        self.replica.carry_over_from(before.replica)
 
     def record(self) -> JobRecord:
         """Return the job as its submitter signed it."""
@@ -126,7 +126,7 @@ class Job:
         scouts, limit = self.gate.scouts, self._within_limit()
         if scouts is None:
             return limit
-        return scouts if limit is None else scouts.common(limit)
+        return scouts if limit is None else scouts.intersection(limit)
 
     def _within_limit(self) -> IntervalSet | None:
         """Return the positions of the frames that the LIMIT edit allows, or None if there is no limit."""
@@ -149,7 +149,7 @@ class Job:
         """Whether any node is known to be rendering, storing or handing over a part of the job."""
         work = self.work
         claims = self.replica.claims.values()
-        return bool(work.runs or work.grants or work.stored or work.last_steps) or any(
+        return bool(work.runs or work.grants or work.stored or work.post_processing) or any(
             claim.activities or claim.uploads for claim in claims
         )
 
@@ -162,53 +162,53 @@ class Job:
         """Return the positions that this node owns and may start. There are none while its uploads are backlogged."""
         return IntervalSet() if self.stored.is_backlogged else self._owned_and_allowed()
 
-    def lendable(self) -> IntervalSet:
+    def grantable(self) -> IntervalSet:
         """Return the positions that this node owns and may grant to a thief. Speculative work is left out."""
-        speculative = self.trade.begun_twice()
+        speculative = self.stealing.speculative_positions()
         return self._owned_and_allowed().without(speculative) if speculative else self._owned_and_allowed()
 
     def _owned_and_allowed(self) -> IntervalSet:
         allowed = self.allowed()
-        return self.work.owned if allowed is None else self.work.owned.common(allowed)
+        return self.work.owned if allowed is None else self.work.owned.intersection(allowed)
 
-    def to_cut(self) -> list[Run]:
+    def splittable_runs(self) -> list[Run]:
         """Return the units on this node whose tails may be granted to a thief: those that are neither rendered nor
         speculative."""
-        speculative = self.trade.begun_twice()
+        speculative = self.stealing.speculative_positions()
         return [run for run in self.work.runs.values() if not run.rendered and run.start not in speculative]
 
     def original_renderer(self, run: Run) -> NodeId | None:
         """Return the node that renders the unit too, if this node's run is only a second try that may never finish."""
-        if run.rendered or not (run.is_overdue or run.start in self.trade.overdue):
+        if run.rendered or not (run.is_overdue or run.start in self.stealing.overdue):
             return None
         return self.helped_node(run)
 
     def helped_node(self, run: Run) -> NodeId | None:
         """Return the node that began the unit before this one was asked to start it too, unless that node has failed it."""
-        others = (node for node, spans in self.trade.speculative.items() if run.start in spans)
+        others = (node for node, spans in self.stealing.speculative.items() if run.start in spans)
         failed = self.facts.failures.tried_by(run.start, run.stop)
         return next((node for node in others if node not in failed), None)
 
     def open_work(self) -> IntervalSet:
         """Return the missing positions that their owner, whichever node that is, may start now."""
         allowed = self.allowed()
-        return self.facts.missing if allowed is None else self.facts.missing.common(allowed)
+        return self.facts.missing if allowed is None else self.facts.missing.intersection(allowed)
 
     def delivered(self) -> DeliveredFrames:
         return DeliveredFrames(self.edits, self.submitter, self.facts.rerenders, self.manifest.frames)
 
     @property
-    def settled(self) -> bool:
+    def is_fully_delivered(self) -> bool:
         """Whether the job is done because it was delivered. That holds even if its results or its keepers are gone, but not
         once a result may be incorrect."""
-        return is_settled(self.edits, self.submitter, self.facts.rerenders) and not (
-            self.facts.rejections or self.barred.distrusted
+        return is_fully_delivered(self.edits, self.submitter, self.facts.rerenders) and not (
+            self.facts.rejections or self.barred.banned
         )
 
     @property
     def complete(self) -> bool:
         """Whether nothing is missing, according to the ledger here, a keeper's summary or the submitter's delivery."""
-        return self.facts.complete or self.replica.summary_complete or self.settled
+        return self.facts.complete or self.replica.summary_complete or self.is_fully_delivered
 
     @property
     def ended(self) -> bool:
@@ -239,10 +239,10 @@ class Job:
         A node that `follows` the ledger reports the job as done only when it knows all results, so that they can be
         collected from it. Other nodes rely on a keeper's summary.
         """
-        if self.settled:
+        if self.is_fully_delivered:
             return JobState.DONE
         # Everything is rendered, but some results are only on offline nodes.
-        if self.facts.complete and self.stored.absence is not None:
+        if self.facts.complete and self.stored.offline_results is not None:
             return JobState.RUNNING
         if self.facts.complete or (self.replica.summary_complete and not follows):
             return JobState.FAILED if self.frames_failed else JobState.DONE

@@ -10,7 +10,7 @@ from mesh.model.builds import build_for
 from mesh.model.ids import NodeId
 from mesh.model.needs import GPU
 from mesh.sched.state.core import Core
-from mesh.sched.state.estimates import inverse, pace_of, sending_of
+from mesh.sched.state.estimates import inverse, pace_of, pending_uploads
 from mesh.sched.state.job import Job
 from mesh.sched.state.links import LARGE_BYTES
 from mesh.wire.fields import MAX_SECONDS
@@ -60,7 +60,7 @@ class Pace:
 def own_pace(core: Core, job: Job) -> Pace:
     """Return this node's pace for a job, including the time to send results if the submitter is another online node."""
     sending = backlog = 0.0
-    is_guess = not (job.stored.bucket_bytes or job.work.rendered.buckets or job.trade.overtaken_pace)
+    is_guess = not (job.stored.bucket_bytes or job.work.rendered.buckets or job.stealing.overtaken_pace)
     if job.submitter != core.me and job.submitter in core.peers:
         link = core.link_to(job.submitter)
         sending = min(link.seconds_for(_bucket_bytes(job), core.now), MAX_SECONDS)
@@ -69,7 +69,7 @@ def own_pace(core: Core, job: Job) -> Pace:
             is_guess = is_guess or _bucket_bytes(job) * job.layout.buckets >= LARGE_BYTES
     return Pace(
         rendering=pace_of(job, core.me, core.now),
-        lanes=max(1, core.at_once(job)),
+        lanes=max(1, core.concurrent_units(job)),
         sending=sending,
         backlog=backlog,
         is_guess=is_guess,
@@ -97,12 +97,12 @@ def known_pace(core: Core, job: Job, node: NodeId) -> Pace:
         rendering=inverse(claim.speed) or job.facts.effort.pace,
         lanes=claim.lanes,
         sending=claim.sending_pace,
-        backlog=max((left for _, left in sending_of(claim, core.now)), default=0.0),
+        backlog=max((left for _, left in pending_uploads(claim, core.now)), default=0.0),
         is_guess=share is None or not share.seconds + share.finishing,
     )
 
 
-def step_seconds(core: Core, job: Job, node: NodeId, usual: float, size: int) -> float:
+def post_processing_seconds(core: Core, job: Job, node: NodeId, usual: float, size: int) -> float:
     """Estimate how long a node needs to deliver a frame of `size` bytes with a step that takes an average node `usual` seconds."""
     pace = known_pace(core, job, node)
     slowness = pace.rendering * inverse(job.facts.effort.pace)

@@ -21,7 +21,7 @@ def rendezvous(key: bytes, nodes: Iterable[NodeId], count: int) -> list[NodeId]:
     return nodes[:count]
 
 
-def key_of(site: str, node: NodeId) -> bytes:
+def broadcast_key(site: str, node: NodeId) -> bytes:
     """Return a node's sort key in the broadcast order. A new job is announced along all nodes, sorted by site and
     then by ID."""
     return site.encode() + b"\0" + node
@@ -67,7 +67,7 @@ class Peers:
         if known is None or known.site != peer.site:
             if known is not None:
                 self._remove_from_broadcast_order(known)
-            insort(self._broadcast_order, key_of(peer.site, peer.node))
+            insort(self._broadcast_order, broadcast_key(peer.site, peer.node))
         self._infos[peer.node] = peer
 
     def drop(self, node: NodeId) -> None:
@@ -94,7 +94,7 @@ class Peers:
         info = self._infos.get(node)
         return info is not None and info.pooled
 
-    def lasting(self, nodes: Iterable[NodeId]) -> list[NodeId]:
+    def without_cloud_machines(self, nodes: Iterable[NodeId]) -> list[NodeId]:
         """The nodes that are not cloud machines. Those stop at about the same time, so they are no backup for each other."""
         return [node for node in nodes if not self.is_temporary(node)]
 
@@ -115,14 +115,14 @@ class Peers:
             self._groups[by_memory] = list(kinds.values())
         return self._groups[by_memory]
 
-    def row(self, low: bytes, high: bytes) -> list[bytes]:
-        """Return the sorted `key_of` keys of the peers from `low` up to, but not including, `high`."""
+    def keys_between(self, low: bytes, high: bytes) -> list[bytes]:
+        """Return the sorted `broadcast_key` keys of the peers from `low` up to, but not including, `high`."""
         return self._broadcast_order[
             bisect_left(self._broadcast_order, low) : bisect_left(self._broadcast_order, high)
         ]
 
     def _remove_from_broadcast_order(self, peer: PeerInfo) -> None:
-        del self._broadcast_order[bisect_left(self._broadcast_order, key_of(peer.site, peer.node))]
+        del self._broadcast_order[bisect_left(self._broadcast_order, broadcast_key(peer.site, peer.node))]
 
     def sample(self, rng: random.Random, count: int) -> list[NodeId]:
         """Return up to `count` distinct peers, chosen uniformly at random."""

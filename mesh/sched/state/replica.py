@@ -51,11 +51,11 @@ class Replica:
     watchers: dict[NodeId, float] = field(default_factory=dict)
     """The nodes that subscribe to the ledger here, and when each subscription expires."""
     watching_until: float = 0.0
-    kept_before: bool = False
+    was_keeper: bool = False
     """Whether this node was a keeper at the last check."""
     pulse_pause: float = 0.0
     """The seconds between ledger comparisons. The interval grows while no node works on the job."""
-    home: NodeId | None = None
+    home_keeper: NodeId | None = None
     """The keeper that this node reports to, if it is not a keeper itself."""
     summary_done: int = 0
     """This and the next four fields come from a keeper's last summary, if this node is not a keeper itself."""
@@ -70,7 +70,7 @@ class Replica:
     usage: Usage = field(default_factory=Usage)
     """How many nodes have worked on the job recently. It is counted only while this node follows the ledger."""
 
-    def succeed(self, before: Replica) -> None:
+    def carry_over_from(self, before: Replica) -> None:
         """After a restart on an internal error, take over the subscriptions and `worked_at` from the old record."""
         self.worked_at = before.worked_at
         self.watchers, self.watching_until = before.watchers, before.watching_until
@@ -83,24 +83,24 @@ class Replica:
             self.awake_since = now
             self.renew_all(now)
 
-    def doubt(self) -> None:
+    def clear_summary_complete(self) -> None:
         """Stop relying on a keeper's report that the job is complete, because work may be missing again."""
         self.summary_complete = False
 
-    def say(self) -> None:
+    def mark_claim_changed(self) -> None:
         """Mark this node's claim as changed, so that the next flush sends it."""
         self.own_claim_fresh = True
 
-    def worked(self, now: float) -> None:
+    def note_work(self, now: float) -> None:
         self.worked_at = now
 
-    def disclaim(self, node: NodeId, spans: IntervalSet) -> None:
+    def remove_from_claim(self, node: NodeId, spans: IntervalSet) -> None:
         """Remove from a node's claim the positions that other nodes have taken over."""
         claim = self.claims.get(node)
         if claim is not None:
             claim.spans.remove_all(spans)
 
-    def lapse(self, node: NodeId) -> WorkClaim | None:
+    def expire_claim(self, node: NodeId) -> WorkClaim | None:
         """Empty a node's claim until the node sends a newer one. Return the previous claim, if there was one."""
         claim = self.claims.get(node)
         if claim is not None:

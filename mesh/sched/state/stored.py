@@ -8,8 +8,8 @@ from enum import Enum
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, JobId, NodeId
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.parts import PartState
+from mesh.sched.state.timer import SchedTimer
 from mesh.wire.ledger import Upload
 from mesh.wire.records import CopyRecord, EndedRecord, StoredRecord
 
@@ -45,16 +45,16 @@ class Copy:
     def record(self, pixels: Digest) -> CopyRecord:
         return CopyRecord(pixels, self.size, self.others[:8], self.is_evictable, self.is_delivered)
 
-    def held_by(self, nodes: Iterable[NodeId]) -> None:
+    def add_holders(self, nodes: Iterable[NodeId]) -> None:
         self.others = tuple(dict.fromkeys((*self.others, *nodes)))
 
-    def gone_from(self, node: NodeId) -> None:
+    def remove_holder(self, node: NodeId) -> None:
         if node in self.others:
             self.others = tuple(other for other in self.others if other != node)
 
 
 @dataclass(frozen=True, slots=True)
-class Absence:
+class OfflineResults:
     """The valid results of a job whose holders are all offline (`availability.py`)."""
 
     frames: int
@@ -99,7 +99,7 @@ class Stored:
     durable_on: dict[NodeId, None] = field(default_factory=dict)
     """On the submitter, the other nodes that have confirmed that they store the manifest and the scene."""
     asked_to_copy: dict[NodeId, None] = field(default_factory=dict)
-    postponed: Alarm | None = None
+    postponed: SchedTimer | None = None
     """The timer of the last fetch for which this node's disk had no free space."""
     crowded: set[NodeId] = field(default_factory=set)
     """The nodes that have postponed a copy of the scene, or of a part of it."""
@@ -121,31 +121,31 @@ class Stored:
     is_scene_unchecked: bool = False
     """The job has been over, so a full disk may have taken files of its scene."""
     eviction: EvictionState = field(default_factory=EvictionState)
-    without_room: Collection[NodeId] = ()
-    """The entries of `Facts.without_room` that are current. A node that no longer follows the ledger knows only about
-    itself."""
-    reported_room: tuple[bool, bool] | None = None
+    nodes_without_space: Collection[NodeId] = ()
+    """The entries of `Facts.nodes_without_space` that are current. A node that no longer follows the ledger knows
+    only about itself."""
+    reported_space: tuple[bool, bool] | None = None
     """Whether this node lacked free space at the last check, and whether the ledger recorded that afterwards."""
     unpublished: list[StoredRecord] = field(default_factory=list)
     """Results of an earlier process run, which are copied and published soon after the start."""
-    absence: Absence | None = None
+    offline_results: OfflineResults | None = None
     """The results that are known to be unavailable for now. While there are any, the job is not done."""
     unobtainable: dict[Digest, tuple[NodeId, ...]] = field(default_factory=dict)
     """Results that no node sent when this node last fetched them, each with the nodes that are known to lack it.
     Those nodes are cleared once a client has requested the result."""
-    insisted: bool = False
+    ignores_offline_nodes: bool = False
     """A user on this node has asked to continue without the nodes that are offline."""
     asked_at: float | None = None
     """When a client first asked for the results of a delivered job whose ledger lacks some."""
 
-    def succeed(self, before: Stored) -> None:
+    def carry_over_from(self, before: Stored) -> None:
         """After a restart on an internal error, take over the state that cannot be rebuilt from the stored records."""
         if before.scene is SceneState.HERE:  # FETCHING is not kept: the fetch may never have been emitted
             self.scene = before.scene
         self.parts = PartState(before.parts.scene, asked=before.parts.asked, needs_all=before.parts.needs_all)
         self.scene_asked, self.replaced_root = before.scene_asked, before.replaced_root
         self.durable, self.durable_on = before.durable, before.durable_on
-        self.insisted = before.insisted
+        self.ignores_offline_nodes = before.ignores_offline_nodes
         self.is_scene_evictable, self.written = before.is_scene_evictable, before.written
 
     def put(self, pixels: Digest, copy: Copy) -> Copy:
@@ -167,6 +167,6 @@ class Stored:
     def restore_ended(self, record: EndedRecord) -> None:
         self.is_scene_evictable = record.is_scene_evictable
 
-    def take_up(self, record: StoredRecord) -> None:
+    def restore_unpublished(self, record: StoredRecord) -> None:
         """Register a result that an earlier process run rendered but did not publish."""
         self.unpublished.append(record)

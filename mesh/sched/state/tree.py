@@ -10,7 +10,7 @@ from mesh.model.ids import NodeId
 
 
 @dataclass(slots=True)
-class Tree:
+class BroadcastPlace:
     """Written by `sync`."""
 
     parent: NodeId | None = None
@@ -21,10 +21,10 @@ class Tree:
     subtrees: int = 0
     """How many subtrees this node has been asked to announce the job to."""
 
-    def served(self, child: NodeId) -> None:
+    def remove_child(self, child: NodeId) -> None:
         """Stop waiting for a child, because it has its share of the work or is offline."""
         self.children.pop(child, None)
 
-    def asked(self) -> None:
+    def clear_parent(self) -> None:
         """Forget the parent, because it has been asked for this node's share or cannot be asked."""
         self.parent = None

@@ -60,11 +60,11 @@ class Run:
     job: JobId
     attempt: Attempt
     start: int
-    begun_stop: int
+    original_stop: int
     """The end of the unit when it was started. `stop` decreases when the unit's tail is granted to a thief."""
     stop: int
-    began: float
-    moved: float
+    started_at: float
+    progress_at: float
     """When the engine last reported `fraction`, or was seen to work before its first report."""
     fraction: float = 0.0
     """The progress from 0 to 1, relative to the unit's original size."""
@@ -79,7 +79,7 @@ class Run:
     clock: StallClock = field(init=False)
 
     def __post_init__(self) -> None:
-        self.clock = StallClock(self.began)
+        self.clock = StallClock(self.started_at)
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,14 +95,14 @@ class Grant:
 
 
 @dataclass(slots=True)
-class LastStep:
+class PostProcessingTask:
     """Post-processing that was assigned to this node. Written by `running`."""
 
     pieces: tuple[Digest, ...]
     """The results that are its inputs."""
     awaited: set[Digest]
     """The pieces that are still being fetched."""
-    teller: NodeId
+    assigner: NodeId
     """The node that assigned it, and that is notified if it cannot be done here."""
     until: float
     """A render slot is reserved for it until this time, while the pieces are fetched."""
@@ -113,13 +113,22 @@ class LastStep:
 class Work:
     """The state of each position that this node holds. Written by `running`."""
 
-    __slots__ = ("_sets", "grants", "last_steps", "latest_pace", "load_seconds", "loads", "rendered", "runs")
+    __slots__ = (
+        "_sets",
+        "grants",
+        "latest_pace",
+        "load_seconds",
+        "loads",
+        "post_processing",
+        "rendered",
+        "runs",
+    )
 
     def __init__(self) -> None:
         self._sets = {state: IntervalSet() for state in _HELD}
         self.runs: dict[Attempt, Run] = {}
         self.grants: list[Grant] = []
-        self.last_steps: dict[int, LastStep] = {}
+        self.post_processing: dict[int, PostProcessingTask] = {}
         """The assigned post-processing by position, until it has a result."""
         self.rendered = Share()
         """The totals of what this node's engine has rendered in this process run, including unpublished results."""
@@ -142,7 +151,7 @@ class Work:
     def granted(self) -> IntervalSet:
         return self._sets[UnitState.GRANTED]
 
-    def begun(self) -> list[Run]:
+    def active_runs(self) -> list[Run]:
         """The units that the engine is rendering, the oldest first."""
         return [run for run in self.runs.values() if not (run.queued or run.rendered)]
 
@@ -175,7 +184,7 @@ class Work:
         Unlike `adopt`, this includes positions that this node had granted itself. Those have been passed around in
         a circle before the first thief's confirmation arrived.
         """
-        returned = self.granted.common(spans)
+        returned = self.granted.intersection(spans)
         for grant in self.grants:
             grant.spans.remove_all(returned)
         self.grants = [grant for grant in self.grants if grant.spans]
@@ -194,7 +203,7 @@ class Work:
                     self._move(held, state, UnitState.ABSENT)
         self._forget_last_steps()
 
-    def let_go(self) -> None:
+    def release_all(self) -> None:
         """Give up all positions that are owned or granted, and all post-processing that has not started."""
         for state in _RELEASABLE:
             self._move(self._sets[state], state, UnitState.ABSENT)
@@ -203,32 +212,32 @@ class Work:
 
     # --- post-processing ----------------------------------------------------------------------------
 
-    def gather(self, position: int, step: LastStep) -> None:
+    def accept_post_processing(self, position: int, step: PostProcessingTask) -> None:
         """Accept the post-processing at `position`, which then waits for its pieces."""
         self._move([(position, position + 1)], UnitState.ABSENT, UnitState.GATHERING)
-        self.last_steps[position] = step
+        self.post_processing[position] = step
 
-    def gathered(self) -> int | None:
+    def ready_post_processing(self) -> int | None:
         """Return the position of unstarted post-processing whose pieces have all arrived, or None."""
-        gathering = self._sets[UnitState.GATHERING]
-        ready = (at for at, step in self.last_steps.items() if not step.awaited and at in gathering)
+        step_inputs = self._sets[UnitState.GATHERING]
+        ready = (at for at, step in self.post_processing.items() if not step.awaited and at in step_inputs)
         return next(ready, None)
 
     def slot_kept_until(self) -> float:
         """Return until when a slot is reserved for post-processing that awaits pieces, or 0 if none does."""
-        return max((step.until for step in self.last_steps.values() if step.awaited), default=0.0)
+        return max((step.until for step in self.post_processing.values() if step.awaited), default=0.0)
 
     def _forget_last_steps(self) -> None:
         """Drop the records of post-processing that is neither waiting nor running any more."""
         active = self._sets[UnitState.GATHERING], self._sets[UnitState.RUNNING]
-        gone = [position for position in self.last_steps if not any(position in held for held in active)]
+        gone = [position for position in self.post_processing if not any(position in held for held in active)]
         for position in gone:
-            del self.last_steps[position]
+            del self.post_processing[position]
 
     # --- rendering ----------------------------------------------------------------------------------
 
     def start(self, run: Run) -> None:
-        source = UnitState.GATHERING if run.start in self.last_steps else UnitState.OWNED
+        source = UnitState.GATHERING if run.start in self.post_processing else UnitState.OWNED
         self._move([(run.start, run.stop)], source, UnitState.RUNNING)
         self.runs[run.attempt] = run
 
@@ -242,7 +251,7 @@ class Work:
     def stop(self, run: Run, *, keep: bool) -> None:
         """End a unit without a result. With `keep`, its positions are owned again. Post-processing is never kept,
         because it has to be assigned again."""
-        keep = keep and run.start not in self.last_steps
+        keep = keep and run.start not in self.post_processing
         self._move([(run.start, run.stop)], UnitState.RUNNING, UnitState.OWNED if keep else UnitState.ABSENT)
         del self.runs[run.attempt]
         self._forget_last_steps()
@@ -260,7 +269,7 @@ class Work:
         del self.runs[run.attempt]
         self._forget_last_steps()
 
-    def count(self, buckets: int, seconds: float) -> None:
+    def record_rendered(self, buckets: int, seconds: float) -> None:
         """Record that the engine has rendered `buckets` in `seconds`."""
         self.rendered.buckets += buckets
         self.rendered.seconds += seconds
@@ -270,7 +279,7 @@ class Work:
         """Mark as stored a span that an earlier process run rendered."""
         self._move(self.stored.outside(*span), UnitState.ABSENT, UnitState.STORED)
 
-    def unload(self, span: Interval) -> None:
+    def release_stored(self, span: Interval) -> None:
         """Give up the stored positions in `span`, because they are published or no longer needed."""
         self._move(self.stored.within(*span), UnitState.STORED, UnitState.ABSENT)
 
@@ -281,14 +290,14 @@ class Work:
         self._move(granted, UnitState.OWNED, UnitState.GRANTED)
         self.grants.append(Grant(thief, request, granted))
 
-    def hand_over(self, thief: NodeId, request: int) -> IntervalSet | None:
+    def confirm_grant(self, thief: NodeId, request: int) -> IntervalSet | None:
         """Complete a grant that the thief has confirmed, so that this node no longer claims its positions. Return
         them, or None if there is no such grant."""
         confirmed = next((grant for grant in self.grants if grant.answers(thief, request)), None)
         if confirmed is None:
             return None
         self.grants.remove(confirmed)
-        self._move(self.granted.common(confirmed.spans), UnitState.GRANTED, UnitState.ABSENT)
+        self._move(self.granted.intersection(confirmed.spans), UnitState.GRANTED, UnitState.ABSENT)
         return confirmed.spans
 
     def take_back(self, matches: Callable[[Grant], bool]) -> bool:
@@ -296,7 +305,7 @@ class Work:
         were any such positions."""
         reclaimed = IntervalSet()
         for grant in filter(matches, self.grants):
-            reclaimed.add_all(self.granted.common(grant.spans))
+            reclaimed.add_all(self.granted.intersection(grant.spans))
         self.grants = [grant for grant in self.grants if not matches(grant)]
         self._move(reclaimed, UnitState.GRANTED, UnitState.OWNED)
         return bool(reclaimed)

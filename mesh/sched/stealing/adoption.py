@@ -32,15 +32,15 @@ class Adoption:
     def adopt(self, job: Job, spans: IntervalSet) -> IntervalSet:
         """Take ownership of the positions in `spans` that are missing and unclaimed, and return them.
 
-        The post-processing of a split frame is never adopted, because `last_steps.py` assigns it.
+        The post-processing of a split frame is never adopted, because `post_processing.py` assigns it.
         """
         core = self._core
         if job.ended or core.leaving:  # a claim that outlives its node blocks the work for a whole lease
             return IntervalSet()
-        free = job.facts.missing.common(spans)
+        free = job.facts.missing.intersection(spans)
         for claim in job.replica.claims.values():
             free.remove_all(claim.spans)
-        free.remove_all(job.layout.loose_last_steps(free))
+        free.remove_all(job.layout.separate_steps(free))
         taken = job.work.adopt(free)
         if taken:
             core.claims_changed(job)

@@ -2,8 +2,8 @@
 
 No node owns or steals such units, because only a node that follows the source's ledger knows which of them are ready. The
 job's first keeper follows it, and sends each ready unit with the list of its inputs to the node that would finish it first.
-That node treats it like a post-processing step: it claims the unit and fetches the inputs (`running/gathering.py`). A unit
-that is still missing and no longer claimed is assigned again.
+That node treats it like a post-processing step: it claims the unit and fetches the inputs
+(`running/step_inputs.py`). A unit that is still missing and no longer claimed is assigned again.
 """
 
 from __future__ import annotations
@@ -26,13 +26,13 @@ from mesh.sched.ledger.chains import unbroken_frames
 from mesh.sched.ledger.inputs import frame_results
 from mesh.sched.ledger.intervals import IntervalSet
 from mesh.sched.notifications import JobResult
-from mesh.sched.running.gathering import Gathering
-from mesh.sched.state.alarm import Alarm
+from mesh.sched.running.step_inputs import StepInputs
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
-from mesh.sched.state.pace import known_pace, step_seconds
-from mesh.sched.state.trade import Assigned
-from mesh.sched.stealing.last_steps import BYTES_A_SECOND, busy_for
+from mesh.sched.state.pace import known_pace, post_processing_seconds
+from mesh.sched.state.steal_state import Assigned
+from mesh.sched.state.timer import SchedTimer
+from mesh.sched.stealing.post_processing import FETCH_BYTES_PER_SECOND, busy_for
 from mesh.sched.stealing.speculation import Speculation
 from mesh.sched.storage.part_copies import lost_parts
 from mesh.sched.sync.recorder import Recorder
@@ -73,7 +73,7 @@ class InputDispatch:
         core: Core,
         recorder: Recorder,
         ranking: Ranking,
-        gathering: Gathering,
+        step_inputs: StepInputs,
         want: Callable[[Job, int], None],
         speculation: Speculation,
     ) -> None:
@@ -81,7 +81,7 @@ class InputDispatch:
         self._core = core
         self._recorder = recorder
         self._ranking = ranking
-        self._gathering = gathering
+        self._step_inputs = step_inputs
         self._want = want
         self._speculation = speculation
 
@@ -93,10 +93,16 @@ class InputDispatch:
         """
         core, inputs = self._core, job.manifest.inputs
         source = None if inputs is None else core.jobs.get(inputs.job)
-        if inputs is None or source is None or job.paused or not core.leads(job) or waits_for(core, job):
+        if (
+            inputs is None
+            or source is None
+            or job.paused
+            or not core.is_first_keeper(job)
+            or waits_for(core, job)
+        ):
             return
-        if core.now < job.trade.next_round:
-            core.wake((Alarm.INPUTS, job.id), job.trade.next_round)
+        if core.now < job.stealing.next_round:
+            core.set_timer((SchedTimer.INPUTS, job.id), job.stealing.next_round)
             return
         usable = unbroken_frames(source.facts, source.layout) if source.manifest.traits.chained else None
         if inputs.dedicated and source.facts.complete and source.facts.frames_failed:
@@ -123,7 +129,7 @@ class InputDispatch:
             elif is_finished:
                 for frame in frames:
                     self._want(source, frame)
-        job.trade.next_round = core.now + _PAUSE_SECONDS + _PAUSE_PER_CHECK * checks
+        job.stealing.next_round = core.now + _PAUSE_SECONDS + _PAUSE_PER_CHECK * checks
 
     def _fail_with_source(self, job: Job, inputs: Inputs, source: Job, usable: int | None) -> None:
         """Fail the remaining units, because the source frames that they read have failed.
@@ -149,7 +155,7 @@ class InputDispatch:
             return []
         results: list[JobResult] = []
         for frame in reversed(frames):  # the last frame is the most likely to be missing
-            found = frame_results(source.facts, source.layout, frame, self._core.here)
+            found = frame_results(source.facts, source.layout, frame, self._core.is_online)
             if found is None:
                 return []
             results += reversed(found)
@@ -164,7 +170,7 @@ class InputDispatch:
         assigned again.
         """
         core, job = self._core, state.job
-        assigned = job.trade.assigned
+        assigned = job.stealing.assigned
         self._reconcile_assignments(state)
         covered = IntervalSet()
         for node, held in state.held.items():
@@ -190,19 +196,21 @@ class InputDispatch:
         An assignment is obsolete if its unit is done, or its node has died or has not claimed it in time.
         """
         core, job = self._core, state.job
-        assigned, claims = job.trade.assigned, job.replica.claims
+        assigned, claims = job.stealing.assigned, job.replica.claims
         state.held = {
-            node: job.facts.missing.common(claims[node].spans) for node in claims if core.here(node)
+            node: job.facts.missing.intersection(claims[node].spans)
+            for node in claims
+            if core.is_online(node)
         }
-        state.held[core.me] = job.facts.missing.common(job.work.claimed())
+        state.held[core.me] = job.facts.missing.intersection(job.work.claimed())
         for position, assignment in list(assigned.items()):
-            if position not in job.facts.missing or not core.here(assignment.node):
+            if position not in job.facts.missing or not core.is_online(assignment.node):
                 del assigned[position]
             elif core.now < assignment.at + core.config.settle_seconds:  # its claim may still be on its way
                 state.held.setdefault(assignment.node, IntervalSet()).add(position, position + 1)
             elif position not in state.held.get(assignment.node, ()):
                 del assigned[position]
-                job.trade.resting[assignment.node] = core.now + _REST_SECONDS
+                job.stealing.resting[assignment.node] = core.now + _REST_SECONDS
 
     def _fastest_idle(self, state: _Round) -> NodeId | None:
         """Return the idle node with the best measured pace."""
@@ -248,28 +256,28 @@ class InputDispatch:
     def _allowed_nodes(self, job: Job) -> list[NodeId]:
         """Return the online nodes that can render the job within its machine limit and its user's quota."""
         core = self._core
-        nodes = [core.me] * core.i_can_render(job) + list(filter(core.here, core.other_able(job)))
+        nodes = [core.me] * core.i_can_render(job) + list(filter(core.is_online, core.eligible_peers(job)))
         return [node for node in nodes if self._ranking.allows(job, node)]
 
     def _can_use_more(self, job: Job) -> bool:
         """Whether a job is known to have work that a free node could start."""
         core = self._core
         if (
-            not core.follows(job)
+            not core.follows_ledger(job)
             or job.manifest.traits.in_order
-            or not any(map(core.here, job.facts.scene_holders))
+            or not any(map(core.is_online, job.facts.scene_holders))
             or lost_parts(core, job)
         ):
             return False
         if (inputs := job.manifest.inputs) is not None:
-            return is_readable(core, inputs.job) and job.open_work().size > len(job.trade.assigned)
-        return bool(job.lendable()) or any(claim.spare for claim in job.replica.claims.values())
+            return is_readable(core, inputs.job) and job.open_work().size > len(job.stealing.assigned)
+        return bool(job.grantable()) or any(claim.spare for claim in job.replica.claims.values())
 
     def _has_work(self, job: Job, node: NodeId) -> bool:
         """Return whether the node claims open work of the job."""
         claim = job.replica.claims.get(node)
         spans = job.work.claimed() if node == self._core.me else claim.spans if claim else IntervalSet()
-        return bool(job.open_work().common(spans))
+        return bool(job.open_work().intersection(spans))
 
     def _share(self, state: _Round) -> int:
         """Return how many nodes the job may occupy, in proportion to its priority among the open jobs.
@@ -285,7 +293,9 @@ class InputDispatch:
             for job in self._ranking.ranked()
             if job.open_work() and not job.manifest.traits.chained and job.id not in lenders
         )
-        others = sum(core.priority(job) for job in ranked if core.i_can_render(job) or core.other_able(job))
+        others = sum(
+            core.priority(job) for job in ranked if core.i_can_render(job) or core.eligible_peers(job)
+        )
         own = core.priority(state.job) * (1 + len(lenders))
         return math.ceil(len(state.able) * own / (own + others))
 
@@ -297,7 +307,7 @@ class InputDispatch:
         """
         limit = _MAX_UNITS_PER_NODE if left > state.joining else 1
         is_below_share = sum(state.load(node) > 0 for node in state.able) < share
-        resting = state.job.trade.resting
+        resting = state.job.stealing.resting
         return [
             node
             for node in state.able
@@ -328,22 +338,24 @@ class InputDispatch:
         if not free:
             return
         node = min(free, key=partial(_seconds_to_finish, core, state, results))
-        job.trade.assigned[position] = Assigned(node, core.now, is_second=position in job.trade.assigned)
+        job.stealing.assigned[position] = Assigned(
+            node, core.now, is_second=position in job.stealing.assigned
+        )
         state.held.setdefault(node, IntervalSet()).add(position, position + 1)
         pieces = tuple(
-            Piece(result.pixels, tuple(filter(core.here, result.holders))[:4], result.unit.frame)
+            Piece(result.pixels, tuple(filter(core.is_online, result.holders))[:4], result.unit.frame)
             for result in results
         )
         if node == core.me:
-            self._gathering.take(job, position, pieces, core.me)
+            self._step_inputs.accept(job, position, pieces, core.me)
         else:
             core.send(node, FinishFrame(job.id, position, pieces, job.facts.rerenders.epoch(unit.frame)))
 
 
 def _seconds_to_finish(core: Core, state: _Round, results: Sequence[JobResult], node: NodeId) -> float:
     """Estimate how long the node needs to fetch the inputs, finish its current work and run one more unit."""
-    fetching = sum(result.size for result in results if node not in result.holders) / BYTES_A_SECOND
-    unit = step_seconds(core, state.job, node, usual=state.job.facts.effort.pace or 1.0, size=0)
+    fetching = sum(result.size for result in results if node not in result.holders) / FETCH_BYTES_PER_SECOND
+    unit = post_processing_seconds(core, state.job, node, usual=state.job.facts.effort.pace or 1.0, size=0)
     return fetching + state.busy_for(node) + (1 + state.load(node)) * unit
 
 

@@ -10,10 +10,10 @@ from __future__ import annotations
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import NodeId
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.estimates import inverse
 from mesh.sched.state.pace import thief_pace
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.stealing.speculation import Speculation
 from mesh.sched.stealing.victim import Victim
 from mesh.sched.stealing.work_hints import WorkHints
@@ -32,7 +32,7 @@ split."""
 
 
 @dataclass(frozen=True, slots=True)
-class Waiting:
+class ParkedRequest:
     """A parked steal request, with the times of its arrival and its expiry."""
 
     request: StealRequest
@@ -40,13 +40,13 @@ class Waiting:
     until: float
 
 
-class Requests:
+class StealRequests:
     def __init__(self, core: Core, victim: Victim, work_hints: WorkHints, speculation: Speculation) -> None:
         self._core = core
         self._victim = victim
         self._work_hints = work_hints
         self._speculation = speculation
-        self._parked: dict[NodeId, Waiting] = {}
+        self._parked: dict[NodeId, ParkedRequest] = {}
         """The parked requests by thief, in the order in which they are served."""
         self._served_at = 0.0
 
@@ -64,22 +64,22 @@ class Requests:
         for want in request.wants:
             job = core.jobs.get(want.job)
             if job is not None and want.speed > 0:
-                job.trade.heard_pace = inverse(want.speed)
+                job.stealing.peer_pace = inverse(want.speed)
         if self._answer(sender, request):
             return
         if request.wait and peer is not None:
-            self._park(sender, request, 2 * core.config.wait_most_seconds)
+            self._park(sender, request, 2 * core.config.wait_max_seconds)
         elif self._awaits_work_for(sender, request):
-            self._park(sender, request, core.config.deal_patience_seconds)
+            self._park(sender, request, core.config.distribution_wait_seconds)
         else:
             self._refuse(sender, request)
 
     def _park(self, thief: NodeId, request: StealRequest, seconds: float) -> None:
         """Park a request for this long. A thief that did not ask to wait expects an answer by then."""
         core = self._core
-        self._parked[thief] = Waiting(request, core.now, core.now + seconds)
+        self._parked[thief] = ParkedRequest(request, core.now, core.now + seconds)
         if not request.wait:
-            core.wake((Alarm.SERVE,), core.now + seconds)
+            core.set_timer((SchedTimer.SERVE,), core.now + seconds)
         self._plan_recheck()
 
     def serve(self) -> None:
@@ -96,7 +96,7 @@ class Requests:
             (len(self._parked) - _MAX_MISSES) * _PAUSE_PER_REQUEST, core.config.flush_seconds
         )
         if core.now < due:
-            core.wake((Alarm.SERVE,), due)
+            core.set_timer((SchedTimer.SERVE,), due)
             return
         self._served_at = core.now
         misses = 0
@@ -114,7 +114,7 @@ class Requests:
                     break
         self._plan_recheck()
 
-    def _has_found_work(self, thief: NodeId, waiting: Waiting) -> bool:
+    def _has_found_work(self, thief: NodeId, waiting: ParkedRequest) -> bool:
         """Return whether a claim that is newer than the request shows that the thief is rendering."""
         jobs = (self._core.jobs.get(want.job) for want in waiting.request.wants)
         claims = (job.replica.claims.get(thief) for job in jobs if job is not None)
@@ -126,9 +126,9 @@ class Requests:
         Even if an engine reports no progress, the elapsed time shows that its unit is worth splitting.
         """
         core = self._core
-        began = [run.began for job in core.awake.values() for run in job.work.runs.values()]
+        began = [run.started_at for job in core.awake.values() for run in job.work.runs.values()]
         if self._parked and began:
-            core.wake((Alarm.SERVE,), core.now + max(_RECHECK_SECONDS, (core.now - min(began)) / 2))
+            core.set_timer((SchedTimer.SERVE,), core.now + max(_RECHECK_SECONDS, (core.now - min(began)) / 2))
 
     def on_peer_down(self, thief: NodeId) -> None:
         self._parked.pop(thief, None)
@@ -138,7 +138,7 @@ class Requests:
     def _answer(self, thief: NodeId, request: StealRequest) -> bool:
         """Grant work, or refer a waiting thief to a node with spare work.
         Returns whether the request is answered."""
-        if self._victim.give(thief, request):
+        if self._victim.try_grant(thief, request):
             return True
         return request.wait and self._send_hint(thief, request)
 
@@ -153,7 +153,7 @@ class Requests:
             if job is None or job.ended or job.paused:
                 continue
             hint = self._work_hints.hint_for(job, thief, thief_pace(want).speed)
-            straggler = None if hint else self._speculation.straggler(job, thief, want)
+            straggler = None if hint else self._speculation.straggler_hint(job, thief, want)
             found = hint or straggler
             if found is not None:
                 is_straggler = straggler is not None

@@ -14,13 +14,13 @@ from __future__ import annotations
 from mesh.model.ids import NodeId
 from mesh.model.weights import mixed
 from mesh.sched.ledger.intervals import IntervalSet
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.peers import rendezvous
-from mesh.sched.state.trade import Debounced
+from mesh.sched.state.steal_state import Debounced
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.stealing.adoption import Adoption
-from mesh.sched.stealing.bridging import older_owners
+from mesh.sched.stealing.pool_bridge import owners_without_pools
 
 
 class Rescue:
@@ -42,11 +42,11 @@ class Rescue:
     def _expire_claim(self, job: Job, node: NodeId) -> IntervalSet:
         """Expire the node's claim and return its positions. The units that it was rendering are marked as
         interrupted, so that they are started first."""
-        claim = job.replica.lapse(node)
+        claim = job.replica.expire_claim(node)
         if claim is None:
             return IntervalSet()
         begun = job.layout.spans(activity.unit for activity in claim.activities)
-        job.trade.interrupted.add_all(begun.common(job.facts.missing))
+        job.stealing.interrupted.add_all(begun.intersection(job.facts.missing))
         return claim.spans
 
     def _adopt_later(self, job: Job, node: NodeId, spans: IntervalSet) -> None:
@@ -55,12 +55,12 @@ class Rescue:
         if not spans or job.ended:
             return
         core.touch(job)
-        if core.keeps(job):
+        if core.is_keeper(job):
             self._to_adopt[job.id, node] = spans
             wait = core.config.rescue_seconds * (1 + self._rank(job, node))
-            core.wake((Alarm.ADOPT, job.id, node), core.now + wait)
+            core.set_timer((SchedTimer.ADOPT, job.id, node), core.now + wait)
 
-    def on_turn(self, job: Job, node: NodeId) -> None:
+    def on_adoption_turn(self, job: Job, node: NodeId) -> None:
         """Adopt the work of the dead `node` that no earlier keeper has adopted."""
         left = self._to_adopt.pop((job.id, node), None)
         if left is not None:
@@ -73,11 +73,11 @@ class Rescue:
         if job.ended:
             return False
         if self._is_active(job):
-            core.wake((Alarm.PATROL, job.id), core.now + core.config.patrol_seconds)
+            core.set_timer((SchedTimer.PATROL, job.id), core.now + core.config.patrol_seconds)
             return True
-        job.trade.orphans, job.trade.clashes = Debounced(), Debounced()
+        job.stealing.orphans, job.stealing.clashes = Debounced(), Debounced()
         if leases := self._leases(job):
-            core.wake((Alarm.PATROL, job.id), max(core.now, min(expiry for _, expiry in leases)))
+            core.set_timer((SchedTimer.PATROL, job.id), max(core.now, min(expiry for _, expiry in leases)))
         return False
 
     def _is_active(self, job: Job) -> bool:
@@ -93,10 +93,10 @@ class Rescue:
             or job.is_in_progress
             or job.controls.max_nodes
             or self._needs_dispatch(job)
-            or job.facts.awaiting_last_step
+            or job.facts.awaiting_post_processing
             or job.sums is not None
             or any(claim.spans for node, claim in replica.claims.items() if node in core.out_of_reach)
-            or older_owners(core, job)
+            or owners_without_pools(core, job)
         ):
             return True
         return bool(self._conflicts(job) or _unclaimed(job)) and not (
@@ -113,7 +113,7 @@ class Rescue:
         if source is None or source.ended or source.facts.results:
             return True
         # Otherwise only a node that watches the source needs the patrol, which renews its watch.
-        return not core.keeps(source) and (job.submitter == core.me or core.leads(job))
+        return not core.is_keeper(source) and (job.submitter == core.me or core.is_first_keeper(job))
 
     def patrol(self, job: Job) -> None:
         """Expire old claims, adopt work that has stayed unclaimed,
@@ -126,10 +126,10 @@ class Rescue:
             if expiry <= core.now:
                 self._expire_claim(job, node)
         unclaimed = _unclaimed(job)
-        job.trade.orphans.see(unclaimed, core.now)
+        job.stealing.orphans.observe(unclaimed, core.now)
         # Turns are two patrols apart, because a keeper may notice the work a whole patrol later than the next one.
         wait = config.settle_seconds + 2 * config.patrol_seconds * self._rank(job, core.me)
-        orphaned = job.trade.orphans.ripe(core.now, wait)
+        orphaned = job.stealing.orphans.pop_persistent(core.now, wait)
         if orphaned:
             self._adoption.adopt_from(job, None, orphaned)
         elif core.out_of_reach and not unclaimed and not job.paused and not self._has_work_for_all():
@@ -151,7 +151,7 @@ class Rescue:
 
     def reset(self, job: Job) -> None:
         """Restart the leases and the patrol's waits after a sleep, during which no renewal could arrive."""
-        job.trade.orphans, job.trade.clashes = Debounced(), Debounced()
+        job.stealing.orphans, job.stealing.clashes = Debounced(), Debounced()
         job.replica.renew_all(self._core.now)
 
     def _leases(self, job: Job) -> list[tuple[NodeId, float]]:
@@ -173,16 +173,16 @@ class Rescue:
         if job.work.owned:
             for node, claim in job.replica.claims.items():
                 if mixed(job.id, node) > mixed(job.id, self._core.me):
-                    clashes.add_all(job.work.owned.common(claim.spans))
-        return clashes.without(job.trade.begun_twice()) if clashes else clashes
+                    clashes.add_all(job.work.owned.intersection(claim.spans))
+        return clashes.without(job.stealing.speculative_positions()) if clashes else clashes
 
     def _release_conflicts(self, job: Job) -> None:
         """Release the positions whose conflict with another node's claim has lasted for `settle_seconds`."""
         core = self._core
-        job.trade.clashes.see(self._conflicts(job), core.now)
-        lasting = job.trade.clashes.ripe(core.now, core.config.settle_seconds)
+        job.stealing.clashes.observe(self._conflicts(job), core.now)
+        lasting = job.stealing.clashes.pop_persistent(core.now, core.config.settle_seconds)
         if lasting:
-            job.work.release(job.work.owned.common(lasting))
+            job.work.release(job.work.owned.intersection(lasting))
             core.claims_changed(job)
 
     def _rank(self, job: Job, about: NodeId) -> int:
@@ -199,5 +199,5 @@ def _unclaimed(job: Job) -> IntervalSet:
     for claim in job.replica.claims.values():
         unclaimed.remove_all(claim.spans)
     unclaimed.remove_all(job.work.claimed())
-    unclaimed.remove_all(job.layout.loose_last_steps(unclaimed))
+    unclaimed.remove_all(job.layout.separate_steps(unclaimed))
     return unclaimed

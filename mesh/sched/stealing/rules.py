@@ -18,18 +18,18 @@ distribution of a job, and to frames with post-processing."""
 
 
 @dataclass(frozen=True, slots=True)
-class Stock:
+class VictimWork:
     """A victim's work on one job, in buckets."""
 
     owned: int
     """Owned and not started."""
     tail: int
     """The end of the running unit, which the engine has not reached."""
-    in_hand: int
+    in_progress: int
     """Being rendered, and so not available."""
-    frame: int
+    frame_size: int
     """The size of a whole frame."""
-    grain: int
+    min_piece: int
     """The smallest piece that is worth a steal."""
     chunk: int
     """The most that one node gets in one grant, or 0 for no limit."""
@@ -51,55 +51,66 @@ class Portion:
 
 
 def portion(
-    stock: Stock, mine: float, thief: float, *, i_render: bool, idle: bool, nodes: int = 1
+    victim_work: VictimWork, mine: float, thief: float, *, i_render: bool, idle: bool, nodes: int = 1
 ) -> Portion:
     """Return how much a thief gets.
     `thief` and `mine` are the two speeds in buckets per second, or 0 if unknown.
 
     The thief gets half or, if both speeds are known, so much that both nodes finish together. During the
-    first distribution of a job, each side may stand for several nodes (`nodes` and `stock.nodes`), and they
+    first distribution of a job, each side may stand for several nodes (`nodes` and `victim_work.nodes`), and they
     share in that proportion.
 
     Work is divided into whole frames while there are at least two, and then into buckets, but not into pieces
-    below `grain`. Work that is too small to divide goes whole to a thief that is `idle`, but not to one that
+    below `min_piece`. Work that is too small to divide goes whole to a thief that is `idle`, but not to one that
     only prefetches. A victim that will not render the job next (`i_render` is false) still keeps half of many
     frames, because other thieves will come.
     """
-    fraction = _thief_fraction(thief, mine, nodes, stock.nodes)
-    limit = stock.chunk * nodes or stock.owned + stock.tail
-    is_distributing = max(nodes, stock.nodes) > 1
-    if stock.owned:
-        if not i_render and stock.owned <= (1 if is_distributing else stock.frame):
-            return Portion(owned=min(stock.owned, limit))  # it would only sit idle here
-        fair_share = fraction * (stock.owned + stock.tail + stock.in_hand)
-        is_below_a_frame = is_distributing and fair_share < _ALMOST_A_FRAME * nodes * stock.frame
-        if stock.owned >= 2 * stock.frame and not is_below_a_frame:
-            frames = min(max(1, round(fair_share / stock.frame)), stock.owned // stock.frame)
-            return Portion(owned=min(frames * stock.frame, limit))
-        count = min(round(fair_share), stock.owned)
+    fraction = _thief_fraction(thief, mine, nodes, victim_work.nodes)
+    limit = victim_work.chunk * nodes or victim_work.owned + victim_work.tail
+    is_distributing = max(nodes, victim_work.nodes) > 1
+    if victim_work.owned:
+        if not i_render and victim_work.owned <= (1 if is_distributing else victim_work.frame_size):
+            return Portion(owned=min(victim_work.owned, limit))  # it would only sit idle here
+        fair_share = fraction * (victim_work.owned + victim_work.tail + victim_work.in_progress)
+        is_below_a_frame = is_distributing and fair_share < _ALMOST_A_FRAME * nodes * victim_work.frame_size
+        if victim_work.owned >= 2 * victim_work.frame_size and not is_below_a_frame:
+            frames = min(
+                max(1, round(fair_share / victim_work.frame_size)),
+                victim_work.owned // victim_work.frame_size,
+            )
+            return Portion(owned=min(frames * victim_work.frame_size, limit))
+        count = min(round(fair_share), victim_work.owned)
         if (
-            is_distributing and idle and stock.in_hand
+            is_distributing and idle and victim_work.in_progress
         ):  # with more nodes than units, every share would be nothing
             count = max(1, count)
         # Round most of a frame up to a whole one, so that its pieces need not be collected again.
-        prefers_whole_frame = stock.has_last_step and stock.in_hand and not is_distributing
-        if prefers_whole_frame and _ALMOST_A_FRAME * stock.frame <= count < stock.frame <= stock.owned:
-            count = stock.frame
-        if not is_distributing and (count < stock.grain or stock.owned - count < stock.grain):
+        prefers_whole_frame = victim_work.has_last_step and victim_work.in_progress and not is_distributing
+        if (
+            prefers_whole_frame
+            and _ALMOST_A_FRAME * victim_work.frame_size
+            <= count
+            < victim_work.frame_size
+            <= victim_work.owned
+        ):
+            count = victim_work.frame_size
+        if not is_distributing and (
+            count < victim_work.min_piece or victim_work.owned - count < victim_work.min_piece
+        ):
             # The work is too small to divide. An idle thief gets all of it if the victim is busy, and any
             # thief does if the victim would not render it.
-            count = stock.owned if not i_render or (idle and stock.in_hand) else 0
+            count = victim_work.owned if not i_render or (idle and victim_work.in_progress) else 0
         return Portion(owned=min(count, limit))
-    count = min(round(fraction * (stock.tail + stock.in_hand)), stock.tail)
-    return Portion(tail=min(count, limit)) if count >= max(1, stock.grain) else Portion()
+    count = min(round(fraction * (victim_work.tail + victim_work.in_progress)), victim_work.tail)
+    return Portion(tail=min(count, limit)) if count >= max(1, victim_work.min_piece) else Portion()
 
 
-def deliverable(share: Portion, stock: Stock, thief: Pace, deadline: float) -> Portion:
+def deliverable(share: Portion, victim_work: VictimWork, thief: Pace, deadline: float) -> Portion:
     """Reduce a share to what the thief can deliver in `deadline` seconds, when the victim would have delivered everything."""
-    count = thief.buckets_within(deadline, stock.frame)
-    if count >= stock.frame:
-        count -= count % stock.frame
-    elif count < stock.grain:
+    count = thief.buckets_within(deadline, victim_work.frame_size)
+    if count >= victim_work.frame_size:
+        count -= count % victim_work.frame_size
+    elif count < victim_work.min_piece:
         count = 0
     return Portion(owned=min(share.owned, count), tail=min(share.tail, count))
 
@@ -118,7 +129,7 @@ def worth_asking(spare: float, theirs: float, mine: float, grain_seconds: float)
         return True
     if 0 < (spare + 1) * mine < theirs:  # the victim would finish before the thief's first bucket
         return False
-    grain = grain_of(inverse(speed), grain_seconds)
+    grain = min_piece_size(inverse(speed), grain_seconds)
     return (spare + 1) * _thief_fraction(mine, theirs, 1, 1) >= 1.5 * grain - 0.5
 
 
@@ -129,9 +140,7 @@ def _thief_fraction(thief: float, mine: float, nodes: int, others: int) -> float
     return nodes * ratio / (nodes * ratio + others)
 
 
-def worth_starting_again(
-    left: float, need: float, cost: float, factor: float, *, is_slow: bool = False
-) -> bool:
+def worth_speculating(left: float, need: float, cost: float, factor: float, *, is_slow: bool = False) -> bool:
     """Return whether speculative execution pays. The straggler will deliver the unit in `left` seconds, and
     an idle node would take `need`.
 
@@ -142,7 +151,7 @@ def worth_starting_again(
 
 
 @dataclass(frozen=True, slots=True)
-class Candidate:
+class VictimCandidate:
     """A possible victim."""
 
     node: NodeId
@@ -152,7 +161,7 @@ class Candidate:
     """Seconds that a steal from it takes."""
 
 
-def choose_victim(victims: Sequence[Candidate], rng: random.Random) -> Candidate | None:
+def choose_victim(victims: Sequence[VictimCandidate], rng: random.Random) -> VictimCandidate | None:
     """Draw two victims, weighted by spare work per second of steal cost, and return the better one.
 
     This balances almost optimally, without all thieves asking the same node (the power of two choices,
@@ -165,11 +174,11 @@ def choose_victim(victims: Sequence[Candidate], rng: random.Random) -> Candidate
     return max(pair, key=_spare_per_cost)
 
 
-def _spare_per_cost(victim: Candidate) -> float:
+def _spare_per_cost(victim: VictimCandidate) -> float:
     return (victim.spare + 1) / (victim.cost + 0.001)
 
 
-def grain_of(pace: float, seconds: float) -> int:
+def min_piece_size(pace: float, seconds: float) -> int:
     """Return how many buckets take `seconds` at `pace` seconds each: at least one,
     or 0 if the pace is unknown."""
     if pace <= 0:

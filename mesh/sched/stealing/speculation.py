@@ -26,14 +26,14 @@ from mesh.model.features import Feature
 from mesh.model.ids import JobId, NodeId
 from mesh.sched.ledger.intervals import Interval, IntervalSet
 from mesh.sched.notifications import SpeculativeStart
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
-from mesh.sched.state.estimates import inverse, sending_of, time_left, under_way, usual_pace
+from mesh.sched.state.estimates import inverse, pending_uploads, running_units, time_left, usual_pace
 from mesh.sched.state.job import Job
 from mesh.sched.state.links import SLOW_SECONDS
 from mesh.sched.state.pace import Pace, has_better_device, known_pace, own_pace, thief_pace
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.state.work import Run
-from mesh.sched.stealing.rules import worth_starting_again
+from mesh.sched.stealing.rules import worth_speculating
 from mesh.sched.stealing.work_hints import WorkHints
 from mesh.sched.sync.recorder import Recorder
 from mesh.wire.fields import MAX_SECONDS
@@ -54,7 +54,7 @@ claims only periodically, and considers only this many of the slowest nodes for 
 
 
 @dataclass(frozen=True, slots=True)
-class SecondStart:
+class SpeculativeGrant:
     """The positions of a unit that a helper was asked to start as well."""
 
     start: int
@@ -79,7 +79,7 @@ class _StragglerHint:
 
 
 @dataclass(frozen=True, slots=True)
-class Undelivered:
+class UndeliveredUnit:
     """A unit that a node is rendering or sending."""
 
     node: NodeId
@@ -107,15 +107,15 @@ class Speculation:
         """The latest hint about each straggler."""
         self._scans: dict[JobId, tuple[float, list[NodeId]]] = {}
         """For each job, when its claims were last scanned, and the nodes whose units will take longest."""
-        self._unconfirmed: dict[tuple[JobId, NodeId, int], SecondStart] = {}
+        self._unconfirmed: dict[tuple[JobId, NodeId, int], SpeculativeGrant] = {}
         """The speculative grants that are not confirmed yet, by job, helper and request."""
         self._returned: dict[JobId, dict[SpeculationFact, bool]] = {}
         """The speculative starts of this node's units that their helpers have given up, each with whether it
         has failed. The ledger records neither."""
 
-    def unit_to_start_again(
+    def unit_to_speculate_on(
         self, thief: NodeId, request: StealRequest
-    ) -> tuple[Job, Want, Undelivered] | None:
+    ) -> tuple[Job, Want, UndeliveredUnit] | None:
         """Return a unit of this node that the thief should execute speculatively, with its job and the
         matching `Want`. Returns None if there is none, or if the thief could steal unstarted work instead."""
         core = self._core
@@ -129,14 +129,18 @@ class Speculation:
                 return job, want, late
         return None
 
-    def straggler(self, job: Job, thief: NodeId, want: Want) -> Hint | None:
+    def straggler_hint(self, job: Job, thief: NodeId, want: Want) -> Hint | None:
         """Return a hint that names a node whose unit the waiting `thief` should execute speculatively.
 
         A keeper judges this from the claims. Each straggler is named to one thief at a time.
         """
         core = self._core
         pace = thief_pace(want, job.facts.effort.pace)
-        if not core.follows(job) or not self._may_help(job, thief) or self._has_better_work(job, thief, pace):
+        if (
+            not core.follows_ledger(job)
+            or not self._may_help(job, thief)
+            or self._has_better_work(job, thief, pace)
+        ):
             return None
         for node in self._slowest_nodes(job):
             late = (
@@ -150,7 +154,7 @@ class Speculation:
             if named is not None and core.now < named.at + _HINT_PAUSE_SECONDS:
                 if named.thief == thief:
                     return None
-                core.wake((Alarm.SERVE,), named.at + _HINT_PAUSE_SECONDS)
+                core.set_timer((SchedTimer.SERVE,), named.at + _HINT_PAUSE_SECONDS)
             elif named is None or not named.is_repeated_by(thief, late.span, core.now):
                 self._last_hints = {
                     other: kept for other, kept in self._last_hints.items() if other in core.peers
@@ -184,25 +188,25 @@ class Speculation:
 
     # --- when units will arrive ---------------------------------------------------------------------
 
-    def _own_units(self, job: Job) -> Iterator[Undelivered]:
+    def _own_units(self, job: Job) -> Iterator[UndeliveredUnit]:
         """Yield the units that this node is rendering or uploading, with the estimated time until each is
         delivered. Post-processing is left out."""
         core = self._core
         pace, usual = own_pace(core, job), usual_pace(job, core.me)
         before = 0.0
         for run in job.work.runs.values():
-            if run.rendered or run.start == run.stop or job.layout.is_last_step(run.start):
+            if run.rendered or run.start == run.stop or job.layout.is_post_processing(run.start):
                 continue
             if job.original_renderer(run) is not None:  # a helper gets no helper of its own
                 continue
             size = run.stop - run.start
-            done = run.fraction * (run.begun_stop - run.start)
-            age = 0.0 if run.queued else core.now - run.began
-            left = time_left(size, done, run.moved - run.began, age, usual)
+            done = run.fraction * (run.original_stop - run.start)
+            age = 0.0 if run.queued else core.now - run.started_at
+            left = time_left(size, done, run.progress_at - run.started_at, age, usual)
             # A queued unit starts only when the unit before it has ended.
             before = left = left + (before if run.queued else 0.0)
             silent_for = 0.0 if done or job.stored.bucket_bytes else age
-            yield Undelivered(
+            yield UndeliveredUnit(
                 core.me,
                 pace,
                 (run.start, run.stop),
@@ -214,16 +218,16 @@ class Speculation:
         for upload in job.stored.uploads:
             yield self._unsent(job, core.me, pace, upload, upload.seconds_left)
 
-    def _claimed_units(self, job: Job, node: NodeId) -> Iterator[Undelivered]:
+    def _claimed_units(self, job: Job, node: NodeId) -> Iterator[UndeliveredUnit]:
         """Yield the units that another node is rendering or uploading according to its claim, with the
         estimated time until each is delivered."""
         claim, now = job.replica.claims.get(node), self._core.now
         if claim is None or not (claim.activities or claim.uploads):
             return
         pace = known_pace(self._core, job, node)
-        for activity, (unit, left) in zip(claim.activities, under_way(job, claim, now), strict=True):
+        for activity, (unit, left) in zip(claim.activities, running_units(job, claim, now), strict=True):
             silent_for = activity.age + now - claim.at if pace.is_guess and not activity.fraction else 0.0
-            yield Undelivered(
+            yield UndeliveredUnit(
                 node,
                 pace,
                 job.layout.span(unit),
@@ -231,10 +235,10 @@ class Speculation:
                 silent_for,
                 is_overdue=activity.is_overdue,
             )
-        for upload, left in sending_of(claim, now):
+        for upload, left in pending_uploads(claim, now):
             yield self._unsent(job, node, pace, upload, left)
 
-    def _unsent(self, job: Job, node: NodeId, pace: Pace, upload: Upload, left: float) -> Undelivered:
+    def _unsent(self, job: Job, node: NodeId, pace: Pace, upload: Upload, left: float) -> UndeliveredUnit:
         """Describe a result that is still being uploaded.
 
         A slow uplink that is not measured yet is assumed to take for ever. If it is quick after all, little
@@ -242,7 +246,7 @@ class Speculation:
         """
         if not upload.rate and self._core.site_of(node) != self._core.site_of(job.submitter):
             pace, left = replace(pace, backlog=MAX_SECONDS), MAX_SECONDS
-        return Undelivered(node, pace, job.layout.span(upload.unit), left)
+        return UndeliveredUnit(node, pace, job.layout.span(upload.unit), left)
 
     def _slowest_nodes(self, job: Job) -> list[NodeId]:
         """Return the nodes whose units will take longest, among the units that may be started again. The list
@@ -251,8 +255,8 @@ class Speculation:
         scanned_at, nodes = self._scans.get(job.id, (-1e9, []))
         due = scanned_at + min(_SCAN_SECONDS, _SCAN_SECONDS_PER_CLAIM * len(job.replica.claims))
         if scanned_at < core.now < due:
-            core.wake(
-                (Alarm.SERVE,), due
+            core.set_timer(
+                (SchedTimer.SERVE,), due
             )  # a claim that arrived since the scan may be the last event for a long time
         elif core.now >= due:
             left = {node: self._longest_wait(job, node) for node in job.replica.claims if node in core.peers}
@@ -283,16 +287,18 @@ class Speculation:
 
     def _has_better_work(self, job: Job, thief: NodeId, pace: Pace) -> bool:
         """Return whether the thief could steal unstarted work instead, as far as the claims show."""
-        return self._core.follows(job) and self._work_hints.anything(job, thief, inverse(pace.speed))
+        return self._core.follows_ledger(job) and self._work_hints.has_stealable_work(
+            job, thief, inverse(pace.speed)
+        )
 
     def _last_to_arrive(
-        self, job: Job, units: Iterator[Undelivered], thief: NodeId, pace: Pace
-    ) -> Undelivered | None:
+        self, job: Job, units: Iterator[UndeliveredUnit], thief: NodeId, pace: Pace
+    ) -> UndeliveredUnit | None:
         """Return the unit that will arrive last, of those that the thief should start."""
         worth = (unit for unit in units if self._should_start(job, unit, thief, pace))
         return max(worth, key=lambda unit: unit.seconds_left, default=None)
 
-    def _should_start(self, job: Job, unit: Undelivered, thief: NodeId, pace: Pace) -> bool:
+    def _should_start(self, job: Job, unit: UndeliveredUnit, thief: NodeId, pace: Pace) -> bool:
         """Return whether the thief, which works at `pace`, should execute the unit speculatively.
 
         The thief's link must be free, and it must not have failed at the unit. The paces then decide, with two
@@ -312,7 +318,7 @@ class Speculation:
             return unit.node not in self._helped_nodes(job, unit.span, trials=_is_trial(pace, unit))
         return self._pays_by_pace(job, unit, thief, pace)
 
-    def _pays_by_pace(self, job: Job, unit: Undelivered, thief: NodeId, pace: Pace) -> bool:
+    def _pays_by_pace(self, job: Job, unit: UndeliveredUnit, thief: NodeId, pace: Pace) -> bool:
         """Return whether the thief would deliver the unit so much sooner that it should start it too.
 
         A unit normally gets one helper. The job's budget applies unless the straggler is known to be slow.
@@ -328,11 +334,11 @@ class Speculation:
             # The thief's result would cross the same uplink.
             pace = replace(pace, sending=unit.pace.sending, backlog=max(pace.backlog, unit.pace.backlog))
         is_slow = unit.pace.is_much_slower_than(pace, unit.size) and not pace.is_guess
-        cost = core.cost(thief)
+        cost = core.steal_cost(thief)
         thief_seconds = pace.delivers_in(unit.size) + cost
         straggler_seconds = max(unit.seconds_left, unit.silent_for - unit.size * pace.rendering)
         is_certain = is_slow and not unit.silent_for
-        if not worth_starting_again(
+        if not worth_speculating(
             straggler_seconds, thief_seconds, cost, core.config.grain_factor, is_slow=is_certain
         ):
             return False
@@ -351,20 +357,22 @@ class Speculation:
         peer = self._core.peers.get(node)
         return node == self._core.me or bool(peer and peer.features & Feature.SCENE_CORRECTIONS)
 
-    def _needs_second_try(self, job: Job, unit: Undelivered) -> bool:
+    def _needs_second_try(self, job: Job, unit: UndeliveredUnit) -> bool:
         """Return whether an overdue unit can be rendered elsewhere, and no other node is rendering it."""
-        if job.layout.is_gathered(unit.span[0]) or not _is_repeatable(job, unit.span):
+        if job.layout.needs_fetched_inputs(unit.span[0]) or not _is_repeatable(job, unit.span):
             return False
         # Only the claims show a helper that another helper has asked.
         if any(
-            claim.spans.meets(*unit.span) for node, claim in job.replica.claims.items() if node != unit.node
+            claim.spans.overlaps(*unit.span)
+            for node, claim in job.replica.claims.items()
+            if node != unit.node
         ):
             return False
         if unit.node == self._core.me:
             return not self._helped_nodes(job, unit.span, trials=True)
         return not job.work.holds(unit.span[0])
 
-    def _is_within_budget(self, job: Job, unit: Undelivered) -> bool:
+    def _is_within_budget(self, job: Job, unit: UndeliveredUnit) -> bool:
         """Return whether the job's budget for speculation covers this unit.
 
         Any number of nodes may turn out to be slow at their first units, so the allowance for those grows
@@ -393,7 +401,7 @@ class Speculation:
     def _failed_helpers(self, job: Job, span: Interval) -> set[NodeId]:
         """Return the helpers that have failed at these positions. Only the straggler knows them."""
         failed = (fact for fact, has_failed in self._returned.get(job.id, {}).items() if has_failed)
-        return {fact.helper for fact in failed if IntervalSet([job.layout.span(fact.unit)]).meets(*span)}
+        return {fact.helper for fact in failed if IntervalSet([job.layout.span(fact.unit)]).overlaps(*span)}
 
     def _is_helping(self, job: Job, helped: NodeId, fact: SpeculationFact, span: Interval) -> bool:
         """Return whether the helper of a speculative start is still working on it. It may have died,
@@ -411,12 +419,12 @@ class Speculation:
         if node == self._core.me:
             return job.work.holds(span[0])
         claim = job.replica.claims.get(node)
-        return claim is not None and claim.spans.meets(*span)
+        return claim is not None and claim.spans.overlaps(*span)
 
     # --- speculative grants -------------------------------------------------------------------------
 
-    def have_started(
-        self, job: Job, unit: Undelivered, thief: NodeId, request: StealRequest, want: Want
+    def send_grant(
+        self, job: Job, unit: UndeliveredUnit, thief: NodeId, request: StealRequest, want: Want
     ) -> None:
         """Send the thief a speculative grant for a unit that this node keeps working on. The start enters the
         ledger when the thief confirms it."""
@@ -426,13 +434,13 @@ class Speculation:
         }
         is_trial = _is_trial(thief_pace(want), unit)
         fact = SpeculationFact(job.layout.unit(*unit.span), thief, is_trial, request.boot)
-        self._unconfirmed[job.id, thief, request.request] = SecondStart(*unit.span, core.now, fact)
+        self._unconfirmed[job.id, thief, request.request] = SpeculativeGrant(*unit.span, core.now, fact)
         pace = unit.pace.rendering
         self._returned.get(job.id, {}).pop(fact, None)
         if unit.is_overdue:
             pace = 0.0  # the time that it has taken says nothing about other units
         elif not (unit.silent_for and has_better_device(core, job, thief, core.me)):  # that shows no pace
-            job.trade.overtaken_pace = pace
+            job.stealing.overtaken_pace = pace
         grant = StealGrant(
             job.id,
             request.request,
@@ -444,7 +452,7 @@ class Speculation:
         )
         core.send(thief, grant)
 
-    def _may_be_confirmed(self, asked: SecondStart) -> bool:
+    def _may_be_confirmed(self, asked: SpeculativeGrant) -> bool:
         """Return whether the grant is recent enough for its helper to still confirm it."""
         return self._core.now - asked.at < self._core.config.lease_seconds / 2
 
@@ -467,7 +475,7 @@ class Speculation:
         if returned := {
             fact: has_failed
             for start, stop, _, fact in job.facts.speculations
-            if fact.helper == helper and spans.meets(start, stop)
+            if fact.helper == helper and spans.overlaps(start, stop)
         }:
             self._returned = {key: facts for key, facts in self._returned.items() if key in self._core.awake}
             self._returned.setdefault(job.id, {}).update(returned)
@@ -476,11 +484,11 @@ class Speculation:
                 del self._unconfirmed[key]
 
 
-def _is_trial(helper: Pace, unit: Undelivered) -> bool:
+def _is_trial(helper: Pace, unit: UndeliveredUnit) -> bool:
     """Return whether a helper may be late itself. It must then not keep a better one from starting the unit too."""
     return helper.is_guess or unit.size * helper.sending >= SLOW_SECONDS
 
 
 def _is_repeatable(job: Job, span: Interval) -> bool:
     """Post-processing is never started again, because the whole frame would have to move once more."""
-    return job.facts.missing.meets(*span) and not job.layout.is_last_step(span[0])
+    return job.facts.missing.overlaps(*span) and not job.layout.is_post_processing(span[0])

@@ -16,11 +16,11 @@ from mesh.model.ids import JobId, NodeId
 from mesh.sched.ledger.intervals import IntervalSet, from_numbers
 from mesh.sched.running.runner import Runner
 from mesh.sched.running.slots import Slots
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.pace import as_want, own_pace
-from mesh.sched.stealing.rules import Candidate, choose_victim
+from mesh.sched.state.timer import SchedTimer
+from mesh.sched.stealing.rules import VictimCandidate, choose_victim
 from mesh.sched.stealing.work_hints import WorkHints
 from mesh.wire.stealing import (
     GrantTaken,
@@ -34,13 +34,13 @@ from mesh.wire.stealing import (
 
 _MAX_REFUSALS = 2
 """After this many refusals, the thief stops asking for the same jobs."""
-_WANTS = 16
+_MAX_WANTS = 16
 """The most jobs that one request names."""
 _PEEK_SECONDS = 0.1
 
 
 @dataclass(frozen=True, slots=True)
-class Steals:
+class StealStats:
     """Statistics of this process run's steals, for the benchmarks."""
 
     asked: int
@@ -52,13 +52,13 @@ class Steals:
 
 
 @dataclass(slots=True)
-class Asking:
+class OpenStealRequest:
     """A direct steal request that has not been answered yet."""
 
     request: int
     victim: NodeId
-    at: float
-    dealt: Job | None = None
+    sent_at: float
+    new_job: Job | None = None
     """The new job, if this asks the parent in its broadcast tree for this node's initial share."""
 
 
@@ -68,7 +68,7 @@ class Thief:
         self._slots = slots
         self._runner = runner
         self._work_hints = work_hints
-        self._open_request: Asking | None = None
+        self._open_request: OpenStealRequest | None = None
         self._shares_due: dict[JobId, None] = {}
         """The jobs whose `tree.parent` may still have to be asked for the initial share. Scanning all jobs
         would take too long."""
@@ -88,15 +88,15 @@ class Thief:
         self._asked = 0
         self._granted = 0
 
-    def steals(self) -> Steals:
-        return Steals(self._asked, self._granted, self._core.costs.latest)
+    def steals(self) -> StealStats:
+        return StealStats(self._asked, self._granted, self._core.costs.average)
 
-    def expect_part(self, job: Job) -> None:
+    def expect_initial_share(self, job: Job) -> None:
         """Note that this node has to ask its parent in the broadcast tree for its share of a new job."""
         if job.tree.parent is not None and not job.layout.has_inputs:
             self._shares_due[job.id] = None
 
-    def look_again(self) -> None:
+    def reset_backoff(self) -> None:
         """Reset the back-off and the refusals, because something has changed that may make work available."""
         self._backoff_until = 0.0
         self._backoff_seconds = self._core.config.wait_seconds
@@ -104,23 +104,23 @@ class Thief:
         self._refusals = 0
         self._refused_by.clear()
 
-    def seek(self) -> None:
+    def seek_work(self) -> None:
         """Look for work to steal if this node is idle, is about to be, or has only lower-ranked work."""
         core = self._core
         if self._open_request is not None or core.leaving or self._ask_tree_parent():
             return
         is_idle = self._is_idle()
-        if not (is_idle or self._slots.free_within(core.ahead())):
+        if not (is_idle or self._slots.free_within(core.prefetch_seconds())):
             return
-        jobs, has_other_work = self._runner.wanted()
+        jobs, has_other_work = self._runner.jobs_to_steal()
         jobs = [job for job in jobs if not job.stored.is_backlogged]
         if has_other_work:
-            jobs = [job for job in jobs if job.trade.refused_until <= core.now][:1]
+            jobs = [job for job in jobs if job.stealing.refused_until <= core.now][:1]
         elif core.now < self._backoff_until:
             self._peek(jobs)
             # An earlier SEEK timer may have replaced the one for the end of the back-off.
             if jobs:
-                core.wake((Alarm.SEEK,), self._backoff_until)
+                core.set_timer((SchedTimer.SEEK,), self._backoff_until)
             return
         if jobs:
             self._ask_or_move_on(jobs, is_idle=is_idle, has_other_work=has_other_work)
@@ -137,12 +137,12 @@ class Thief:
         if victim is not None:
             self._ask(victim.node, self._wants(rest), is_idle)
         elif has_other_work:
-            jobs[0].trade.refused_until = core.now + core.config.wait_seconds
+            jobs[0].stealing.refused_until = core.now + core.config.wait_seconds
             self._try_others()
-        elif len(rest) > _WANTS and self._may_ask(owner := rest[_WANTS - 1].submitter):
+        elif len(rest) > _MAX_WANTS and self._may_ask(owner := rest[_MAX_WANTS - 1].submitter):
             self._ask(owner, self._wants(rest), is_idle)  # it has the jobs that no node has begun
-        elif len(rest) > _WANTS:
-            self._skipped += _WANTS
+        elif len(rest) > _MAX_WANTS:
+            self._skipped += _MAX_WANTS
             self._try_others()
         elif is_idle:
             self._skipped = 0
@@ -151,20 +151,20 @@ class Thief:
     def _is_idle(self) -> bool:
         """Return whether a slot is free. A speculative run of an overdue unit yields to any other work, so it
         counts as idle too."""
-        return self._slots.idle() or bool(self._runner.second_tries())
+        return self._slots.idle() or bool(self._runner.speculative_runs())
 
     def _try_others(self) -> None:
         """Forget the refusals, and look for work again at once if a slot is free."""
         self._refusals = 0
         self._refused_by.clear()
         if self._slots.idle():
-            self._core.wake((Alarm.SEEK,), self._core.now)
+            self._core.set_timer((SchedTimer.SEEK,), self._core.now)
 
     def _peek(self, jobs: list[Job]) -> None:
         """During a back-off, ask a victim anyway if the claims of a job
         that this node follows show spare work."""
         core = self._core
-        known = [job for job in jobs if core.follows(job)]
+        known = [job for job in jobs if core.follows_ledger(job)]
         if known and core.now >= self._peek_at and self._refusals < _MAX_REFUSALS:
             self._peek_at = core.now + _PEEK_SECONDS
             victim = choose_victim(self._candidates(known), core.rng)
@@ -178,8 +178,11 @@ class Thief:
         this node is leaving, or if it cannot start a speculative unit.
         """
         core = self._core
-        asking = self._open_request
-        expected = asking is not None and (asking.victim, asking.request) == (sender, grant.request)
+        open_request = self._open_request
+        expected = open_request is not None and (open_request.victim, open_request.request) == (
+            sender,
+            grant.request,
+        )
         was_parked = grant.request in self._parked_requests
         if (
             grant.boot != core.boot
@@ -192,28 +195,28 @@ class Thief:
             return
         if grant.speculative and not self._can_help(job, grant, is_expected=expected):
             core.send(sender, WorkReturned(grant.job, grant.spans, is_second_try=grant.speculative))
-            if expected and asking is not None:
-                self._count_refusal(asking)
+            if expected and open_request is not None:
+                self._count_refusal(open_request)
             else:  # the grant has used up the request that was parked there
                 self._backoff_until = min(self._backoff_until, core.now + self._backoff_seconds)
-                core.wake((Alarm.SEEK,), self._backoff_until)
+                core.set_timer((SchedTimer.SEEK,), self._backoff_until)
             return
-        if expected and asking is not None:
-            self._close_request(asking)
-            if asking.dealt is None:
-                core.costs.measured(core.peers.get(sender), core.now - asking.at)
+        if expected and open_request is not None:
+            self._close_request(open_request)
+            if open_request.new_job is None:
+                core.costs.add_sample(core.peers.get(sender), core.now - open_request.sent_at)
         self._granted += 1
-        job.trade.heard_pace = grant.pace or job.trade.heard_pace
-        self.look_again()
-        spans = job.facts.missing.common(from_numbers(grant.spans, job.layout.total))
+        job.stealing.peer_pace = grant.pace or job.stealing.peer_pace
+        self.reset_backoff()
+        spans = job.facts.missing.intersection(from_numbers(grant.spans, job.layout.total))
         taken = job.work.receive(spans)
-        job.trade.overdue.remove_all(spans)
+        job.stealing.overdue.remove_all(spans)
         if grant.is_overdue:
-            job.trade.overdue.add_all(taken)
+            job.stealing.overdue.add_all(taken)
         if grant.speculative:
-            job.trade.speculative.setdefault(sender, IntervalSet()).add_all(taken)
+            job.stealing.speculative.setdefault(sender, IntervalSet()).add_all(taken)
         else:
-            job.replica.disclaim(sender, spans)
+            job.replica.remove_from_claim(sender, spans)
         core.send(sender, GrantTaken(job.id, grant.request))
         core.claims_changed(job)
 
@@ -226,11 +229,15 @@ class Thief:
 
     def on_refused(self, sender: NodeId, refused: StealRefused) -> None:
         """Count a refusal of the open request, and remember the hints that came with it."""
-        asking = self._open_request
-        if refused.boot == self._core.boot and asking is not None and asking.request == refused.request:
+        open_request = self._open_request
+        if (
+            refused.boot == self._core.boot
+            and open_request is not None
+            and open_request.request == refused.request
+        ):
             self._work_hints.forget(sender)
-            self._work_hints.hear(sender, refused.hints)
-            self._count_refusal(asking)
+            self._work_hints.receive(sender, refused.hints)
+            self._count_refusal(open_request)
 
     def on_hint(self, sender: NodeId, message: WorkHint) -> None:
         """Handle a hint from a node that holds a parked request of this one.
@@ -242,7 +249,7 @@ class Thief:
         if message.boot != core.boot or message.request not in self._parked_requests:
             return
         if not message.late:
-            self._work_hints.hear(sender, (hint,))
+            self._work_hints.receive(sender, (hint,))
             self._backoff_until = 0.0
             self._refusals = _MAX_REFUSALS - 1  # one try, because no node knows more than the sender
         elif hint.job in core.jobs and hint.node in core.peers and self._slots.idle():
@@ -258,9 +265,9 @@ class Thief:
         """Forget a dead node as a victim and as a straggler. The back-off ends if it was this node's home."""
         self._work_hints.forget(node)
         for job in self._core.jobs.values():
-            if job.trade.speculative.pop(node, None):
+            if job.stealing.speculative.pop(node, None):
                 self._core.claims_changed(job)  # that work may now be granted to others
-        if any(job.replica.home == node for job in self._core.jobs.values()):
+        if any(job.replica.home_keeper == node for job in self._core.jobs.values()):
             self._backoff_until = 0.0  # a request may have been parked there
         if self._open_request is not None and self._open_request.victim == node:
             self._count_refusal(self._open_request)
@@ -270,7 +277,7 @@ class Thief:
         self._open_request = None
         self._parked_requests.clear()
         self._work_hints.forget_all()
-        self.look_again()
+        self.reset_backoff()
 
     def _ask_tree_parent(self) -> bool:
         """Ask the parent in a new job's broadcast tree for the share of this node and its subtree. Returns
@@ -283,39 +290,41 @@ class Thief:
                 if job.tree.parent in self._core.peers and (self._is_idle() or job.work):
                     self._ask(job.tree.parent, self._wants([job]), self._is_idle(), dealt=job)
                     return True
-                job.tree.asked()
+                job.tree.clear_parent()
         return False
 
-    def _close_request(self, asking: Asking) -> None:
+    def _close_request(self, open_request: OpenStealRequest) -> None:
         self._open_request = None
-        if asking.dealt is not None:
-            asking.dealt.tree.asked()
-            self._core.touch(asking.dealt)
+        if open_request.new_job is not None:
+            open_request.new_job.tree.clear_parent()
+            self._core.touch(open_request.new_job)
 
-    def _count_refusal(self, asking: Asking) -> None:
-        self._close_request(asking)
-        if asking.dealt is None:
+    def _count_refusal(self, open_request: OpenStealRequest) -> None:
+        self._close_request(open_request)
+        if open_request.new_job is None:
             self._refusals += 1
-        self._refused_by[asking.victim] = None
+        self._refused_by[open_request.victim] = None
 
     def _wants(self, jobs: list[Job]) -> tuple[Want, ...]:
-        return tuple(as_want(job, own_pace(self._core, job)) for job in jobs[:_WANTS])
+        return tuple(as_want(job, own_pace(self._core, job)) for job in jobs[:_MAX_WANTS])
 
-    def _candidates(self, jobs: list[Job]) -> list[Candidate]:
+    def _candidates(self, jobs: list[Job]) -> list[VictimCandidate]:
         """Return the possible victims: the nodes with spare work, or else those with slow uploads, or else
         those that may know of work."""
         core = self._core
         spare: dict[NodeId, int] = {}
-        for job in jobs[:_WANTS]:
+        for job in jobs[:_MAX_WANTS]:
             for hint in self._work_hints.victims(job):
                 spare[hint.node] = spare.get(hint.node, 0) + hint.spare
         known = [node for node in spare if self._may_ask(node)]
         if not known:
-            known = [node for job in jobs[:_WANTS] for node in self._slow_senders(job) if self._may_ask(node)]
+            known = [
+                node for job in jobs[:_MAX_WANTS] for node in self._slow_senders(job) if self._may_ask(node)
+            ]
         if not known:
-            askable = [node for job in jobs[:_WANTS] for node in self._informed_nodes(job)]
+            askable = [node for job in jobs[:_MAX_WANTS] for node in self._informed_nodes(job)]
             known = [node for node in dict.fromkeys(askable) if self._may_ask(node)]
-        return [Candidate(node, spare.get(node, 0), core.cost(node)) for node in known]
+        return [VictimCandidate(node, spare.get(node, 0), core.steal_cost(node)) for node in known]
 
     def _slow_senders(self, job: Job) -> list[NodeId]:
         """On the submitter, return the nodes that are still uploading units
@@ -333,7 +342,7 @@ class Thief:
 
     def _informed_nodes(self, job: Job) -> list[NodeId]:
         """Return the submitter and the keepers, unless asking them would reveal nothing new."""
-        if self._work_hints.informed(job) or (self._backoffs and self._home(job) is not None):
+        if self._work_hints.is_informed(job) or (self._backoffs and self._home(job) is not None):
             return []  # no node has spare work, or the home will send a hint
         return [job.submitter, *job.keepers]
 
@@ -345,10 +354,10 @@ class Thief:
         core = self._core
         request = next(core.numbers)
         self._asked += 1
-        self._open_request = Asking(request, victim, core.now, dealt)
+        self._open_request = OpenStealRequest(request, victim, core.now, dealt)
         core.send(victim, StealRequest(request, core.boot, wants, wait=False, idle=idle))
-        patience = core.config.steal_seconds + 4 * core.cost(victim)
-        core.wake((Alarm.STEAL, request), core.now + patience)
+        patience = core.config.steal_seconds + 4 * core.steal_cost(victim)
+        core.set_timer((SchedTimer.STEAL, request), core.now + patience)
 
     def _park_and_back_off(self, wants: tuple[Want, ...]) -> None:
         """Park a request for these jobs, and back off.
@@ -371,7 +380,9 @@ class Thief:
                 homeless.append(want)
             else:
                 wants_by_node[home] = (*wants_by_node.get(home, ()), want)
-        promising = tuple(want for want in homeless if self._work_hints.goes_on(core.jobs[want.job]))
+        promising = tuple(
+            want for want in homeless if self._work_hints.is_worth_waiting_for(core.jobs[want.job])
+        )
         for node in self._lifelines(promising) if promising else ():
             wants_by_node[node] = (*wants_by_node.get(node, ()), *promising)
         for node, wanted in wants_by_node.items():
@@ -379,11 +390,11 @@ class Thief:
         self._refusals = 0
         self._refused_by.clear()
         self._work_hints.forget_all()
-        pause = self._backoff_seconds if homeless else core.config.wait_most_seconds
+        pause = self._backoff_seconds if homeless else core.config.wait_max_seconds
         self._backoff_until = core.now + pause * core.rng.uniform(0.75, 1.25)
         if wants_by_node:  # otherwise check again soon, because a node may be late by then
-            self._backoff_seconds = min(2 * self._backoff_seconds, core.config.wait_most_seconds)
-        core.wake((Alarm.SEEK,), self._backoff_until)
+            self._backoff_seconds = min(2 * self._backoff_seconds, core.config.wait_max_seconds)
+        core.set_timer((SchedTimer.SEEK,), self._backoff_until)
 
     def _park_request(self, node: NodeId, number: int, wants: tuple[Want, ...]) -> None:
         self._asked += 1
@@ -392,8 +403,8 @@ class Thief:
     def _home(self, job: Job) -> NodeId | None:
         """Return the live keeper that this node reports to,
         or None if this node follows the ledger itself."""
-        core, home = self._core, job.replica.home
-        return home if not core.follows(job) and home in core.live_keepers(job) else None
+        core, home = self._core, job.replica.home_keeper
+        return home if not core.follows_ledger(job) and home in core.live_keepers(job) else None
 
     def _lifelines(self, wants: tuple[Want, ...]) -> list[NodeId]:
         """Choose the nodes to park a request with: those with spare work, then the submitter and the keepers,
@@ -405,7 +416,7 @@ class Thief:
         core = self._core
         limit = core.config.lifelines + int(math.log2(len(core.peers) + 1))
         count = min(1 + (self._backoffs - 1) * core.config.lifelines, limit)
-        if all(core.follows(core.jobs[want.job]) for want in wants):
+        if all(core.follows_ledger(core.jobs[want.job]) for want in wants):
             count = 1
         scores: dict[NodeId, int] = {}
         for want in wants:

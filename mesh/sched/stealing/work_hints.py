@@ -12,7 +12,7 @@ from dataclasses import replace
 
 from mesh.model.ids import NodeId
 from mesh.sched.state.core import Core
-from mesh.sched.state.estimates import delivery_speed, inverse, speed_of, under_way
+from mesh.sched.state.estimates import delivery_speed, inverse, running_units, speed_of
 from mesh.sched.state.job import Job
 from mesh.sched.state.pace import has_better_device, own_pace
 from mesh.sched.state.replica import WorkClaim
@@ -49,9 +49,9 @@ class WorkHints:
 
     # --- hints of others ----------------------------------------------------------------------------
 
-    def hear(self, sender: NodeId, hints: Iterable[Hint]) -> None:
+    def receive(self, sender: NodeId, hints: Iterable[Hint]) -> None:
         """Remember the hints from `sender`, dated back by their travel time. The oldest hints are dropped."""
-        at = self._core.now - self._core.cost(sender)
+        at = self._core.now - self._core.steal_cost(sender)
         for hint in hints:
             if hint.node != self._core.me:
                 self._received.pop(hint.node, None)
@@ -66,10 +66,10 @@ class WorkHints:
     def forget_all(self) -> None:
         self._received.clear()
 
-    def informed(self, job: Job) -> bool:
+    def is_informed(self, job: Job) -> bool:
         """Return whether this node knows as much about spare work as any node that it could ask."""
         core = self._core
-        if core.follows(job) and job.replica.claims:
+        if core.follows_ledger(job) and job.replica.claims:
             return True
         return core.now - job.replica.hinted_at < core.config.pulse_seconds
 
@@ -82,7 +82,7 @@ class WorkHints:
         return [
             hint
             for hint in self.hints(job, core.me, _MAX_CANDIDATES)
-            if self._is_worth_stealing(hint, speed, core.cost(hint.node))
+            if self._is_worth_stealing(hint, speed, core.steal_cost(hint.node))
         ]
 
     def hint_for(self, job: Job, thief: NodeId, speed: float) -> Hint | None:
@@ -94,7 +94,7 @@ class WorkHints:
         """
         core = self._core
         info = core.peers.get(thief)
-        if info is None or not core.follows(job):
+        if info is None or not core.follows_ledger(job):
             return None
         for hint in self.hints(job, thief, _MAX_CANDIDATES):
             victim = core.peers.get(hint.node)
@@ -106,16 +106,16 @@ class WorkHints:
                 return hint
         return None
 
-    def anything(self, job: Job, thief: NodeId, pace: float) -> bool:
+    def has_stealable_work(self, job: Job, thief: NodeId, pace: float) -> bool:
         """Return whether any node seems to have work
         that is worth stealing for a thief with `pace` seconds per bucket."""
         core = self._core
         return any(
-            self._is_worth_stealing(hint, inverse(pace), core.cost(hint.node))
+            self._is_worth_stealing(hint, inverse(pace), core.steal_cost(hint.node))
             for hint in self.hints(job, thief, _MAX_CANDIDATES)
         )
 
-    def goes_on(self, job: Job) -> bool:
+    def is_worth_waiting_for(self, job: Job) -> bool:
         """Return whether it is worth waiting for work of this job,
         because some node will be busy long enough to share.
 
@@ -126,11 +126,13 @@ class WorkHints:
         working = {
             node: claim for node, claim in job.replica.claims.items() if claim.spans and node in core.peers
         }
-        if not working or not core.follows(job):
+        if not working or not core.follows_ledger(job):
             return True
         if any(has_better_device(core, job, core.me, node) for node in working):
             return True  # this node would render that unit again
-        return not all(self._finishes_soon(job, claim, core.cost(node)) for node, claim in working.items())
+        return not all(
+            self._finishes_soon(job, claim, core.steal_cost(node)) for node, claim in working.items()
+        )
 
     def _finishes_soon(self, job: Job, claim: WorkClaim, cost: float) -> bool:
         """Return whether a node's claim shows that it will finish all its work too soon for a steal of `cost`
@@ -143,7 +145,7 @@ class WorkHints:
         return (
             not claim.uploads
             and spare * pace < seconds
-            and all(left < seconds for _, left in under_way(job, claim, now))
+            and all(left < seconds for _, left in running_units(job, claim, now))
         )
 
     def _is_worth_stealing(self, hint: Hint, speed: float, cost: float) -> bool:
@@ -174,7 +176,7 @@ class WorkHints:
         info = core.peers.get(thief)
         site = core.capacity.site if info is None else info.site
         avoid = (thief, core.me)
-        if not core.follows(job):
+        if not core.follows_ledger(job):
             return [
                 self._aged(job, hint, core.now - at)
                 for hint, at in self._received.values()
@@ -225,7 +227,7 @@ class WorkHints:
             if claim is not None and claim.spare and node not in avoid and node in core.peers:
                 # A node that is rendering another job has not used up any of this one's work.
                 pace = delivery_speed(claim) if claim.activities else 0.0
-                left = self._spare_left(job, claim.spare, core.now - claim.at + core.cost(node), pace)
+                left = self._spare_left(job, claim.spare, core.now - claim.at + core.steal_cost(node), pace)
                 found.append(Hint(job.id, node, left, speed=self._speed(claim)))
         found.sort(key=lambda hint: -hint.spare)
         return found[:count]
@@ -239,12 +241,12 @@ class WorkHints:
         """
         core = self._core
         max_age = max(core.config.flush_seconds, len(job.replica.claims) * _TABLE_SECONDS)
-        if core.now - job.trade.rich_at >= max_age or len(job.replica.claims) <= _FEW_CLAIMS:
-            job.trade.rich, job.trade.rich_at = {}, core.now
+        if core.now - job.stealing.likely_victims_at >= max_age or len(job.replica.claims) <= _FEW_CLAIMS:
+            job.stealing.likely_victims, job.stealing.likely_victims_at = {}, core.now
             for node, claim in job.replica.claims.items():
                 info = core.peers.get(node) if claim.spare else None
                 if info is not None and self._is_worth_stealing(
                     Hint(job.id, node, claim.spare, self._speed(claim)), 0.0, core.config.steal_cost_seconds
                 ):
-                    job.trade.rich.setdefault(info.site, []).append(node)
-        return job.trade.rich
+                    job.stealing.likely_victims.setdefault(info.site, []).append(node)
+        return job.stealing.likely_victims

@@ -14,10 +14,10 @@ from __future__ import annotations
 
 from mesh.model.ids import Digest, NodeId
 from mesh.sched.notifications import JobChanged, ResultsAway, ResultsGivenUp
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
-from mesh.sched.state.stored import Absence
+from mesh.sched.state.stored import OfflineResults
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.sync.recorder import Recorder
 from mesh.wire.ledger import MAX_AWAY, AwayFact, Entry
 
@@ -41,12 +41,12 @@ class Availability:
     def review(self, job: Job) -> None:
         """Find the results whose holders are all offline, and record them as lost once the wait is over.
 
-        The rest is kept in `job.stored.absence`, and a timer repeats the review. Only one keeper records
+        The rest is kept in `job.stored.offline_results`, and a timer repeats the review. Only one keeper records
         losses, and not while it may be cut off itself.
         """
         core = self._core
-        before, job.stored.absence = job.stored.absence, None
-        if core.follows(job) and not job.cancelled:
+        before, job.stored.offline_results = job.stored.offline_results, None
+        if core.follows_ledger(job) and not job.cancelled:
             absent = self._absent(job)
             cut_off = self._may_be_cut_off(job, absent)
             expired = {
@@ -57,17 +57,19 @@ class Availability:
                 self._give_up(job, expired)
                 absent = {holders: found for holders, found in absent.items() if holders not in expired}
             if absent:
-                job.stored.absence = self._absence(job, absent, cut_off)
+                job.stored.offline_results = self._absence(job, absent, cut_off)
         self._notify_change(job, before)
-        if job.stored.absence is not None:
+        if job.stored.offline_results is not None:
             soon = core.now + min(core.config.recopy_seconds, max(core.config.away_seconds / 8, 1.0))
-            due = job.stored.absence.due
-            core.wake((Alarm.AWAY, job.id), soon if due is None or due <= core.now else min(due, soon))
+            due = job.stored.offline_results.due
+            core.set_timer(
+                (SchedTimer.AWAY, job.id), soon if due is None or due <= core.now else min(due, soon)
+            )
 
-    def on_back(self) -> None:
+    def on_peers_changed(self) -> None:
         """Reviews the absent results after a node has returned or was removed."""
         for job in self._core.jobs.values():
-            if job.stored.absence is not None:
+            if job.stored.offline_results is not None:
                 self.review(job)
 
     def on_blob(self, root: Digest, lacking: tuple[NodeId, ...]) -> None:
@@ -83,14 +85,14 @@ class Availability:
         if nodes:
             self._give_up_on(job, nodes, [pixels])
 
-    def insist(self, job: Job) -> None:
+    def stop_waiting(self, job: Job) -> None:
         """Handle a user's retry: stop waiting,
         and record as lost every result that no online node holds or sends.
 
         Those are rendered again at once. If a node has one after all, it reports that, and the result counts
         again.
         """
-        job.stored.insisted = True
+        job.stored.ignores_offline_nodes = True
         if self._records_losses(job):
             self._give_up(job, self._absent(job))
         delivered = job.delivered()
@@ -100,7 +102,7 @@ class Availability:
             if result is not None and result.holders and not (lacking and result.unit.frame in delivered):
                 self._recorder.append(job, Entry(away=AwayFact((pixels,), result.holders[:64])))
         job.stored.unobtainable.clear()
-        self._core.wake((Alarm.AWAY, job.id), self._core.now + self._core.config.settle_seconds)
+        self._core.set_timer((SchedTimer.AWAY, job.id), self._core.now + self._core.config.settle_seconds)
 
     def want(self, job: Job, frame: int | None) -> bool:
         """Handle a client's need for a frame (`WantFrames`),
@@ -111,7 +113,7 @@ class Availability:
         is still incomplete after a grace period.
         """
         core, facts = self._core, job.facts
-        if not core.follows(job) or job.cancelled:
+        if not core.follows_ledger(job) or job.cancelled:
             return False
         if frame is not None and frame in job.manifest.frames and self._correct_holders(job, frame):
             return True
@@ -127,7 +129,7 @@ class Availability:
         for index in filter(facts.counts, facts.results_of(job.layout.place(frame))):
             holders = facts.holders.of(*facts.results[index])
             if all(
-                not core.here(node) and core.now - core.away_since(node) >= _WANTED_SECONDS
+                not core.is_online(node) and core.now - core.away_since(node) >= _WANTED_SECONDS
                 for node in holders
             ):
                 absent.setdefault(holders, []).append(index)
@@ -147,23 +149,25 @@ class Availability:
                 job.stored.unobtainable[result.pixels] = ()
         return was_done and not facts.done.covers(*job.layout.bounds(place))
 
-    def _notify_change(self, job: Job, before: Absence | None) -> None:
+    def _notify_change(self, job: Job, before: OfflineResults | None) -> None:
         """Notify clients when results have become unavailable, or when they have been given up."""
-        core, now = self._core, job.stored.absence
+        core, now = self._core, job.stored.offline_results
         if (before is None) == (now is None):
             return
         core.touch(job)
         core.notify(JobChanged(job.id))
         if now is not None and now.due is not None and now.nodes:
             core.notify(ResultsAway(job.id, now.frames, now.nodes, max(0.0, now.due - core.now)))
-        elif before and before.nodes and not job.facts.complete and not any(map(core.here, before.nodes)):
+        elif (
+            before and before.nodes and not job.facts.complete and not any(map(core.is_online, before.nodes))
+        ):
             core.notify(ResultsGivenUp(job.id, before.frames, before.nodes))
 
     def _absent(self, job: Job) -> Absent:
         """Return the results that only offline nodes hold, apart from those of delivered frames."""
         absent: Absent = {}
         delivered = job.delivered()
-        for index in job.facts.out_of_reach(self._core.here):
+        for index in job.facts.out_of_reach(self._core.is_online):
             author, result = job.facts.results[index]
             frame = result.unit.frame
             # A delivered frame that is being rendered again needs its pieces like any other.
@@ -173,14 +177,14 @@ class Availability:
                 absent.setdefault(job.facts.holders.of(author, result), []).append(index)
         return absent
 
-    def _absence(self, job: Job, absent: Absent, cut_off: bool) -> Absence:
+    def _absence(self, job: Job, absent: Absent, cut_off: bool) -> OfflineResults:
         """Summarize the unavailable results for the job's status.
         There is no deadline while this node may be cut off."""
         results = [job.facts.results[index][1] for found in absent.values() for index in found]
         nodes = tuple(
             dict.fromkeys(node for holders in absent for node in self._returning_holders(job, holders))
         )
-        return Absence(
+        return OfflineResults(
             frames=len({result.unit.frame for result in results}),
             nodes=nodes,
             pixels=tuple(result.pixels for result in results),
@@ -192,7 +196,9 @@ class Availability:
         """Return whether this node records the job's losses, which is normally the first keeper's task. A
         keeper of a release without pools cannot name their workers, so a newer keeper does that."""
         core = self._core
-        return core.leads(job) or (bool(job.logs.workers) and core.pool_keepers(job)[:1] == [core.me])
+        return core.is_first_keeper(job) or (
+            bool(job.logs.workers) and core.pool_keepers(job)[:1] == [core.me]
+        )
 
     def _returning_holders(self, job: Job, holders: tuple[NodeId, ...]) -> list[NodeId]:
         """The holders that may come back."""
@@ -215,7 +221,7 @@ class Availability:
         core = self._core
         if core.config.away_seconds <= 0:
             return True
-        if not core.peers and not core.heard:
+        if not core.peers and not core.has_heard_peer:
             return True
         missed = {node for holders in absent for node in self._returning_holders(job, holders)}
         times = {core.away_since(node) for node in missed}

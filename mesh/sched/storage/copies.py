@@ -19,13 +19,13 @@ from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.sites import groups_of, is_in
 from mesh.sched.ledger.intervals import IntervalSet
 from mesh.sched.notifications import JobResult
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.links import LARGE_BYTES, CopyKey, Link
 from mesh.sched.state.peers import rendezvous
 from mesh.sched.state.stored import COPYING, Copy
-from mesh.sched.storage.room import ResultRoom
+from mesh.sched.state.timer import SchedTimer
+from mesh.sched.storage.free_space import ResultSpace
 from mesh.sched.sync.recorder import Recorder
 from mesh.wire.copies import CopyPixels, CopyProgress, PixelsCopied
 from mesh.wire.effects import Fetch, Pin, RenderDone, StoreBlob, Unpin
@@ -66,9 +66,9 @@ class PendingCopy:
 
 
 class Copies:
-    def __init__(self, core: Core, recorder: Recorder, room: ResultRoom) -> None:
+    def __init__(self, core: Core, recorder: Recorder, free_space: ResultSpace) -> None:
         self._core = core
-        self._room = room
+        self._free_space = free_space
         self._recorder = recorder
         self._pending: dict[CopyKey, PendingCopy] = {}
         self._queue: dict[CopyKey, None] = {}
@@ -128,7 +128,7 @@ class Copies:
         )
         core.persist(job.id, ("stored", _unit_key(record)), record)
         roots = done.pixels, done.log, done.reuse.parts if done.reuse else None
-        core.out.extend(Pin(job.id, root) for root in roots if root is not None)
+        core.effects.extend(Pin(job.id, root) for root in roots if root is not None)
         start, stop = job.layout.covered_by(*job.layout.span(done.unit))
         job.stored.bucket_bytes = done.size / max(1, stop - start)
         self.copy_then_publish(job, record, done.block)
@@ -146,7 +146,7 @@ class Copies:
             return
         if copy is None:
             job.stored.put(record.pixels, Copy(record.size))
-        self._room.review()
+        self._free_space.review()
         pending = self._pending.setdefault(key, PendingCopy(record.size, block, is_new=copy is None))
         pending.units.append(record)
         if pending.asked is None:
@@ -159,7 +159,7 @@ class Copies:
         for record in records:
             self.copy_then_publish(job, record)
         if records:
-            self._core.wake((Alarm.SCRUB,), self._core.now + self._core.config.settle_seconds)
+            self._core.set_timer((SchedTimer.SCRUB,), self._core.now + self._core.config.settle_seconds)
 
     def on_copied(self, job: Job, sender: NodeId, answer: PixelsCopied) -> None:
         """Handle the answer to a copy request: publish the waiting units if it succeeded,
@@ -171,10 +171,10 @@ class Copies:
         pending = self._pending.get(key)
         copy = job.stored.copies.get(answer.pixels)
         if copy is not None and answer.copied:
-            copy.held_by((sender,))
+            copy.add_holders((sender,))
         elif copy is not None and sender in copy.others:
-            copy.gone_from(sender)
-            self._core.wake((Alarm.COPIES,), self._core.now + self._core.config.settle_seconds)
+            copy.remove_holder(sender)
+            self._core.set_timer((SchedTimer.COPIES,), self._core.now + self._core.config.settle_seconds)
         if pending is None or pending.asked != sender:
             return
         self._take_off_link(key, pending, has_arrived=answer.copied and not answer.is_duplicate)
@@ -182,7 +182,7 @@ class Copies:
             del self._pending[key]
             for record in pending.units:
                 self._publish(job, record, (sender,))
-            self.pump()
+            self.start_copies()
         else:
             now = self._core.now
             self._refused = {
@@ -238,10 +238,10 @@ class Copies:
                 self._cancel(key)
                 self._discard(job, pending.units)
                 job.stored.drop(pixels)
-                self._core.out.append(Unpin(job.id, pixels))
+                self._core.effects.append(Unpin(job.id, pixels))
                 self._core.claims_changed(job)
 
-    def look_for_late(self, job: Job) -> None:
+    def check_timeouts(self, job: Job) -> None:
         """Handle the job's copy requests that have timed out, and set the timer for the next deadline. A
         request is repeated while its link may just be slow, and then goes to another node."""
         core = self._core
@@ -252,14 +252,14 @@ class Copies:
                 self._request_copy(job, pixels, pending, pending.asked)
             else:
                 self._avoid(pending.asked, pending)
-                self.on_late(job, pixels, pending.asked)
+                self.on_timeout(job, pixels, pending.asked)
         waits = [
             pending.until for key, pending in self._pending.items() if key[0] == job.id and pending.asked
         ]
         if waits:
-            core.wake((Alarm.UNCOPIED, job.id), min(waits))
+            core.set_timer((SchedTimer.COPY_TIMEOUT, job.id), min(waits))
 
-    def on_late(self, job: Job, pixels: Digest, asked: NodeId) -> None:
+    def on_timeout(self, job: Job, pixels: Digest, asked: NodeId) -> None:
         """Choose another node for a copy, because `asked` has timed out or is unreachable."""
         pending = self._pending.get((job.id, pixels))
         if pending is not None and pending.asked == asked:
@@ -271,7 +271,7 @@ class Copies:
         for (job_id, pixels), pending in list(self._pending.items()):
             job = self._core.jobs.get(job_id)
             if pending.asked == node and job is not None:
-                self.on_late(job, pixels, node)
+                self.on_timeout(job, pixels, node)
 
     def _publish(self, job: Job, record: StoredRecord, holders: tuple[NodeId, ...]) -> None:
         """Append the result to the ledger with its other `holders`,
@@ -282,14 +282,14 @@ class Copies:
             self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, record.pixels)))
         self._recorder.append(job, Entry(result=record.as_result(holders[:8])))
         core.persist(job.id, ("stored", _unit_key(record)), None)
-        job.work.unload(job.layout.span(record.unit))
+        job.work.release_stored(job.layout.span(record.unit))
         core.claims_changed(job)
 
     # --- asking -------------------------------------------------------------------------------------
 
     def _enqueue(self, key: CopyKey) -> None:
         self._queue[key] = None
-        self.pump()
+        self.start_copies()
 
     def _take_off_link(self, key: CopyKey, pending: PendingCopy, *, has_arrived: bool = False) -> None:
         """Take a copy off its link."""
@@ -307,7 +307,7 @@ class Copies:
         self._take_off_link(key, pending)
         return pending
 
-    def pump(self) -> None:
+    def start_copies(self) -> None:
         """Start the copies that the links have capacity for, and park the others."""
         for link in self.busy_links():
             while (key := link.next_parked()) and self._has_capacity(link):
@@ -357,13 +357,13 @@ class Copies:
         core = self._core
         if core.pooled and pending.units and not self._has_other_holder(job, pixels):
             pending.tried.clear()
-            core.wake((Alarm.COPIES,), core.now + core.config.settle_seconds)
+            core.set_timer((SchedTimer.COPIES,), core.now + core.config.settle_seconds)
             return
         del self._pending[job.id, pixels]
         for record in pending.units:
             self._publish(job, record, self._live_others(job, pixels))
         if core.peers:
-            core.wake((Alarm.COPIES,), core.now + core.config.recopy_seconds)
+            core.set_timer((SchedTimer.COPIES,), core.now + core.config.recopy_seconds)
 
     def _request_copy(self, job: Job, pixels: Digest, pending: PendingCopy, target: NodeId) -> None:
         """Send the copy request to `target`, and set its timeout."""
@@ -381,7 +381,7 @@ class Copies:
             is_unlisted=pending.is_unlisted,
         )
         core.send(target, request)
-        core.wake((Alarm.UNCOPIED, job.id), pending.until)
+        core.set_timer((SchedTimer.COPY_TIMEOUT, job.id), pending.until)
 
     def _deadline(self, pending: PendingCopy) -> float:
         return self._core.now + self._core.config.copy_seconds + pending.size / 1e6
@@ -398,13 +398,15 @@ class Copies:
         excluded = {core.me, *pending.tried, *job.stored.copies[pixels].others}
         refused = {node: core.now - at for (job_id, node), at in self._refused.items() if job_id == job.id}
         excluded.update(node for node, age in refused.items() if age < core.config.settle_seconds)
-        may_ask_submitter = job.submitter not in excluded and core.here(job.submitter)
+        may_ask_submitter = job.submitter not in excluded and core.is_online(job.submitter)
         if may_ask_submitter and not self._is_avoided(job.submitter):
             return job.submitter
-        candidates = [node for node in core.possible_holders(job) if node not in excluded and core.here(node)]
-        if may_ask_submitter and all(map(self._is_avoided, core.peers.lasting(candidates))):
+        candidates = [
+            node for node in core.possible_holders(job) if node not in excluded and core.is_online(node)
+        ]
+        if may_ask_submitter and all(map(self._is_avoided, core.peers.without_cloud_machines(candidates))):
             return job.submitter
-        candidates = core.peers.lasting(candidates) or candidates
+        candidates = core.peers.without_cloud_machines(candidates) or candidates
         candidates = [node for node in candidates if not self._is_avoided(node)] or candidates
         candidates = [
             node for node in candidates if refused.get(node, _REFUSAL_SECONDS) >= _REFUSAL_SECONDS
@@ -433,7 +435,7 @@ class Copies:
         if not request.entry:  # a new result, which an answer about an earlier one does not cover
             job.stored.eviction.asked.discard(request.pixels)
         if copy and (not copy.is_evictable or (copy.is_delivered and request.entry)):
-            copy.held_by(self._other_holders(job, request))
+            copy.add_holders(self._other_holders(job, request))
             self._mark_shared(job, request.pixels)
             if request.is_unlisted:
                 self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, request.pixels)))
@@ -448,17 +450,17 @@ class Copies:
             max((incoming.size for incoming in asked.values()), default=0)
             for asked in self._incoming.values()
         )
-        if not self._room.admits_copy(job, request.size, incoming_bytes):
+        if not self._free_space.admits_copy(job, request.size, incoming_bytes):
             core.send(sender, PixelsCopied(job.id, request.pixels, copied=False))
             return
         self._incoming.setdefault(request.pixels, {})[job.id, sender] = request
         if request.block:
-            core.out.append(StoreBlob(job.id, request.pixels, request.block))
+            core.effects.append(StoreBlob(job.id, request.pixels, request.block))
             return
-        core.out.append(Pin(COPYING, request.pixels))
-        core.out.append(Fetch(request.pixels, request.holders))
+        core.effects.append(Pin(COPYING, request.pixels))
+        core.effects.append(Fetch(request.pixels, request.holders))
 
-    def on_coming(self, root: Digest, seconds: float) -> None:
+    def on_fetch_progress(self, root: Digest, seconds: float) -> None:
         """Pass the fetcher's forecast on to the nodes that wait for this copy."""
         for job_id, asker in self._incoming.get(root, ()):
             peer = self._core.peers.get(asker)
@@ -481,9 +483,9 @@ class Copies:
             # A pool's worker does not count as a holder, so the result needs another copy.
             if here and core.peers.is_pooled(asker):
                 self._queue_if_needed(job, root)
-                self.pump()
+                self.start_copies()
         if requests is not None and not (requests and all(request.block for request in requests.values())):
-            core.out.append(Unpin(COPYING, root, expires=not here))
+            core.effects.append(Unpin(COPYING, root, expires=not here))
 
     def _accept_copy(self, job: Job, root: Digest, request: CopyPixels) -> None:
         """Pin and record a copy that has arrived.
@@ -493,14 +495,14 @@ class Copies:
         """
         core = self._core
         copy = replace(job.stored.copies.get(root) or Copy(request.size), is_evictable=False)
-        copy.held_by(self._other_holders(job, request))
-        core.out.extend(() if request.block else (Pin(job.id, root),))
+        copy.add_holders(self._other_holders(job, request))
+        core.effects.extend(() if request.block else (Pin(job.id, root),))
         self._save(job, root, copy)
         self._mark_shared(job, root)
         if request.entry or job.ended:  # the frame may have been delivered long ago
             job.stored.eviction.mark = None
             core.touch(job)
-        self._room.review()
+        self._free_space.review()
         if request.entry or job.facts.holders.has_lost(core.me, root):
             self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, root)))
 
@@ -515,7 +517,7 @@ class Copies:
         known = job.facts.holders.believed(request.pixels, request.holders)
         return tuple(node for node in known if node != self._core.me)
 
-    def recall(self, job: Job, result: JobResult) -> None:
+    def restore_from_ledger(self, job: Job, result: JobResult) -> None:
         """Restore the record and the pin of a result that the ledger lists this node as holding.
 
         A torn write may have lost the local record. A scrub then checks that the data is really here.
@@ -526,8 +528,8 @@ class Copies:
         if core.me in result.holders and result.pixels not in job.stored.copies:
             others = tuple(node for node in result.holders if node != core.me)
             job.stored.put(result.pixels, Copy(result.size, others))
-            core.out.append(Pin(job.id, result.pixels))
-            core.wake((Alarm.SCRUB,), core.now + core.config.settle_seconds)
+            core.effects.append(Pin(job.id, result.pixels))
+            core.set_timer((SchedTimer.SCRUB,), core.now + core.config.settle_seconds)
 
     def _save(self, job: Job, pixels: Digest, copy: Copy) -> None:
         self._core.persist(job.id, ("copy", pixels.hex()), job.stored.put(pixels, copy).record(pixels))
@@ -543,7 +545,7 @@ class Copies:
         if self._stop_copying(job, pixels):
             copy = job.stored.copies.get(pixels)
             if copy is None:
-                core.out.append(Pin(job.id, pixels))
+                core.effects.append(Pin(job.id, pixels))
             self._save(job, pixels, replace(copy or Copy(result.size), is_delivered=True))
             if core.me not in result.holders:
                 self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, pixels)))
@@ -554,7 +556,7 @@ class Copies:
         if self._stop_copying(job, pixels):
             self._save(job, pixels, replace(job.stored.copies[pixels], is_evictable=True))
             # An audit may still want to compare it.
-            self._core.out.append(Unpin(job.id, pixels, expires=not job.manifest.audited))
+            self._core.effects.append(Unpin(job.id, pixels, expires=not job.manifest.audited))
 
     def _stop_copying(self, job: Job, pixels: Digest) -> bool:
         """Cancel the pending backup of a result. Returns False if the copy is still needed, because an
@@ -565,24 +567,24 @@ class Copies:
         # A slow transfer keeps its place, because it occupies the link until it ends.
         if not (pending.asked and pending.link and pending.link.is_congested(self._core.now)):
             self._cancel((job.id, pixels))
-            self.pump()
+            self.start_copies()
         return True
 
     # --- replacing lost copies ----------------------------------------------------------------------
 
-    def lost_by(self, job: Job, node: NodeId, pixels: Digest) -> None:
+    def on_lost_by_peer(self, job: Job, node: NodeId, pixels: Digest) -> None:
         """Note that `node` no longer holds the result, and set a timer to replace that copy."""
         if pixels in job.stored.copies:
-            job.stored.copies[pixels].gone_from(node)
-            self._core.wake((Alarm.COPIES,), self._core.now + self._core.config.settle_seconds)
+            job.stored.copies[pixels].remove_holder(node)
+            self._core.set_timer((SchedTimer.COPIES,), self._core.now + self._core.config.settle_seconds)
 
-    def make_again(self, job: Job) -> None:
+    def replace_lost_copies(self, job: Job) -> None:
         """Queues a copy of everything that this node holds and no other live node is known to hold."""
         if not self._core.peers or job.cancelled:
             return
         for pixels in job.stored.copies if job.stored.pinned_bytes else ():
             self._queue_if_needed(job, pixels)
-        self.pump()
+        self.start_copies()
 
     def _queue_if_needed(self, job: Job, pixels: Digest) -> None:
         """Queue a copy of a result that needs a backup and has no other live holder,
@@ -601,10 +603,10 @@ class Copies:
         """Stop counting a node that has been offline for long as a holder, and replace its copies."""
         for job in self._core.jobs.values():
             for copy in job.stored.copies.values():
-                copy.gone_from(node)
-            self.make_again(job)
+                copy.remove_holder(node)
+            self.replace_lost_copies(job)
 
-    def confirm(self, job: Job, pixels: Digest) -> None:
+    def check_other_holder(self, job: Job, pixels: Digest) -> None:
         """Ask one other holder to confirm or restore its copy of a result
         that a scrub has found on this disk.
 
@@ -615,7 +617,7 @@ class Copies:
             request = CopyPixels(job.id, pixels, job.stored.copies[pixels].size, (self._core.me,), entry=True)
             self._core.send(others[0], request)
 
-    def lost(self, job: Job, pixels: Digest) -> None:
+    def on_lost_here(self, job: Job, pixels: Digest) -> None:
         """Handle a result that can no longer be read from this disk: notify its other holders, and cancel its
         pending copy. Units that were not published yet are rendered again."""
         copy = job.stored.copies[pixels]
@@ -631,16 +633,16 @@ class Copies:
         pending = self._cancel((job.id, pixels))
         self._discard(job, pending.units)
         spans = job.layout.spans(record.unit for record in pending.units)
-        job.work.adopt(job.facts.missing.common(spans))
+        job.work.adopt(job.facts.missing.intersection(spans))
         self._core.claims_changed(job)
-        self.pump()
+        self.start_copies()
 
     def free(self, job: Job, pixels: Digest) -> None:
         """Give up a result that is no longer needed. The ledger records that, so it cannot count again without a holder."""
         if (job.id, pixels) not in self._pending:
             job.stored.drop(pixels)
             self._core.persist(job.id, ("copy", pixels.hex()), None)
-            self._core.out.append(Unpin(job.id, pixels))
+            self._core.effects.append(Unpin(job.id, pixels))
             self._recorder.append(job, Entry(holder=HolderFact(pixels, held=False)))
 
     def drop_job(self, job: Job) -> None:
@@ -652,24 +654,24 @@ class Copies:
             self._discard(job, self._cancel(key).units)
         for pixels, asked in self._incoming.items():
             self._incoming[pixels] = {key: request for key, request in asked.items() if key[0] != job.id}
-        self.pump()
+        self.start_copies()
 
     def _discard(self, job: Job, records: list[StoredRecord]) -> None:
         for record in records:
             self._core.persist(job.id, ("stored", _unit_key(record)), None)
-            job.work.unload(job.layout.span(record.unit))
+            job.work.release_stored(job.layout.span(record.unit))
 
     def _live_others(self, job: Job, pixels: Digest) -> tuple[NodeId, ...]:
-        return tuple(sorted(filter(self._core.here, job.stored.copies[pixels].others)))
+        return tuple(sorted(filter(self._core.is_online, job.stored.copies[pixels].others)))
 
     def _has_other_holder(self, job: Job, pixels: Digest) -> bool:
         """Whether another live node holds the pixels. Cloud machines count only if no other node could."""
         core = self._core
-        others = list(filter(core.here, job.stored.copies[pixels].others))
+        others = list(filter(core.is_online, job.stored.copies[pixels].others))
         others = [node for node in others if not core.peers.is_pooled(node)]
-        if not others or core.peers.lasting(others):
+        if not others or core.peers.without_cloud_machines(others):
             return bool(others)
-        return not any(map(core.here, core.peers.lasting(core.possible_holders(job))))
+        return not any(map(core.is_online, core.peers.without_cloud_machines(core.possible_holders(job))))
 
 
 def _unit_key(record: StoredRecord) -> str:

@@ -19,7 +19,7 @@ def delivered_results(job: Job, frame: int) -> list[ResultFact]:
         fact
         for author, fact in map(facts.results.__getitem__, facts.results_of(layout.place(frame)))
         if fact.pixels in copies and copies[fact.pixels].is_delivered
-        if facts.is_true(author, fact) and not facts.is_replaced(fact)
+        if facts.is_trusted(author, fact) and not facts.is_replaced(fact)
     ]
     covered = IntervalSet(layout.covered_by(*layout.span(fact.unit)) for fact in found)
     return found if covered.covers(*layout.bounds(layout.place(frame))) else []
@@ -43,7 +43,7 @@ def final_results(job: Job, frame: int) -> list[JobResult]:
     return [
         facts.result(index)
         for index in indices
-        if not layout.has_last_step or facts.results[index][1].unit.stop == layout.buckets
+        if not layout.has_post_processing or facts.results[index][1].unit.stop == layout.buckets
     ]
 
 
@@ -54,13 +54,13 @@ def single_copies(core: Core, job: Job) -> FrameSet:
     does not count, because its disk leaves with it.
     """
     facts, layout, delivered = job.facts, job.layout, job.delivered()
-    finished, unsafe = layout.whole(facts.done), {*core.removed, *job.logs.workers}
+    finished, unsafe = layout.whole_frames(facts.done), {*core.removed, *job.logs.workers}
 
     def has_spare(holders: tuple[NodeId, ...]) -> bool:
         """Return whether a result has a second holder. If all of several holders are offline, the job reports
         that instead."""
         lasting = {*holders} - unsafe
-        return len(lasting) > 1 and sum(map(core.here, lasting)) != 1
+        return len(lasting) > 1 and sum(map(core.is_online, lasting)) != 1
 
     def is_safe(frame: int) -> bool:
         place = layout.place(frame)
@@ -69,8 +69,8 @@ def single_copies(core: Core, job: Job) -> FrameSet:
         safe = (layout.covered_by(*layout.span(fact.unit)) for fact in copied)
         return IntervalSet(safe).covers(*layout.bounds(place))
 
-    if job.settled or not (core.knows_others or delivered.summary().frames):
-        return FrameSet(()) if job.settled else finished
+    if job.is_fully_delivered or not (core.knows_others or delivered.summary().frames):
+        return FrameSet(()) if job.is_fully_delivered else finished
     doubtful = {
         fact.unit.frame
         for author, fact in facts.results

@@ -14,14 +14,14 @@ from mesh.model.delivery import DeliveryState
 from mesh.model.features import Feature
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.kinds import RULES, kind_of
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.peers import rendezvous
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.storage.copies import Copies
 from mesh.sched.storage.copy_views import delivered_results, final_results
+from mesh.sched.storage.free_space import ResultSpace
 from mesh.sched.storage.part_copies import with_fewer_than
-from mesh.sched.storage.room import ResultRoom
 from mesh.sched.storage.scenes import Scenes
 from mesh.wire.copies import MAX_ROOTS, EvictionAllowed, EvictionRequest
 from mesh.wire.jobs import EditName
@@ -42,13 +42,13 @@ class Eviction:
         core: Core,
         copies: Copies,
         scenes: Scenes,
-        room: ResultRoom,
+        free_space: ResultSpace,
         readers: Callable[[Job], list[Job]],
     ) -> None:
         self._core = core
         self._copies = copies
         self._scenes = scenes
-        self._room = room
+        self._free_space = free_space
         self._readers = readers
         self._finished: frozenset[tuple[JobId, Digest]] | None = None
         """Cached until a job changes, because an idle node keeps asking for it."""
@@ -78,13 +78,13 @@ class Eviction:
             state.mark = None
             return
         # Only edits tell every node that a reader has ended.
-        readers = [(reader.end.state, reader.edits.brief()) for reader in self._readers(job)]
-        is_short = self._room.shortage > 0 and job.stored.pinned_bytes > 0
-        mark = job.edits.brief(), job.end.state, readers, submitter.boot, is_short
+        readers = [(reader.end.state, reader.edits.checksum()) for reader in self._readers(job)]
+        is_short = self._free_space.shortage > 0 and job.stored.pinned_bytes > 0
+        mark = job.edits.checksum(), job.end.state, readers, submitter.boot, is_short
         if mark != state.mark:
             state.mark, state.pause = mark, self._min_pause
         if state.pause < _MAX_PAUSE or is_short or job.end.unix_ms is None:
-            core.wake((Alarm.EVICT, job.id), core.now + state.pause)
+            core.set_timer((SchedTimer.EVICT, job.id), core.now + state.pause)
 
     def ask(self, job: Job) -> None:
         """Ask the submitter which of the next batch of pinned results may be evicted, and whether the scene
@@ -100,9 +100,11 @@ class Eviction:
         if state.cursor >= len(pinned):
             state.pause = min(_MAX_PAUSE, 2 * state.pause)
         if job.submitter == core.me:
-            self.on_allowed(job, core.me, tuple(self._evictable(job, core.me, roots, self._room.shortage)))
-        elif roots and core.here(job.submitter):
-            core.send(job.submitter, EvictionRequest(job.id, tuple(roots), self._room.shortage))
+            self.on_allowed(
+                job, core.me, tuple(self._evictable(job, core.me, roots, self._free_space.shortage))
+            )
+        elif roots and core.is_online(job.submitter):
+            core.send(job.submitter, EvictionRequest(job.id, tuple(roots), self._free_space.shortage))
 
     def on_allowed(self, job: Job, sender: NodeId, roots: Sequence[Digest]) -> None:
         """Unpin the results and the scene that the submitter has released. Only roots of the last request
@@ -116,7 +118,7 @@ class Eviction:
                     self._copies.make_evictable(job, root)
                 else:
                     self._scenes.make_evictable(job)
-        self._room.review()
+        self._free_space.review()
 
     def finished_scenes(self) -> frozenset[tuple[JobId, Digest]]:
         """Return the job and root of each scene whose job has ended and has nothing left to deliver."""
@@ -157,13 +159,13 @@ class Eviction:
         core, job.stored.written = self._core, written
         for result in filter(None, map(job.facts.result_of, roots if job.submitter == core.me else ())):
             self._copies.mark_delivered(job, result)
-        self._room.review()
+        self._free_space.review()
         pinned = [
             root for root in roots if root in job.stored.copies and not job.stored.copies[root].is_evictable
         ]
-        for root in tuple(self._evictable(job, core.me, pinned, self._room.shortage)):
+        for root in tuple(self._evictable(job, core.me, pinned, self._free_space.shortage)):
             self._copies.make_evictable(job, root)
-        self._room.review()
+        self._free_space.review()
         core.touch(job)
 
     def on_request(self, job: Job, sender: NodeId, request: EvictionRequest) -> None:
@@ -186,7 +188,7 @@ class Eviction:
         readers = [reader for reader in self._readers(job) if not reader.ended]
         # The files of the built-in renderer cannot be turned back into its results.
         is_last_copy = holder == self._core.me and not job.manifest.picture.files
-        is_recent = job.end.unix_ms is None or self._core.since(job.end.unix_ms) < FETCH_SECONDS
+        is_recent = job.end.unix_ms is None or self._core.seconds_since(job.end.unix_ms) < FETCH_SECONDS
 
         def is_delivered(fact: ResultFact) -> bool:
             """Return whether the result's frame is delivered. A result of a later epoch is not: it belongs to a
@@ -230,7 +232,7 @@ class Eviction:
         """Return whether the job has ended, and enough nodes that rank before `holder` have all of its scene
         files. The first nodes in that ranking therefore never evict them."""
         core, masks = self._core, job.facts.scene_holders
-        lasting = core.peers.lasting(
+        lasting = core.peers.without_cloud_machines(
             node for node in masks if node in core.peers and not core.peers.is_pooled(node)
         )
         ranked = rendezvous(job.id, lasting, len(lasting))
@@ -243,12 +245,14 @@ class Eviction:
 def _has_candidates(job: Job) -> bool:
     """Nothing can be evicted of a job that has no delivered frames, pieces or replaced results."""
     return (
-        job.layout.has_last_step or bool(job.facts.rerenders) or job.edits.get(EditName.DELIVERED) is not None
+        job.layout.has_post_processing
+        or bool(job.facts.rerenders)
+        or job.edits.get(EditName.DELIVERED) is not None
     )
 
 
 def _is_piece(job: Job, fact: ResultFact) -> bool:
-    return job.layout.has_last_step and fact.unit.stop < job.layout.buckets
+    return job.layout.has_post_processing and fact.unit.stop < job.layout.buckets
 
 
 def _is_finished(job: Job, frame: int, epoch: int) -> bool:
@@ -259,4 +263,4 @@ def _reads(reader: Job, frame: int) -> bool:
     """Whether a unit that is still missing, as far as this node knows, reads a frame of its source."""
     units = reader.manifest.inputs.units_reading(frame) if reader.manifest.inputs else ()
     places = (reader.layout.place(unit) for unit in units if unit in reader.manifest.frames)
-    return any(reader.facts.missing.meets(*reader.layout.bounds(place)) for place in places)
+    return any(reader.facts.missing.overlaps(*reader.layout.bounds(place)) for place in places)

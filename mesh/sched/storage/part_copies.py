@@ -12,9 +12,9 @@ from collections.abc import Callable, Iterable
 from mesh.model.features import Feature
 from mesh.model.ids import NodeId
 from mesh.model.scene_parts import numbers_in, pack_parts
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.storage.parts import PartFetcher
 from mesh.wire.copies import CopyParts
 
@@ -52,7 +52,7 @@ class PartCopies:
         """Periodically request the missing copies of the scene's parts. This is the submitter's task, or the
         first keeper's while the submitter is offline."""
         core, state = self._core, job.stored.parts
-        is_mine = job.submitter == core.me or (not core.alive(job.submitter) and core.leads(job))
+        is_mine = job.submitter == core.me or (not core.alive(job.submitter) and core.is_first_keeper(job))
         if not (state.scene.ranges and is_mine):
             return
         if state.next_check is None:
@@ -63,7 +63,7 @@ class PartCopies:
             self._request(job)
             if not state.requests:
                 return
-        core.wake((Alarm.DURABLE, job.id), state.next_check)
+        core.set_timer((SchedTimer.DURABLE, job.id), state.next_check)
 
     def _request(self, job: Job) -> None:
         """Plan which nodes should hold each part, and ask them for the parts that they lack.
@@ -106,7 +106,9 @@ class PartCopies:
         unclaimed = []
         for number in numbers_in(parts):
             frames = job.layout.positions(job.stored.parts.scene.frames_of(1 << number))
-            claimants = (node for node, claim in job.replica.claims.items() if frames.common(claim.spans))
+            claimants = (
+                node for node, claim in job.replica.claims.items() if frames.intersection(claim.spans)
+            )
             for node in claimants:
                 if node in nodes and not planned[node] >> number & 1 and planned[node].bit_count() < share:
                     planned[node] |= 1 << number

@@ -12,10 +12,10 @@ from itertools import islice
 from mesh.model.ids import Digest, NodeId
 from mesh.model.scene_parts import FileSelection, numbers_in
 from mesh.sched.ledger.intervals import IntervalSet
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.stored import SceneState
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.storage.postponed import postpone
 from mesh.sched.sync.recorder import Recorder
 from mesh.wire.effects import Fetch
@@ -45,7 +45,7 @@ class PartFetcher:
         layout, place = job.layout, position // job.layout.buckets
         is_ready = self.fetch_frame(job, layout.frame(place))
         for later in range(place + 1, place + 1 + _FRAMES_AHEAD):
-            if job.work.owned.meets(*layout.bounds(later)):
+            if job.work.owned.overlaps(*layout.bounds(later)):
                 self.fetch_frame(job, layout.frame(later))
         return is_ready
 
@@ -107,13 +107,13 @@ class PartFetcher:
                     self._recorder.append(job, Entry(scene=SceneFact(held=True, parts=state.announced())))
             elif is_postponed:
                 state.failed |= part
-                postpone(core, job, Alarm.PARTS)
+                postpone(core, job, SchedTimer.PARTS)
                 core.touch(job)
                 continue
             else:
                 state.failed |= part
                 self._watch(job)  # only the ledger names the holders other than the submitter
-                core.wake((Alarm.PARTS, job.id), core.now + _RETRY_SECONDS)
+                core.set_timer((SchedTimer.PARTS, job.id), core.now + _RETRY_SECONDS)
             self.keep(job)
             core.touch(job)
         return jobs if here else []
@@ -125,7 +125,7 @@ class PartFetcher:
             state.coming |= 1 << number
             selection = FileSelection(job.scene_root, job.submitter, number)
             self._fetches[selection.key] = selection
-            self._core.out.append(
+            self._core.effects.append(
                 Fetch(selection.key, self._holders(job, 1 << number), tentative=True, selection=selection)
             )
 

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from mesh.sched.state.alarm import Alarm, AlarmKey
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
+from mesh.sched.state.timer import SchedTimer, SchedTimerKey
 from mesh.wire.copies import SceneCopied
 
 _RETRY_SECONDS = 3.0
 _MAX_POSTPONED_SECONDS = 60.0
 
 
-def postpone(core: Core, job: Job, timer: Alarm) -> None:
+def postpone(core: Core, job: Job, timer: SchedTimer) -> None:
     """Set a timer to retry a fetch that did not fit onto the disk. The more jobs start before this one, the
     longer the pause.
 
@@ -26,7 +26,7 @@ def postpone(core: Core, job: Job, timer: Alarm) -> None:
         for other in (core.jobs if job.replica.is_dormant else core.awake).values()
         if not other.ended
     )
-    core.wake((timer, job.id), core.now + min(_MAX_POSTPONED_SECONDS, _RETRY_SECONDS * (1 + ahead)))
+    core.set_timer((timer, job.id), core.now + min(_MAX_POSTPONED_SECONDS, _RETRY_SECONDS * (1 + ahead)))
     if job.submitter in core.peers and (job.stored.scene_askers or job.stored.parts.asked):
         core.send(job.submitter, SceneCopied(job.id, copied=False))
 
@@ -34,12 +34,12 @@ def postpone(core: Core, job: Job, timer: Alarm) -> None:
 def retry_first(core: Core, jobs: Iterable[Job]) -> None:
     """Retry at once the postponed fetch of the job that starts first. Call this when a job has ended, was
     edited or may start."""
-    timers: dict[AlarmKey, tuple[int, ...]] = {
+    timers: dict[SchedTimerKey, tuple[int, ...]] = {
         (timer, job.id): core.start_order(job)
         for job in jobs
         if (timer := job.stored.postponed)
-        and core.waiting_for((timer, job.id))
+        and core.has_timer((timer, job.id))
         and not (job.ended or job.paused)
     }
     if timers:
-        core.wake(min(timers, key=timers.__getitem__), core.now)
+        core.set_timer(min(timers, key=timers.__getitem__), core.now)

@@ -20,12 +20,12 @@ from mesh.model.ids import Digest, NodeId
 from mesh.model.scene_parts import ALL_PARTS, FileSelection, SceneParts
 from mesh.sched.ledger.phases import NodePhases
 from mesh.sched.notifications import JobDurable
-from mesh.sched.state.alarm import Alarm
-from mesh.sched.state.constraints import may_have
+from mesh.sched.state.constraints import may_receive_data
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.peers import rendezvous
 from mesh.sched.state.stored import SceneState
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.storage.part_copies import uncopied_parts
 from mesh.sched.storage.parts import PartFetcher
 from mesh.sched.storage.postponed import postpone
@@ -57,7 +57,7 @@ class Scenes:
         self._core = core
         self._recorder = recorder
 
-    def want(self, job: Job) -> None:
+    def fetch_if_needed(self, job: Job) -> None:
         """Start to fetch the scene if this node can render the job or has to keep a copy.
 
         The fetch is put off while the job may be over, or would be over before the scene arrives.
@@ -66,27 +66,31 @@ class Scenes:
         self._follow_edit(job)
         self._recheck_if_reopened(job)
         job.stored.scene_asked |= self._is_needed_by_workers(job)
-        if job.stored.scene is not SceneState.ABSENT or job.ended or core.waiting_for((Alarm.SCENE, job.id)):
+        if (
+            job.stored.scene is not SceneState.ABSENT
+            or job.ended
+            or core.has_timer((SchedTimer.SCENE, job.id))
+        ):
             return
         if core.pooled and job.paused:
             return  # or every passing worker would fetch the scene, and add to the ledger
         if self._may_have_ended(job) or self._comes_too_late(job, margin=1.0):
             self._ask_how_long(job)
-            core.wake((Alarm.SCENE, job.id), core.now + _RETRY_SECONDS)
+            core.set_timer((SchedTimer.SCENE, job.id), core.now + _RETRY_SECONDS)
         elif core.i_can_render(job) or job.stored.scene_asked or job.facts.parts_of(core.me) > 0:
             job.stored.scene = SceneState.FETCHING
             job.stored.fetch_began = core.now
             root = job.scene_root
-            core.out.append(Pin(job.id, root))
-            common, fellows = FileSelection(root, job.submitter), tuple(core.other_able(job))
-            core.out.append(Fetch(root, self._holders(job), fellows, tentative=True, selection=common))
+            core.effects.append(Pin(job.id, root))
+            common, fellows = FileSelection(root, job.submitter), tuple(core.eligible_peers(job))
+            core.effects.append(Fetch(root, self._holders(job), fellows, tentative=True, selection=common))
 
     def _recheck_if_reopened(self, job: Job) -> None:
         """If an ended job has reopened, mark its scene as absent, because files may have been evicted."""
         core = self._core
         if job.stored.is_scene_evictable and not job.ended:  # only a fetch shows what is left of it
             job.stored.is_scene_evictable = False
-            self.gone(job)
+            self.mark_lost(job)
         if job.stored.is_scene_unchecked and not job.ended:
             job.stored.is_scene_unchecked = False
             job.stored.scene_asked |= core.me in job.facts.scene_holders
@@ -101,16 +105,16 @@ class Scenes:
         if job.stored.scene_asked or submitter is None or submitter.features & Feature.WORKER_POOLS:
             return False
         return (
-            core.leads(job)
-            and may_have(job, core.myself())
-            and any(map(core.peers.is_pooled, core.other_able(job)))
+            core.is_first_keeper(job)
+            and may_receive_data(job, core.myself())
+            and any(map(core.peers.is_pooled, core.eligible_peers(job)))
         )
 
     def _may_have_ended(self, job: Job) -> bool:
         """Return whether this node is a pool's worker, the job has ended once, and no keeper has reported on
         it yet. The worker then asks a keeper before it fetches the scene."""
         core = self._core
-        is_informed = job.replica.hinted_at >= 0 or core.follows(job)
+        is_informed = job.replica.hinted_at >= 0 or core.follows_ledger(job)
         return core.pooled and not is_informed and job.edits.get(EditName.DURATION) is not None
 
     def _follow_edit(self, job: Job) -> None:
@@ -120,14 +124,14 @@ class Scenes:
         if old == job.scene_root:
             return
         if stored.scene is SceneState.FETCHING and not self._fetching(old):
-            self._core.out.append(DropBlob(old))
+            self._core.effects.append(DropBlob(old))
         stored.scene_asked |= stored.scene is SceneState.HERE or job.submitter == self._core.me
-        self.gone(job)
+        self.mark_lost(job)
         stored.scene, stored.replaced_root = SceneState.ABSENT, job.scene_root
         stored.durable, stored.durable_on, stored.asked_to_copy = False, {}, {}
         stored.parts.coming = 0
 
-    def let_go(self, job: Job) -> None:
+    def on_job_ended(self, job: Job) -> None:
         """Stop fetching the scene of a job that has ended. A safety copy is still completed unless the job is
         cancelled, because frames may be rendered again."""
         job.stored.is_scene_unchecked |= job.end.unix_ms is not None
@@ -142,9 +146,9 @@ class Scenes:
             record = EndedRecord(job.end.unix_ms, job.end.forgotten, is_scene_evictable=True)
             self._core.persist(job.id, ("ended",), record)
             roots = dict.fromkeys((job.manifest.scene_root, job.scene_root))
-            self._core.out.extend(Unpin(job.id, root, expires=False) for root in roots)
+            self._core.effects.extend(Unpin(job.id, root, expires=False) for root in roots)
 
-    def on_coming(self, root: Digest, seconds: float) -> None:
+    def on_fetch_progress(self, root: Digest, seconds: float) -> None:
         """Handle an estimate that the rest of a scene takes `seconds` to arrive. The fetch stops if the job
         will be over by then, and the ledger records whether this node is too far away."""
         core = self._core
@@ -177,13 +181,13 @@ class Scenes:
     def _ask_how_long(self, job: Job) -> None:
         """Ask a keeper for the job's remaining time by sending a claim. A keeper answers any claim of a node
         without the scene with a summary, even an empty claim."""
-        if not self._core.follows(job):
+        if not self._core.follows_ledger(job):
             self._core.claims_changed(job)
 
     def _stop_fetch(self, job: Job) -> None:
         job.stored.scene = SceneState.ABSENT
         if not self._fetching(job.scene_root):
-            self._core.out.append(DropBlob(job.scene_root))
+            self._core.effects.append(DropBlob(job.scene_root))
 
     def _fetching(self, root: Digest) -> list[Job]:
         jobs = self._core.jobs.values()
@@ -203,18 +207,18 @@ class Scenes:
                 ):  # recorded by an earlier process run; the disk has lost it
                     self._recorder.append(job, Entry(scene=SceneFact(held=False)))
                 if is_postponed:
-                    postpone(core, job, Alarm.SCENE)
+                    postpone(core, job, SchedTimer.SCENE)
                 else:
                     self._watch(job)  # only the ledger names the holders other than the submitter
-                    core.wake((Alarm.SCENE, job.id), core.now + _RETRY_SECONDS)
+                    core.set_timer((SchedTimer.SCENE, job.id), core.now + _RETRY_SECONDS)
                 continue
-            self.have(job, parts, transfer=min(core.now - job.stored.fetch_began, MAX_SECONDS))
+            self.mark_present(job, parts, transfer=min(core.now - job.stored.fetch_began, MAX_SECONDS))
             self._parts.keep(job)
             self.confirm_copies(job)
             ready.append(job)
         return ready
 
-    def have(self, job: Job, parts: SceneParts | None, transfer: float = 0.0) -> None:
+    def mark_present(self, job: Job, parts: SceneParts | None, transfer: float = 0.0) -> None:
         """Record that the scene is on this disk, after a fetch of `transfer` seconds."""
         state = job.stored.parts
         job.stored.scene, state.scene = SceneState.HERE, parts or SceneParts()
@@ -224,12 +228,12 @@ class Scenes:
         fact = SceneFact(held=True, transfer=transfer, parts=state.announced())
         self._recorder.append(job, Entry(scene=fact))
 
-    def loaded(self, job: Job, event: RenderEnded) -> None:
+    def on_loaded(self, job: Job, event: RenderEnded) -> None:
         """Record how long the scene took to open, and how long the job had waited for this node."""
         core = self._core
         if job.stored.scene is SceneState.HERE:
             spent = job.facts.phases.get(core.me, NodePhases()).transfer + event.load_seconds + event.seconds
-            queued = min(max(0.0, core.since(job.manifest.submitted_ms) - spent), MAX_SECONDS)
+            queued = min(max(0.0, core.seconds_since(job.manifest.submitted_ms) - spent), MAX_SECONDS)
             fact = SceneFact(
                 held=True,
                 load=min(event.load_seconds, MAX_SECONDS),
@@ -238,7 +242,7 @@ class Scenes:
             )
             self._recorder.append(job, Entry(scene=fact))
 
-    def gone(self, job: Job) -> None:
+    def mark_lost(self, job: Job) -> None:
         """Record that the scene can no longer be read from this disk, so that it is fetched again."""
         if job.stored.scene is SceneState.HERE:
             job.stored.scene = SceneState.ABSENT
@@ -267,7 +271,7 @@ class Scenes:
             for node in job.stored.asked_to_copy
             if node in core.peers and node not in job.stored.durable_on and node not in job.stored.crowded
         ]
-        able = [node for node in core.other_able(job) if not core.peers.is_pooled(node)]
+        able = [node for node in core.eligible_peers(job) if not core.peers.is_pooled(node)]
         unasked = [node for node in able or peers if node not in job.stored.asked_to_copy]
         unasked = unasked or [node for node in peers if node not in job.stored.asked_to_copy]
         lacking = enough - len(live) - len(waiting)
@@ -294,7 +298,7 @@ class Scenes:
         self._parts.keep(job, parts)
         if job.stored.scene is not SceneState.HERE:
             job.stored.scene_asked = True
-            self.want(job)
+            self.fetch_if_needed(job)
 
     def confirm_copies(self, job: Job) -> None:
         """Answer the nodes whose requests for a copy are now fulfilled."""
@@ -321,7 +325,7 @@ class Scenes:
     def on_request_failed(self, job: Job, to: NodeId) -> None:
         """Set a timer to ask again, because a request for a safety copy did not arrive."""
         job.stored.asked_to_copy.pop(to, None)
-        self._core.wake((Alarm.DURABLE, job.id), self._core.now + _RETRY_SECONDS)
+        self._core.set_timer((SchedTimer.DURABLE, job.id), self._core.now + _RETRY_SECONDS)
 
     def _holders(self, job: Job) -> tuple[NodeId, ...]:
         """Return live nodes to fetch the scene from, the nearest first. The submitter is added last if it is

@@ -58,14 +58,14 @@ class Scrub:
             else:
                 if job.facts.holders.has_lost(self._core.me, root):
                     self._recorder.append(job, Entry(holder=job.facts.holders.statement(self._core.me, root)))
-                self._copies.confirm(job, root)
+                self._copies.check_other_holder(job, root)
         self._start_checks()
 
     def _record_loss(self, job: Job, pixels: Digest) -> None:
         """Drop a copy that could not be read or fetched, and record the loss in the ledger."""
         if not job.stored.copies[pixels].is_evictable:
             self._lost[job.id] = self._lost.get(job.id, 0) + 1
-        self._copies.lost(job, pixels)
+        self._copies.on_lost_here(job, pixels)
         if not (pixels in job.stored.copies and job.facts.holders.has_lost(self._core.me, pixels)):
             self._recorder.append(job, Entry(holder=HolderFact(pixels, held=False)))
 
@@ -81,7 +81,7 @@ class Scrub:
             self._running[pixels] = job_id
             copy = job.stored.copies[pixels]
             others = () if copy.is_evictable else sorted(node for node in copy.others if node in core.peers)
-            core.out.append(Fetch(pixels, tuple(others)))
+            core.effects.append(Fetch(pixels, tuple(others)))
         if not self._waiting and not self._running:
             for lost, count in self._lost.items():
                 core.notify(PixelsLost(lost, count))

@@ -11,10 +11,10 @@ from __future__ import annotations
 
 from mesh.model.ids import JobId
 from mesh.sched.ledger.intervals import IntervalSet
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.links import SLOW_SECONDS, CopyKey, Link
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.storage.copies import Copies
 from mesh.wire.fields import MAX_SECONDS
 from mesh.wire.ledger import Upload
@@ -42,7 +42,7 @@ class SlowUploads:
 
     def drop_redundant(self, job: Job, done: IntervalSet) -> None:
         """Drop the results that wait for a slow link, if their positions are `done` already."""
-        if job.stored.uploads and (redundant := done.common(job.work.stored)):
+        if job.stored.uploads and (redundant := done.intersection(job.work.stored)):
             self._copies.drop_unsent(job, redundant)
 
     def review(self) -> None:
@@ -52,7 +52,7 @@ class SlowUploads:
         is marked as backlogged, which pauses its rendering here.
         """
         core = self._core
-        self._copies.pump()
+        self._copies.start_copies()
         uploads: dict[JobId, list[Upload]] = {job_id: [] for job_id in self._delayed}
         backlogged = set()
         for link in self._slow_links():
@@ -75,7 +75,7 @@ class SlowUploads:
 
     def _plan_review(self) -> None:
         if self._copies.busy_links():
-            self._core.wake((Alarm.UPLOADS,), self._core.now + _REVIEW_SECONDS)
+            self._core.set_timer((SchedTimer.UPLOADS,), self._core.now + _REVIEW_SECONDS)
 
     def _slow_links(self) -> list[Link]:
         now = self._core.now

@@ -14,7 +14,7 @@ from collections.abc import Sequence
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import DIGEST_SIZE, NodeId
-from mesh.sched.state.peers import key_of, node_of
+from mesh.sched.state.peers import broadcast_key, node_of
 
 _MAX_SITE_GROUPS = 8
 """The most subtrees for the other sites that sort before this node's site, and again for those after
@@ -33,7 +33,7 @@ class Subtree:
     """The number of its nodes, including the root."""
 
 
-def alone(key: bytes) -> Subtree:
+def single_node_subtree(key: bytes) -> Subtree:
     """Return the subtree that has only the node with this key."""
     return Subtree(node_of(key), key, key + b"\0", 1)
 
@@ -43,8 +43,8 @@ def subtrees_of(keys: Sequence[bytes], site: str) -> list[Subtree]:
 
     Other sites stay whole. The nodes of `site` form subtrees of a half, a quarter and so on.
     """
-    start = bisect_left(keys, key_of(site, NodeId(b"")))
-    stop = bisect_left(keys, _end_of(key_of(site, NodeId(b""))))
+    start = bisect_left(keys, broadcast_key(site, NodeId(b"")))
+    stop = bisect_left(keys, _end_of(broadcast_key(site, NodeId(b""))))
     subtrees = [_subtree(group) for rest in (keys[:start], keys[stop:]) for group in _site_groups(rest)]
     while start < stop:
         half = (stop - start + 1) // 2

@@ -11,13 +11,13 @@ from collections.abc import Iterable, Iterator
 from mesh.model.features import Feature
 from mesh.model.ids import NodeId
 from mesh.sched.ledger.intervals import from_numbers
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
-from mesh.sched.state.estimates import spare_of, speed_of
+from mesh.sched.state.estimates import spare_positions, speed_of
 from mesh.sched.state.job import Job
 from mesh.sched.state.pace import own_pace
 from mesh.sched.state.replica import WorkClaim
 from mesh.sched.state.stalls import stalled_for
+from mesh.sched.state.timer import SchedTimer
 from mesh.wire.fields import MAX_SECONDS, MAX_SPAN_NUMBERS
 from mesh.wire.ledger import MAX_UPLOADS, Activity, ClaimSet
 
@@ -31,7 +31,7 @@ class Claims:
         core = self._core
         if not job.replica.own_claim_fresh and self._would_expire(job):
             due = job.replica.own_claim_at + core.config.lease_seconds / 3
-            core.wake((Alarm.RENEW, job.id), max(core.now, due))
+            core.set_timer((SchedTimer.RENEW, job.id), max(core.now, due))
 
     def renew(self, job: Job) -> None:
         """Send this node's claim again, if it would otherwise expire."""
@@ -46,10 +46,10 @@ class Claims:
         if not (job.work or job.gate.seat):
             return False
         peers = filter(None, map(self._core.peers.get, (*job.keepers, *job.replica.watchers)))
-        is_dormant = job.replica.is_dormant and self._core.keeps(job)
+        is_dormant = job.replica.is_dormant and self._core.is_keeper(job)
         return any(not (is_dormant and peer.features & Feature.DORMANT_JOBS) for peer in peers)
 
-    def restate(self, job: Job, peer: NodeId) -> None:
+    def resend_dormant(self, job: Job, peer: NodeId) -> None:
         """Send a dormant job's claims again when the keeper `peer` has restarted or reconnected.
 
         Those claims are not renewed, so the keeper would lack them and adopt their work. A keeper also
@@ -61,16 +61,16 @@ class Claims:
         if job.work:
             core.claims_changed(job)
         for node, claim in replica.claims.items():
-            if claim.spans and core.keeps(job) and node not in job.keepers:
+            if claim.spans and core.is_keeper(job) and node not in job.keepers:
                 replica.fresh_claims[node] = None
                 core.touch(job)
 
-    def take_fresh(self, job: Job) -> list[ClaimSet]:
+    def take_unsent(self, job: Job) -> list[ClaimSet]:
         """Return the claims that have changed since the last flush, and mark them as sent."""
         claims = []
         if job.replica.own_claim_fresh:
             job.replica.own_claim_fresh, job.replica.own_claim_at = False, self._core.now
-            claims.append(self.mine(job))
+            claims.append(self.own_claim(job))
         claims += self.of_others(job, job.replica.fresh_claims)
         job.replica.fresh_claims.clear()
         return claims
@@ -81,7 +81,7 @@ class Claims:
             claim = job.replica.claims.get(node)
             if claim is not None:
                 age = min(max(0.0, self._core.now - claim.at), MAX_SECONDS)
-                spans = claim.spans.numbers(MAX_SPAN_NUMBERS)
+                spans = claim.spans.to_numbers(MAX_SPAN_NUMBERS)
                 yield ClaimSet(
                     node,
                     claim.boot,
@@ -97,7 +97,7 @@ class Claims:
                     uploads=claim.uploads,
                 )
 
-    def mine(self, job: Job) -> ClaimSet:
+    def own_claim(self, job: Job) -> ClaimSet:
         """Build this node's claim with a new sequence number: its positions, spare work, speed, running units
         and slow uploads."""
         core = self._core
@@ -105,7 +105,7 @@ class Claims:
             Activity(
                 job.layout.unit(run.start, run.stop),
                 run.fraction,
-                max(0.0, core.now - run.began),
+                max(0.0, core.now - run.started_at),
                 run.is_overdue,
                 stalled_for(core, job, run),
             )
@@ -119,17 +119,17 @@ class Claims:
             core.boot,
             next(core.numbers),
             0.0,
-            job.work.claimed().numbers(MAX_SPAN_NUMBERS),
-            spare_of(job, core.me, core.capacity.threads, core.now),
+            job.work.claimed().to_numbers(MAX_SPAN_NUMBERS),
+            spare_positions(job, core.me, core.capacity.threads, core.now),
             speed_of(job, core.me, core.now),
             activities[:16],
             job.gate.seat,
-            max(1, len(job.work.begun())),
+            max(1, len(job.work.active_runs())),
             sending_pace=own_pace(core, job).sending,
             uploads=uploads,
         )
 
-    def hear(self, job: Job, sender: NodeId, claim: ClaimSet) -> None:
+    def receive(self, job: Job, sender: NodeId, claim: ClaimSet) -> None:
         """Store another node's claim unless it is stale,
         and mark it for forwarding if keepers or watchers need it.
 
@@ -139,7 +139,7 @@ class Claims:
         core = self._core
         if claim.node == core.me:
             return
-        if claim.node in job.barred.distrusted:
+        if claim.node in job.barred.banned:
             return
         peer = core.peers.get(claim.node)
         if peer is not None and peer.boot > claim.boot:
@@ -176,5 +176,5 @@ class Claims:
             uploads=tuple(upload for upload in claim.uploads if job.layout.has(upload.unit)),
         )
         core.touch(job)
-        if (core.keeps(job) and sender not in job.keepers) or job.replica.watchers:
+        if (core.is_keeper(job) and sender not in job.keepers) or job.replica.watchers:
             job.replica.fresh_claims[claim.node] = None

@@ -3,7 +3,7 @@
 A new job is offered to all nodes of a small mesh, and down a tree in a large one (`broadcast_tree.py`). Edits
 spread by gossip: their author sends them to all or to a few random nodes, and nodes that learn something new
 forward them. Anti-entropy finds the nodes that were missed: half a second after a job was received, and then
-every few seconds (`roll_call.py`).
+every few seconds (`job_lists.py`).
 """
 
 from __future__ import annotations
@@ -13,11 +13,11 @@ from functools import partial
 from mesh.model.ids import JobId, NodeId
 from mesh.sched.notifications import EditRefused, JobChanged, JobEdited, JobRefused, TooManyJobs
 from mesh.sched.rights import Rights
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.peers import node_of, rendezvous
-from mesh.sched.sync.broadcast_tree import Subtree, alone, subtrees_of
+from mesh.sched.state.timer import SchedTimer
+from mesh.sched.sync.broadcast_tree import Subtree, single_node_subtree, subtrees_of
 from mesh.sched.sync.recorder import Recorder
 from mesh.sched.sync.tombstones import send_tombstone
 from mesh.wire.effects import Effect, Send
@@ -55,18 +55,18 @@ class Dissemination:
     def announce(self, job: Job) -> None:
         """Offer a job that was submitted here to all nodes: directly to its keepers and in a small mesh, and
         otherwise through the broadcast tree."""
-        row = self._core.peers.row(b"", _ABOVE_ALL)
+        row = self._core.peers.keys_between(b"", _ABOVE_ALL)
         is_small = len(row) <= self._core.config.small_mesh
         keepers = [key for key in row if node_of(key) in job.keepers]
         direct = row if is_small else keepers
         self._offer_to_subtrees(
-            job, [alone(key) for key in direct] + ([] if is_small else self._subtrees(job, row))
+            job, [single_node_subtree(key) for key in direct] + ([] if is_small else self._subtrees(job, row))
         )
 
-    def pass_on(self, job: Job, low: bytes, high: bytes) -> None:
+    def forward(self, job: Job, low: bytes, high: bytes) -> None:
         """Forward the job to the nodes with keys from `low` to `high`.
         They will ask this node for their shares."""
-        self._offer_to_subtrees(job, self._subtrees(job, self._core.peers.row(low, high)))
+        self._offer_to_subtrees(job, self._subtrees(job, self._core.peers.keys_between(low, high)))
 
     def _subtrees(self, job: Job, row: list[bytes]) -> list[Subtree]:
         """Divide these nodes into subtrees, without the keepers. The submitter notifies those directly,
@@ -83,15 +83,15 @@ class Dissemination:
         for subtree in subtrees:
             job.tree.children[subtree.root] = subtree.count
             core.send(subtree.root, self._offer(job, subtree.low, subtree.high))
-        core.wake((Alarm.DEALT, job.id), core.now + core.config.deal_seconds)
-        core.wake((Alarm.RUMOUR, job.id), core.now + core.config.rumour_seconds)
+        core.set_timer((SchedTimer.DISTRIBUTION_OVER, job.id), core.now + core.config.distribution_seconds)
+        core.set_timer((SchedTimer.RUMOUR, job.id), core.now + core.config.rumour_seconds)
 
-    def on_dealt(self, job: Job) -> None:
+    def end_distribution(self, job: Job) -> None:
         """End the first distribution. A node that has not asked for its share by now has to steal."""
         job.tree.parent = None
         job.tree.children.clear()
 
-    def rumour(self, job: Job) -> None:
+    def gossip_job(self, job: Job) -> None:
         """Send the job's edits to a few random peers of a large mesh,
         to find nodes that the broadcast has missed."""
         core = self._core
@@ -125,14 +125,14 @@ class Dissemination:
         if not self._rights.may_submit(offer.job, record):
             core.notify(JobRefused(offer.job, offer.manifest.name, sender))
             return None
-        if not core.allowance.has_room(offer.submitter, offer.manifest):
+        if not core.quota.is_within_quota(offer.submitter, offer.manifest):
             core.notify(TooManyJobs(offer.submitter))
             return None
         edits = [edit for edit in offer.edits if self._accepts_edit(offer.job, offer.submitter, sender, edit)]
         job = self._recorder.open(record, offer.job, edits)
-        self._recorder.write_down(job)
+        self._recorder.persist_job(job)
         if self._leads_for_workers(job):
-            core.wake((Alarm.APPOINT, job.id), core.now)
+            core.set_timer((SchedTimer.APPOINT, job.id), core.now)
         self._forward_offer(job, sender, offer)
         return job
 
@@ -161,13 +161,13 @@ class Dissemination:
         if offer.low < offer.high and not job.ended and job.tree.subtrees < _MAX_SUBTREES:
             job.tree.subtrees += 1
             job.tree.parent = sender if self._core.i_can_render(job) else None
-            self.pass_on(job, offer.low, offer.high)
+            self.forward(job, offer.low, offer.high)
 
     def on_offer_failed(self, job: Job, to: NodeId, offer: JobOffer) -> None:
         """Divide the subtree of an unreachable root again, and offer the job to the new roots."""
         core = self._core
         job.tree.children.pop(to, None)
-        row = [key for key in core.peers.row(offer.low, offer.high) if node_of(key) != to]
+        row = [key for key in core.peers.keys_between(offer.low, offer.high) if node_of(key) != to]
         if row and not job.ended:
             self._offer_to_subtrees(job, self._subtrees(job, row))
 
@@ -198,7 +198,7 @@ class Dissemination:
             nodes = core.peers.sample(core.rng, core.config.fanout)
         if sender is None:
             nodes += core.live_keepers(job)
-        if urgent and core.keeps(job):
+        if urgent and core.is_keeper(job):
             nodes += [
                 node for node, claim in job.replica.claims.items() if claim.spans and node in core.peers
             ]
@@ -206,7 +206,7 @@ class Dissemination:
 
     # --- edits --------------------------------------------------------------------------------------
 
-    def write(
+    def write_edit(
         self,
         job: Job,
         name: EditName,
@@ -220,7 +220,7 @@ class Dissemination:
         if self._core.pooled:
             return
         edit = job.edits.draft(self._core.me, name, subject, number, words, nodes, self._core.unix_ms())
-        self._spread_edits(job, None, self._recorder.edit(job, [self._rights.sign_edit(job.id, edit)]))
+        self._spread_edits(job, None, self._recorder.merge_edits(job, [self._rights.sign_edit(job.id, edit)]))
 
     def delete(self, job: Job) -> None:
         """Have every node drop the job. The cancel stops the nodes that do not know deletions."""
@@ -228,23 +228,27 @@ class Dissemination:
         now = self._core.unix_ms()
         drafts = [job.edits.draft(self._core.me, name, number=number, unix_ms=now) for name, number in names]
         self._spread_edits(
-            job, None, self._recorder.edit(job, [self._rights.sign_edit(job.id, draft) for draft in drafts])
+            job,
+            None,
+            self._recorder.merge_edits(job, [self._rights.sign_edit(job.id, draft) for draft in drafts]),
         )
 
     def on_edits(self, job: Job, sender: NodeId, edits: tuple[Edit, ...]) -> None:
         self._spread_edits(
             job,
             sender,
-            self._recorder.edit(job, edits, partial(self._accepts_edit, job.id, job.submitter, sender)),
+            self._recorder.merge_edits(
+                job, edits, partial(self._accepts_edit, job.id, job.submitter, sender)
+            ),
         )
 
     def _accepts_edit(self, job: JobId, submitter: NodeId, sender: NodeId, edit: Edit) -> bool:
         """Return whether a received edit is acceptable.
         A forged one is reported once, with the node that sent it."""
         # Counters are timestamps. One from the far future would win against all later edits.
-        if edit.counter > self._core.latest():
+        if edit.counter > self._core.max_edit_counter():
             return False
-        if edit.subject and not self._core.allowance.has_room(submitter):
+        if edit.subject and not self._core.quota.is_within_quota(submitter):
             return False
         if self._rights.may_edit(job, submitter, edit):
             return True
@@ -264,7 +268,7 @@ class Dissemination:
         for edit in new_edits:
             if edit.name is EditName.KEEPERS:
                 # Any member may write this register, even so that no live keeper is left.
-                core.wake((Alarm.APPOINT, job.id), core.now + core.config.rescue_seconds)
+                core.set_timer((SchedTimer.APPOINT, job.id), core.now + core.config.rescue_seconds)
             elif edit.name is EditName.DELETED or not job.deleted:
                 core.notify(JobEdited(job.id, edit))
                 core.notify(JobChanged(job.id))
@@ -284,14 +288,14 @@ class Dissemination:
             self._edits_sent[1].add(job.id)
             return []
         receivers = [
-            effect.to for effect in core.out if isinstance(effect, Send) and _has_edits_of(job, effect)
+            effect.to for effect in core.effects if isinstance(effect, Send) and _has_edits_of(job, effect)
         ]
-        core.out[:] = [effect for effect in core.out if not _has_edits_of(job, effect)]
+        core.effects[:] = [effect for effect in core.effects if not _has_edits_of(job, effect)]
         return receivers
 
     # --- keepers ------------------------------------------------------------------------------------
 
-    def appoint(self, job: Job) -> None:
+    def appoint_keepers(self, job: Job) -> None:
         """Rewrite the job's list of keepers if it lacks live nodes.
 
         This is the task of the first live keeper. If none is left, every node that notices does it, and the
@@ -305,14 +309,14 @@ class Dissemination:
         first = next((node for node in old if core.may_keep(job, node)), None)
         if self._leads_for_workers(job):
             others = (node for node in old if node != core.me)
-            self.write(job, EditName.KEEPERS, nodes=(core.me, *others)[: max(2, core.config.keepers)])
+            self.write_edit(job, EditName.KEEPERS, nodes=(core.me, *others)[: max(2, core.config.keepers)])
             return
-        left_out = (job.submitter == core.me or self._lacks_current_keeper(job)) and not core.keeps(job)
+        left_out = (job.submitter == core.me or self._lacks_current_keeper(job)) and not core.is_keeper(job)
         if first not in (None, core.me) and not left_out:
             return
         best = self._best_keepers(job)
         if set(best) != set(old):
-            self.write(job, EditName.KEEPERS, nodes=tuple(best))
+            self.write_edit(job, EditName.KEEPERS, nodes=tuple(best))
 
     def _leads_for_workers(self, job: Job) -> bool:
         """Whether this node must become the first keeper, because the present one cannot see a pool's workers."""
@@ -345,8 +349,12 @@ class Dissemination:
             free = [node for node in core.peers.nodes() if node not in chosen and core.may_keep(job, node)]
             chosen += rendezvous(job.id, free, count - len(chosen))
         chosen = chosen[: max(count, 1)]
-        if len(chosen) > 1 and not core.peers.lasting(node for node in chosen if node != core.me):
-            free = core.peers.lasting(node for node in core.peers.nodes() if core.may_keep(job, node))
+        if len(chosen) > 1 and not core.peers.without_cloud_machines(
+            node for node in chosen if node != core.me
+        ):
+            free = core.peers.without_cloud_machines(
+                node for node in core.peers.nodes() if core.may_keep(job, node)
+            )
             if free:  # or the ledger would end with the cloud machines
                 chosen.remove(next(node for node in reversed(chosen) if node != core.me))
                 chosen += rendezvous(job.id, free, 1)

@@ -22,11 +22,13 @@ def publish_duration(core: Core, dissemination: Dissemination, job: Job) -> None
     if job.end.state is not EndState.COMPLETE or job.end.unix_ms is None or _current(job) is not None:
         return
     able = (
-        node for node in job.keepers if node == core.me or (core.here(node) and core.reads_extensions(node))
+        node
+        for node in job.keepers
+        if node == core.me or (core.is_online(node) and core.reads_extensions(node))
     )
     if job.facts.complete and job.signature != UNSIGNED and next(able, None) == core.me:
         units = (job.end.unix_ms - job.manifest.submitted_ms) // _UNIT_MS
-        dissemination.write(job, EditName.DURATION, number=min(max(0, units), _MAX))
+        dissemination.write_edit(job, EditName.DURATION, number=min(max(0, units), _MAX))
 
 
 def ended_ms(job: Job) -> int | None:

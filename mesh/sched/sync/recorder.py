@@ -2,7 +2,7 @@
 Every new entry and edit, local or received, goes through here.
 
 It is persisted, applied to the job's facts, and marked to be sent to the nodes that follow the ledger.
-`consequences.py` decides how this node reacts.
+`entry_effects.py` decides how this node reacts.
 
 An entry counts only with its author's signature. Every node verifies that before it stores or forwards the
 entry, so a node that sends a forged entry is the forger.
@@ -20,7 +20,7 @@ from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.model.rerenders import Rerender, Rerenders
 from mesh.sched.ledger.facts import Change, Facts
 from mesh.sched.ledger.layout import Layout
-from mesh.sched.ledger.logs import MAX_RUN_BYTES, LogName, digests_of, last_of, length_of, read
+from mesh.sched.ledger.logs import MAX_RUN_BYTES, LogName, decode_entry, digests_of, last_digest, length_of
 from mesh.sched.ledger.sessions import continuations, current_session
 from mesh.sched.ledger.sums import SumFacts
 from mesh.sched.notifications import EntryRefused, JobChanged, JobKnown, LogContradicted
@@ -36,10 +36,10 @@ _MAX_REFUSED = 256
 _LINKS = (EditName.AFTER, EditName.SUCCESSOR, EditName.PART_OF)
 
 
-class Intake(Enum):
+class MergeOutcome(Enum):
     """The outcome of merging entries from another node."""
 
-    WHOLE = "whole"
+    OK = "whole"
     GAP = "gap"
     """Earlier entries of the log are missing."""
     FORGED = "forged"
@@ -48,11 +48,11 @@ class Intake(Enum):
 class Listener(Protocol):
     """Is notified of every new entry and edit, and reacts to it."""
 
-    def entered(self, job: Job, author: NodeId, entry: Entry, change: Change) -> None: ...
+    def on_entry(self, job: Job, author: NodeId, entry: Entry, change: Change) -> None: ...
 
-    def edited(self, job: Job, *, retry: bool) -> None: ...
+    def on_edits(self, job: Job, *, retry: bool) -> None: ...
 
-    def rerendered(self, job: Job, before: Rerenders) -> None: ...
+    def on_rerender(self, job: Job, before: Rerenders) -> None: ...
 
 
 class Recorder:
@@ -87,21 +87,21 @@ class Recorder:
             facts=facts,
             features=record.manifest.features | features_of(record),
         )
-        job.replica.worked(core.now)
+        job.replica.note_work(core.now)
         core.jobs[job.id] = job
-        core.links += 1
+        core.graph_version += 1
         core.touch(job)
         core.notify(JobKnown(job.id, job.manifest, job.submitter))
         job.edits.join(edits)
         job.controls = job.edits.controls(job.policy.controls)
         core.foreign_deliveries += _foreign_delivery(core, job) is not None
-        core.allowance.weigh(job)
+        core.quota.update(job)
         job.facts.rerender(_rerender_requests(job))
         _read_session(job)
         self._apply_retry(job)
         return job
 
-    def write_down(self, job: Job) -> None:
+    def persist_job(self, job: Job) -> None:
         """Persist the job's record and its edits."""
         self._core.persist(job.id, ("job",), job.record())
         if job.edits.all():
@@ -111,14 +111,14 @@ class Recorder:
         """Replaces the terms of an `UNSIGNED` job with those that its submitter signed. The caller has verified them."""
         job.policy, job.signature = record.policy, record.signature
         self._core.touch(job)
-        self.write_down(job)
+        self.persist_job(job)
 
     def _write_edits(self, job: Job) -> None:
         self._core.persist(job.id, ("edits",), EditsRecord(job.edits.all(), job.edits.replaced))
 
     # --- edits --------------------------------------------------------------------------------------
 
-    def edit(
+    def merge_edits(
         self, job: Job, edits: Iterable[Edit], may: Callable[[Edit], bool] = lambda _: True
     ) -> list[Edit]:
         """Merge the edits that are new and that `may` allows, persist them, and update what depends on them.
@@ -128,13 +128,13 @@ class Recorder:
         if new_edits:
             job.controls = job.edits.controls(job.policy.controls)
             self._core.foreign_deliveries += _foreign_delivery(self._core, job) not in (None, delivery)
-            self._core.allowance.weigh(job)
-            self._core.links += any(edit.name in _LINKS for edit in new_edits)
+            self._core.quota.update(job)
+            self._core.graph_version += any(edit.name in _LINKS for edit in new_edits)
             self._write_edits(job)
             _read_session(job)
             if any(edit.name in (EditName.RERENDER, EditName.CONTINUE) for edit in new_edits):
                 self._rerender(job)
-            self.listener.edited(job, retry=self._apply_retry(job))
+            self.listener.on_edits(job, retry=self._apply_retry(job))
         return new_edits
 
     def inherit(self, job: Job, requests: tuple[Rerender, ...]) -> None:
@@ -148,8 +148,8 @@ class Recorder:
     def _rerender(self, job: Job) -> None:
         before = job.facts.rerenders
         job.facts.rerender(_rerender_requests(job))
-        job.replica.doubt()
-        self.listener.rerendered(job, before)
+        job.replica.clear_summary_complete()
+        self.listener.on_rerender(job, before)
 
     def _apply_retry(self, job: Job) -> bool:
         """Apply a retry edit that is newer than the job's failures, and return whether there was one."""
@@ -157,14 +157,14 @@ class Recorder:
         if retry is None or retry.counter <= job.facts.failures.epoch:
             return False
         job.facts.retry(retry.counter)
-        job.replica.doubt()
+        job.replica.clear_summary_complete()
         return True
 
     def pardon(self, job: Job, nodes: frozenset[NodeId]) -> None:
         """Set the nodes that a user has included in the job despite their earlier incorrect results."""
         self._core.touch(job)
         job.facts.pardon(nodes)
-        job.replica.doubt()
+        job.replica.clear_summary_complete()
 
     # --- entries ------------------------------------------------------------------------------------
 
@@ -190,15 +190,15 @@ class Recorder:
     def _store_run(self, job: Job, news: LogRun, digests: bytes) -> None:
         """Store new entries of a log. If the first one proves that a pool's worker writes the log, record
         that worker."""
-        job.logs.take(news, digests)
-        worker = read(news.entries[0]).worker if news.first == 1 else None
+        job.logs.extend(news, digests)
+        worker = decode_entry(news.entries[0]).worker if news.first == 1 else None
         # Only this node's own entries can lack a proof.
         if worker is not None and (not news.proof or self._rights.is_worker(news, worker)):
             job.logs.assign((news.author, news.boot), worker)
 
     def add_up_sums(self, job: Job) -> None:
         """Apply the new entries and edits of a progressive still."""
-        if job.sums is not None and job.sums.add_up():
+        if job.sums is not None and job.sums.recount():
             self._core.notify(JobChanged(job.id))
 
     def write_logs(self) -> None:
@@ -207,7 +207,7 @@ class Recorder:
         for job_id, first in self._unwritten.items():
             job = core.jobs.get(job_id)
             if job is not None:
-                for run in job.logs.run(self._own_log(core.boot), first):
+                for run in job.logs.runs_from(self._own_log(core.boot), first):
                     self._write_run(job, run)
         self._unwritten.clear()
 
@@ -219,57 +219,57 @@ class Recorder:
         Call this before sending them, because other nodes refuse unsigned entries."""
         job.logs.sign(lambda name, height, digest: self._rights.sign_log(_head(job, name[1], height, digest)))
 
-    def join(self, job: Job, run: LogRun, sender: NodeId) -> Intake:
+    def merge_run(self, job: Job, run: LogRun, sender: NodeId) -> MergeOutcome:
         """Verify, store and apply the new entries in a run of a log that `sender` has sent.
 
         Returns GAP if earlier entries are missing, and FORGED if the run is too large or not signed by its
         author. WHOLE also covers runs that are ignored, such as those of an excluded log.
         """
         name = (run.author, run.boot)
-        if (job.id, name) in self._core.left_out:
-            return Intake.WHOLE
-        news = job.logs.news(run)
+        if (job.id, name) in self._core.ignored_logs:
+            return MergeOutcome.OK
+        news = job.logs.new_part(run)
         if news is None:
-            return Intake.GAP
+            return MergeOutcome.GAP
         if not news.entries:
-            return Intake.WHOLE
+            return MergeOutcome.OK
         if length_of(run.entries) > MAX_RUN_BYTES:
             return self._refuse(job, run.author, sender)
         digests = digests_of(news)
         if not self._is_signed(job, news, digests):
             return self._handle_mismatch(job, run, sender)
         if not self._rights.is_member(run.proof):
-            return Intake.WHOLE  # its author's admission is unknown here; anti-entropy retries
+            return MergeOutcome.OK  # its author's admission is unknown here; anti-entropy retries
         self._store_run(job, news, digests)
         self._write_run(job, news)
         for entry in news.entries:
-            self._apply_entry(job, name, read(entry))
+            self._apply_entry(job, name, decode_entry(entry))
         self._mark_unsent(job, name, news.first, for_keepers=sender not in job.keepers)
-        return Intake.WHOLE
+        return MergeOutcome.OK
 
     def _is_signed(self, job: Job, run: LogRun, digests: bytes) -> bool:
-        head = _head(job, run.boot, run.first - 1 + len(run.entries), last_of(digests))
-        return self._rights.has_written(run.author, head, run.proof)
+        head = _head(job, run.boot, run.first - 1 + len(run.entries), last_digest(digests))
+        return self._rights.verify_log(run.author, head, run.proof)
 
-    def _handle_mismatch(self, job: Job, run: LogRun, sender: NodeId) -> Intake:
+    def _handle_mismatch(self, job: Job, run: LogRun, sender: NodeId) -> MergeOutcome:
         """Find out who is to blame for entries whose signature does not match the log that is stored here.
 
         If the run is correctly signed in itself, its author has signed two versions of the log. The log is
         then excluded, and the sender is innocent. Otherwise the sender has forged the run.
         """
         if self._is_signed(job, run, digests_of(run)):
-            self._core.left_out[job.id, (run.author, run.boot)] = None
+            self._core.ignored_logs[job.id, (run.author, run.boot)] = None
             self._core.notify(LogContradicted(job.id, run.author))
-            return Intake.WHOLE
+            return MergeOutcome.OK
         return self._refuse(job, run.author, sender)
 
-    def _refuse(self, job: Job, author: NodeId, sender: NodeId) -> Intake:
+    def _refuse(self, job: Job, author: NodeId, sender: NodeId) -> MergeOutcome:
         """Report a forged run, once for each job, author and sender."""
         refused = (job.id, author, sender)
         if refused not in self._refused and len(self._refused) < _MAX_REFUSED:
             self._refused[refused] = None
             self._core.notify(EntryRefused(*refused))
-        return Intake.FORGED
+        return MergeOutcome.FORGED
 
     def restore(self, job: Job, run: LogRun) -> None:
         """Apply entries from this node's disk, without notifying the listener.
@@ -277,7 +277,7 @@ class Recorder:
         A run that follows a gap, after a torn write, is skipped: either other nodes have it, or it was never
         sent. Only this node's own entries may be unsigned.
         """
-        news = job.logs.news(run)
+        news = job.logs.new_part(run)
         if (
             news is not None
             and news.entries
@@ -285,7 +285,7 @@ class Recorder:
         ):
             self._store_run(job, news, digests_of(news))
             for entry in news.entries:
-                job.facts.learn(job.logs.writer((news.author, news.boot)), read(entry), news.boot)
+                job.facts.learn(job.logs.writer((news.author, news.boot)), decode_entry(entry), news.boot)
 
     def _apply_entry(self, job: Job, name: LogName, entry: Entry) -> None:
         """Apply an entry to the job's facts, and notify the listener."""
@@ -293,8 +293,8 @@ class Recorder:
         author = job.logs.writer(name)
         change = job.facts.learn(author, entry, name[1])
         if change.recounted:
-            job.replica.doubt()
-        self.listener.entered(job, author, entry, change)
+            job.replica.clear_summary_complete()
+        self.listener.on_entry(job, author, entry, change)
 
     def _mark_unsent(self, job: Job, name: LogName, first: int, for_keepers: bool) -> None:
         """Mark a log's entries from `first` on for the next flush."""

@@ -14,12 +14,12 @@ from collections.abc import Callable, Iterable
 from mesh.model.ids import NodeId
 from mesh.sched.ledger.intervals import IntervalSet, from_numbers
 from mesh.sched.ledger.logs import LogName, length_of
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.peers import rendezvous
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.sync.claims import Claims
-from mesh.sched.sync.recorder import Intake, Recorder
+from mesh.sched.sync.recorder import MergeOutcome, Recorder
 from mesh.wire.fields import MAX_SECONDS, MAX_SPAN_NUMBERS
 from mesh.wire.ledger import (
     MAX_CLAIMS,
@@ -81,16 +81,16 @@ class Replication:
             if next_flush <= self._core.now or (job.replica.own_claim_fresh and not job.work):
                 self.flush(job)
             else:
-                self._core.wake((Alarm.FLUSH, job.id), next_flush)
+                self._core.set_timer((SchedTimer.FLUSH, job.id), next_flush)
 
     def flush(self, job: Job) -> None:
         """Send the unsent entries and claims. A keeper sends them to the other keepers, and any other node to
         its home. Watchers get them too, and expired watchers are dropped."""
         core = self._core
         job.replica.flushed_at = core.now
-        claims = self._claims.take_fresh(job)
+        claims = self._claims.take_unsent(job)
         targets: list[NodeId] = []
-        if core.keeps(job):
+        if core.is_keeper(job):
             targets = core.live_keepers(job)
         else:
             home = self.find_home(job)
@@ -116,12 +116,12 @@ class Replication:
         this node's claim and version vector."""
         core = self._core
         keepers = core.current_keepers(job) or core.live_keepers(job)
-        if job.replica.home in keepers:
-            return job.replica.home
+        if job.replica.home_keeper in keepers:
+            return job.replica.home_keeper
         chosen = rendezvous(core.me, keepers, 1)
         home = chosen[0] if chosen else None
         if home is not None:
-            job.replica.home = home
+            job.replica.home_keeper = home
             job.replica.own_claim_fresh = job.replica.own_claim_fresh or bool(job.work)
             if job.logs.count:
                 self.compare(job, home)
@@ -129,7 +129,7 @@ class Replication:
 
     def _signed_runs(self, job: Job, fresh: dict[LogName, int]) -> list[LogRun]:
         self._recorder.sign_logs(job)
-        return [run for name, first in fresh.items() for run in job.logs.run(name, first)]
+        return [run for name, first in fresh.items() for run in job.logs.runs_from(name, first)]
 
     def _send_deltas(self, job: Job, to: NodeId, runs: Iterable[LogRun], claims: Iterable[ClaimSet]) -> None:
         """Send log runs and claims in messages of bounded size, without the receiver's own claim and its
@@ -173,27 +173,29 @@ class Replication:
         if delta.runs:
             self.compare_soon(job)
         for run in delta.runs:
-            intake = self._recorder.join(job, run, sender)
-            if intake is Intake.FORGED:
+            outcome = self._recorder.merge_run(job, run, sender)
+            if outcome is MergeOutcome.FORGED:
                 return  # the rest of a forger's message is not trusted either
-            has_no_gap = has_no_gap and intake is not Intake.GAP
+            has_no_gap = has_no_gap and outcome is not MergeOutcome.GAP
         if not has_no_gap:
             self.compare(job, sender)
         for claim in delta.claims:
-            self._claims.hear(job, sender, claim)
-        if core.keeps(job) and sender not in job.keepers:
+            self._claims.receive(job, sender, claim)
+        if core.is_keeper(job) and sender not in job.keepers:
             self._answer_worker(job, sender, delta)
 
     def _answer_worker(self, job: Job, worker: NodeId, delta: LedgerDelta) -> None:
         """Send a worker a summary if it needs one, with the claimed positions that are already done."""
         claim = job.replica.claims.get(worker)
-        redundant = () if claim is None else job.facts.done.common(claim.spans).numbers(MAX_SPAN_NUMBERS)
+        redundant = (
+            () if claim is None else job.facts.done.intersection(claim.spans).to_numbers(MAX_SPAN_NUMBERS)
+        )
         # Before a worker ends a unit as stalled, it must know how long the other nodes' frames have taken.
         is_overdue = claim is not None and any(activity.is_overdue for activity in claim.activities)
         if redundant or is_overdue or delta.runs or job.complete or worker not in job.facts.scene_holders:
-            self.tell_summary(job, worker, redundant)
+            self.send_summary(job, worker, redundant)
 
-    def tell_summary(self, job: Job, worker: NodeId, redundant: tuple[int, ...] = ()) -> None:
+    def send_summary(self, job: Job, worker: NodeId, redundant: tuple[int, ...] = ()) -> None:
         """Send a worker the job's progress, hints about victims, and the `redundant` spans that it need not
         render. A worker without the scene also gets the job's remaining time, to decide whether to fetch
         it."""
@@ -219,7 +221,7 @@ class Replication:
         """Sample how many nodes are working on the job,
         if this node follows its ledger and a sample is due."""
         core = self._core
-        if core.follows(job) and (job.replica.is_dormant or job.replica.usage.is_due(core.now)):
+        if core.follows_ledger(job) and (job.replica.is_dormant or job.replica.usage.is_due(core.now)):
             job.replica.usage.count(core.now, job.nodes_at_work())
 
     def plan_pulse(self, job: Job, *, is_active: bool) -> None:
@@ -228,7 +230,9 @@ class Replication:
         core = self._core
         if is_active:
             job.replica.pulse_pause = 0.0
-        core.wake((Alarm.PULSE, job.id), core.now + max(job.replica.pulse_pause, core.config.pulse_seconds))
+        core.set_timer(
+            (SchedTimer.PULSE, job.id), core.now + max(job.replica.pulse_pause, core.config.pulse_seconds)
+        )
 
     def pulse(self, job: Job) -> None:
         """Send the ledger's checksum to a random other keeper,
@@ -236,9 +240,9 @@ class Replication:
         core = self._core
         longer = max(2 * job.replica.pulse_pause, core.config.pulse_seconds)
         crowded = (len(core.jobs) - _FEW_JOBS) * _PULSE_SECONDS_A_JOB * core.rng.uniform(0.5, 1.5)
-        job.replica.pulse_pause = max(min(longer, core.config.pulse_most_seconds), crowded)
+        job.replica.pulse_pause = max(min(longer, core.config.pulse_max_seconds), crowded)
         others = core.live_keepers(job)
-        if core.keeps(job) and others:
+        if core.is_keeper(job) and others:
             other = core.rng.choice(others)
             core.send(other, LedgerPulse(job.id, job.logs.count, job.logs.checksum))
 
@@ -259,7 +263,7 @@ class Replication:
         it does not have yet. With `watch`, it also subscribes to future changes.
         """
         heights = job.logs.heights()
-        everything = self._core.follows(job) or watch
+        everything = self._core.follows_ledger(job) or watch
         low = b""
         while True:
             part, heights = heights[:MAX_HEIGHTS], heights[MAX_HEIGHTS:]
@@ -283,7 +287,7 @@ class Replication:
         if vector.low < vector.high:
             claims += self._claims.of_others(job, job.replica.claims)
             if job.work:
-                claims.append(self._claims.mine(job))
+                claims.append(self._claims.own_claim(job))
         self._recorder.sign_logs(job)
         self._send_deltas(job, sender, job.logs.missing(vector.heights, vector.low, vector.high), claims)
         if vector.answer:
@@ -294,35 +298,35 @@ class Replication:
 
     # --- keepers and watchers -----------------------------------------------------------------------
 
-    def take_role(self, job: Job) -> None:
+    def update_role(self, job: Job) -> None:
         """Adapt to the current list of keepers: a new keeper catches up with the others, and a node that is
         no keeper finds its home."""
         core = self._core
-        keeps = core.keeps(job)
-        if keeps and not job.replica.kept_before:
+        keeps = core.is_keeper(job)
+        if keeps and not job.replica.was_keeper:
             for other in core.live_keepers(job)[:_CATCH_UP_KEEPERS]:
                 self.compare(job, other)
             job.replica.own_claim_fresh = True
             if job.replica.summary_complete:
-                job.replica.doubt()  # from here on its own ledger says whether it is done
+                job.replica.clear_summary_complete()  # from here on its own ledger says whether it is done
                 core.touch(job)
         elif not keeps:
-            if job.replica.kept_before:
-                job.replica.home = None
+            if job.replica.was_keeper:
+                job.replica.home_keeper = None
             self.find_home(job)
-        job.replica.kept_before = keeps
+        job.replica.was_keeper = keeps
 
     def watch(self, job: Job) -> None:
         """Subscribe to the job's ledger at a keeper for `watch_seconds`. The subscription is renewed once a
         third of it has passed."""
         core = self._core
-        if core.keeps(job):
+        if core.is_keeper(job):
             return
         needs_renewal = job.replica.watching_until - core.now < core.config.watch_seconds * 2 / 3
         keepers = core.live_keepers(job)
         if needs_renewal and keepers:
             job.replica.watching_until = core.now + core.config.watch_seconds
-            core.wake((Alarm.AWAY, job.id), core.now + core.config.settle_seconds)
+            core.set_timer((SchedTimer.AWAY, job.id), core.now + core.config.settle_seconds)
             self.compare(job, rendezvous(core.me, keepers, 1)[0], watch=True)
 
     def on_summary(self, job: Job, sender: NodeId, summary: JobSummary) -> IntervalSet:
@@ -332,7 +336,7 @@ class Replication:
         job.replica.hinted_at = core.now
         if summary.done > job.replica.summary_done:
             job.replica.worked_at = core.now
-        if core.follows(job):
+        if core.follows_ledger(job):
             # This node has the ledger or is fetching it, so only the ledger decides whether the job is
             # complete.
             if summary.complete and not job.facts.complete:
@@ -351,11 +355,13 @@ class Replication:
     def on_peer_down(self, job: Job, node: NodeId) -> None:
         job.replica.watchers.pop(node, None)
         job.replica.fresh_claims.pop(node, None)
-        if job.replica.home == node:
-            job.replica.home = None
+        if job.replica.home_keeper == node:
+            job.replica.home_keeper = None
             job.replica.watching_until = 0.0
             self._core.touch(job)
 
     def on_send_failed(self, job: Job, to: NodeId) -> None:
         """Set a timer to compare ledgers with a node that did not receive a message."""
-        self._core.wake((Alarm.COMPARE, job.id, to), self._core.now + self._core.config.pulse_seconds)
+        self._core.set_timer(
+            (SchedTimer.COMPARE, job.id, to), self._core.now + self._core.config.pulse_seconds
+        )

@@ -1,8 +1,8 @@
 """Audits: keepers render a sample of other nodes' results again, and compare.
 
-Each keeper selects results of other nodes at random (`verdicts.audit_chance`), within a budgeted share of all
+Each keeper selects results of other nodes at random (`audit_votes.audit_chance`), within a budgeted share of all
 work. It renders one bucket of each again, and records its finding in the ledger. If the pixels differ, all
-keepers that can render that bucket do so, and `Verdicts` decides which node was wrong. That node is banned,
+keepers that can render that bucket do so, and `AuditVotes` decides which node was wrong. That node is banned,
 and its results are rendered again.
 
 Two kinds of results are audited regardless of the budget: everything that a banned node rendered for other
@@ -22,18 +22,18 @@ from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.stalls import StallClock
 from mesh.model.tolerance import EXACT
 from mesh.model.units import Unit
-from mesh.sched.ledger.verdicts import ResultKey, audit_chance
+from mesh.sched.ledger.audit_votes import ResultKey, audit_chance
 from mesh.sched.notifications import AuditDiffers
 from mesh.sched.rights import Rights
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.constraints import participation
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.peers import rendezvous
 from mesh.sched.state.stalls import limits_of
 from mesh.sched.state.stored import SceneState
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.sync.recorder import Recorder
-from mesh.sched.trust.convictions import ConvictionBook
+from mesh.sched.trust.bans import BanList
 from mesh.sched.trust.rivals import Rivals
 from mesh.wire.effects import (
     Attempt,
@@ -56,7 +56,7 @@ _MAX_WAITING = 64
 
 
 @dataclass(frozen=True, slots=True)
-class Check:
+class PlannedAudit:
     """A planned audit: the `piece` of another node's result that this node renders again."""
 
     job: JobId
@@ -71,19 +71,19 @@ class Check:
 
 
 class Audits:
-    def __init__(self, core: Core, recorder: Recorder, convictions: ConvictionBook, rights: Rights) -> None:
+    def __init__(self, core: Core, recorder: Recorder, bans: BanList, rights: Rights) -> None:
         self._core = core
         self._recorder = recorder
-        self._convictions = convictions
+        self._bans = bans
         self._rights = rights
-        self._waiting: deque[Check] = deque()
-        self._running: dict[Attempt, Check] = {}
+        self._waiting: deque[PlannedAudit] = deque()
+        self._running: dict[Attempt, PlannedAudit] = {}
         self._clocks: dict[Attempt, StallClock] = {}
-        self._comparing: dict[Digest, list[tuple[Check, Digest]]] = {}
+        self._comparing: dict[Digest, list[tuple[PlannedAudit, Digest]]] = {}
         """The audits that are rendered and wait for the original result to be fetched, by its digest."""
         self._seen: dict[JobId, int] = {}
         """How many results of each job were considered."""
-        self._selected: dict[tuple[JobId, NodeId, Digest], Check | None] = {}
+        self._selected: dict[tuple[JobId, NodeId, Digest], PlannedAudit | None] = {}
         """The results whose audits were made or planned here, each with its check if that is a routine
         one."""
         self._planned: dict[JobId, int] = {}
@@ -105,7 +105,7 @@ class Audits:
         self._apply_pardons(job)
         if job.cancelled or not job.manifest.audited or core.config.audit_share <= 0:
             return
-        if not core.keeps(job) or job.stored.scene is not SceneState.HERE or not core.i_can_render(job):
+        if not core.is_keeper(job) or job.stored.scene is not SceneState.HERE or not core.i_can_render(job):
             return
         first = self._seen.get(job.id, 0)
         self._seen[job.id] = len(job.facts.results)
@@ -114,12 +114,12 @@ class Audits:
                 self._maybe_audit(job, author, fact)
         self._audit_rivals(job, first)
         self._audit_banned_nodes(job, first)
-        for (renderer, pixels), ballot in job.facts.verdicts.disputes():
+        for (renderer, pixels), ballot in job.facts.audit_votes.disputes():
             # The results of a node that is banned in this job do not count anyway.
-            if job.facts.verdicts.counts(renderer, pixels) and core.me not in (renderer, *ballot.votes):
+            if job.facts.audit_votes.counts(renderer, pixels) and core.me not in (renderer, *ballot.votes):
                 unit = _unit_of(job, (renderer, pixels), ballot.piece.frame)
-                if unit is not None and not job.layout.is_last_step(unit.stop - 1):
-                    self._enqueue(Check(job.id, renderer, pixels, unit, ballot.piece), urgent=True)
+                if unit is not None and not job.layout.is_post_processing(unit.stop - 1):
+                    self._enqueue(PlannedAudit(job.id, renderer, pixels, unit, ballot.piece), urgent=True)
 
     def _audit_rivals(self, job: Job, first: int) -> None:
         """Audit the rivals of the results from index `first` on. A node that publishes finished work again
@@ -127,22 +127,22 @@ class Audits:
         facts, rivals = job.facts, self._rivals.setdefault(job.id, Rivals())
         for index in range(first, len(facts.results)):
             if self._is_auditable(job, *facts.results[index]):
-                for rival in rivals.found(facts, job.layout, index, self._core.rng):
+                for rival in rivals.results_to_audit(facts, job.layout, index, self._core.rng):
                     self._require_audit(job, *facts.results[rival])
 
     def _audit_banned_nodes(self, job: Job, first: int) -> None:
         """Audit the results of nodes that were banned for another job, because they may be incorrect here
         too. After a new ban all results are scanned, and otherwise those from index `first` on."""
-        newly_banned = job.barred.distrusted - self._distrusted.get(job.id, frozenset())
-        self._distrusted[job.id] = job.barred.distrusted
+        newly_banned = job.barred.banned - self._distrusted.get(job.id, frozenset())
+        self._distrusted[job.id] = job.barred.banned
         for author, fact in job.facts.results[0 if newly_banned else first :]:
-            if author in job.barred.distrusted:
+            if author in job.barred.banned:
                 self._require_audit(job, author, fact)
 
     def _require_audit(self, job: Job, author: NodeId, fact: ResultFact, *, urgent: bool = True) -> None:
         """Queue an audit regardless of the budget, if the result has none yet and rendezvous hashing picks
         this keeper for it."""
-        if (author, fact.pixels) in job.facts.verdicts.ballots:
+        if (author, fact.pixels) in job.facts.audit_votes.ballots:
             return
         mine = rendezvous(fact.pixels, self._auditors(job, author), 1) == [self._core.me]
         if mine and self._is_auditable(job, author, fact):
@@ -151,22 +151,22 @@ class Audits:
     def _is_auditable(self, job: Job, author: NodeId, fact: ResultFact) -> bool:
         """Return whether a result can be audited: it is current and valid, and it has pixels. Post-processing
         produces files instead."""
-        finished = job.layout.is_last_step(fact.unit.stop - 1)
+        finished = job.layout.is_post_processing(fact.unit.stop - 1)
         if job.facts.is_replaced(fact):
             return False
-        return not finished and job.facts.verdicts.counts(author, fact.pixels)
+        return not finished and job.facts.audit_votes.counts(author, fact.pixels)
 
-    def _random_check(self, job: Job, author: NodeId, fact: ResultFact) -> Check:
+    def _random_check(self, job: Job, author: NodeId, fact: ResultFact) -> PlannedAudit:
         """Return an audit of a random bucket of the result,
         so that its author cannot predict which one is checked."""
         unit = fact.unit
         bucket = self._core.rng.randrange(unit.start, unit.stop)
-        return Check(job.id, author, fact.pixels, unit, Unit(unit.frame, bucket, bucket + 1))
+        return PlannedAudit(job.id, author, fact.pixels, unit, Unit(unit.frame, bucket, bucket + 1))
 
     def _auditors(self, job: Job, author: NodeId) -> list[NodeId]:
         """Return the keepers that could audit a result of `author`."""
         core = self._core
-        able = {core.me, *core.other_able(job)}
+        able = {core.me, *core.eligible_peers(job)}
         return [node for node in job.keepers if node in able and node != author]
 
     def _maybe_audit(self, job: Job, author: NodeId, fact: ResultFact) -> None:
@@ -190,12 +190,12 @@ class Audits:
     def _passed_audits(self, node: NodeId) -> int:
         """Return how many audits of all known jobs have confirmed the node's results,
         or 0 if it was ever outvoted."""
-        verdicts = [job.facts.verdicts for job in self._core.jobs.values()]
+        verdicts = [job.facts.audit_votes for job in self._core.jobs.values()]
         if any(of_job.outvoted(node) for of_job in verdicts):
             return 0
         return sum(of_job.confirmed.get(node, 0) for of_job in verdicts)
 
-    def _enqueue(self, check: Check, *, urgent: bool) -> None:
+    def _enqueue(self, check: PlannedAudit, *, urgent: bool) -> None:
         """Queue an audit, unless the result already has one here.
 
         An urgent audit goes to the front, and replaces a queued routine audit of the same result. A routine
@@ -234,7 +234,7 @@ class Audits:
                 job is None
                 or job.cancelled
                 or not core.i_can_render(job)
-                or not job.facts.verdicts.counts(*check.key)
+                or not job.facts.audit_votes.counts(*check.key)
                 or job.stored.parts.failed & job.stored.parts.needed_by(check.piece.frame)
             ):
                 self._selected.pop((check.job, *check.key), None)
@@ -246,7 +246,7 @@ class Audits:
             self._running[attempt] = check
             core.audits_running += 1
             parts = job.stored.parts.to_unpack(check.piece.frame)
-            core.out.append(
+            core.effects.append(
                 Render(job.id, job.current_manifest, check.piece, attempt, job.submitter, parts=parts)
             )
             self._clocks[attempt] = StallClock(core.now)
@@ -278,14 +278,14 @@ class Audits:
         if clock.stall(limits, core.now):
             self._stop(job, attempt)
         else:
-            core.wake((Alarm.AUDIT, job.id, attempt), clock.next_check(limits, core.now))
+            core.set_timer((SchedTimer.AUDIT, job.id, attempt), clock.next_check(limits, core.now))
 
     def _stop(self, job: Job, attempt: Attempt) -> None:
         check = self._running.get(attempt)
         if check is not None:
             self._end(attempt)
             stop: Effect = StopRender(job.id, check.piece, attempt)
-            self._core.out.append(stop)
+            self._core.effects.append(stop)
 
     def interrupt(self) -> None:
         """Stop the running checks. They may be planned again."""
@@ -312,7 +312,7 @@ class Audits:
 
     # --- comparing ----------------------------------------------------------------------------------
 
-    def _fetch_original(self, check: Check, again: Digest) -> None:
+    def _fetch_original(self, check: PlannedAudit, again: Digest) -> None:
         """Fetch the original result, to compare it with this node's rendering `again`."""
         job = self._core.jobs.get(check.job)
         result = None if job is None else job.facts.result_of(check.pixels)
@@ -320,7 +320,7 @@ class Audits:
             return
         self._comparing.setdefault(check.pixels, []).append((check, again))
         holders = tuple(node for node in result.holders if node != self._core.me)
-        self._core.out.append(Fetch(check.pixels, holders))
+        self._core.effects.append(Fetch(check.pixels, holders))
 
     def on_blob(self, root: Digest, *, here: bool) -> None:
         """Start the comparisons that waited for this result. If it could not be fetched, they are dropped."""
@@ -330,7 +330,7 @@ class Audits:
                 tolerance = job.manifest.traits.tolerance or EXACT
                 max_bytes = job.manifest.picture.payload_bytes
                 compare = Compare(check.job, *check.key, check.unit, again, check.piece, max_bytes, tolerance)
-                self._core.out.append(compare)
+                self._core.effects.append(compare)
 
     def on_compared(self, event: Compared) -> None:
         job = self._core.jobs.get(event.job)
@@ -347,19 +347,19 @@ class Audits:
 
     # --- bans and pardons ---------------------------------------------------------------------------
 
-    def judged(self, job: Job, auditor: NodeId, fact: AuditFact) -> None:
+    def on_audit_entered(self, job: Job, auditor: NodeId, fact: AuditFact) -> None:
         """Handle any node's audit that has entered the ledger: report a dispute, and pass votes against the
         result on to the list of bans."""
-        core, verdicts = self._core, job.facts.verdicts
+        core, verdicts = self._core, job.facts.audit_votes
         core.touch(job)
         ballot = verdicts.ballots.get((fact.renderer, fact.pixels))
-        settled = {auditor, fact.renderer} & verdicts.convicted
+        settled = {auditor, fact.renderer} & verdicts.banned
         if not fact.equal and ballot is not None and ballot.disputed and not settled:
             core.notify(AuditDiffers(job.id, fact.renderer, auditor, fact.unit))
         if ballot is not None and ballot.against():
-            self._convictions.found(job, fact.renderer, ballot)
+            self._bans.update_from_ballot(job, fact.renderer, ballot)
 
-    def apply_distrust(self) -> None:
+    def apply_bans(self) -> None:
         """Apply the current bans to all jobs. A node that is banned for one job gets no work of any, until a
         user includes it again."""
         for job in self._core.jobs.values():
@@ -368,24 +368,24 @@ class Audits:
     def _apply_bans(self, job: Job) -> None:
         """Update the set of banned and removed nodes that get no work of this job,
         and expire their claims."""
-        distrusted = (self._convictions.distrusted - self._included_nodes(job)) | self._core.removed
+        distrusted = (self._bans.banned - self._included_nodes(job)) | self._core.removed
         if self._core.removed:
             distrusted |= {node for node in job.logs.workers if self._core.is_removed(job, node)}
-        if distrusted == job.barred.distrusted:
+        if distrusted == job.barred.banned:
             return
-        job.barred.distrusted = distrusted
+        job.barred.banned = distrusted
         self._core.touch(job)
         for node in distrusted:
-            job.replica.lapse(node)
+            job.replica.expire_claim(node)
 
     def _apply_pardons(self, job: Job) -> None:
         """Apply the edits with which users have included banned nodes in the job again."""
         for subject in job.edits.subjects(EditName.EXCLUDED):
             edit = job.edits.get(EditName.EXCLUDED, subject)
             if edit is not None:
-                self._convictions.pardon(job, NodeId(subject), edit)
+                self._bans.pardon(job, NodeId(subject), edit)
         included = self._included_nodes(job)
-        if included != job.facts.verdicts.pardoned:
+        if included != job.facts.audit_votes.pardoned:
             self._recorder.pardon(job, included)
         self._apply_bans(job)
 
@@ -396,7 +396,8 @@ class Audits:
         return frozenset(
             node
             for node in nodes
-            if participation(job, node) is Participation.INCLUDED and not self._convictions.bars(job.id, node)
+            if participation(job, node) is Participation.INCLUDED
+            and not self._bans.is_banned_from(job.id, node)
         )
 
 

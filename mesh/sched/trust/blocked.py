@@ -16,7 +16,7 @@ def reconsider_blocked(core: Core, job: Job) -> None:
     A node that a user has included is never blocked. If every node that can render the job would be blocked,
     none is.
     """
-    failing = {
+    unit_failures = {
         node
         for node, count in job.facts.failures.by_node.items()
         if count >= core.config.node_failures and participation(job, node) is not Participation.INCLUDED
@@ -24,11 +24,11 @@ def reconsider_blocked(core: Core, job: Job) -> None:
     before = job.barred.blocked
     # Clear the set first, so that the nodes that were blocked count as able below.
     job.barred.blocked = frozenset()
-    if failing:
-        able = core.other_able(job)
+    if unit_failures:
+        able = core.eligible_peers(job)
         if core.can_render(job, core.myself()):
             able.append(core.me)
-        if not failing.issuperset(able):
-            job.barred.blocked = frozenset(failing)
+        if not unit_failures.issuperset(able):
+            job.barred.blocked = frozenset(unit_failures)
     for node in sorted(job.barred.blocked - before):
         core.notify(NodeBlocked(job.id, node))

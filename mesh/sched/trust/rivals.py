@@ -23,7 +23,7 @@ from mesh.sched.ledger.facts import Facts
 from mesh.sched.ledger.intervals import IntervalSet
 from mesh.sched.ledger.layout import Layout
 
-ALWAYS = 64
+ALWAYS_AUDITED = 64
 """This many overlapping results of a node are all audited. Of n results beyond that, about `ALWAYS * (1 +
 log(n / ALWAYS))` are. A node that publishes endlessly therefore cannot keep the auditors busy, and never
 knows which results are audited."""
@@ -45,7 +45,7 @@ class Rivals:
         self._repeats: dict[NodeId, int] = {}
         """How many results of each node shared buckets with earlier ones."""
 
-    def found(self, facts: Facts, layout: Layout, index: int, rng: random.Random) -> Iterator[int]:
+    def results_to_audit(self, facts: Facts, layout: Layout, index: int, rng: random.Random) -> Iterator[int]:
         """Yield the indices of the results to audit because of the new result at `index`. Call this once for
         each result.
 
@@ -58,14 +58,14 @@ class Rivals:
         if published.add(start, stop) == stop - start:
             return
         number = self._repeats[author] = self._repeats.get(author, 0) + 1
-        if number > ALWAYS and rng.random() * number >= ALWAYS:
+        if number > ALWAYS_AUDITED and rng.random() * number >= ALWAYS_AUDITED:
             return
         others = [
             other
             for other in facts.results_of(layout.place(fact.unit.frame))
             if facts.results[other][1].pixels != fact.pixels
             and not facts.is_replaced(facts.results[other][1])
-            and facts.verdicts.counts(facts.results[other][0], facts.results[other][1].pixels)
+            and facts.audit_votes.counts(facts.results[other][0], facts.results[other][1].pixels)
         ]
         if any(may_replace(fact.unit, facts.results[other][1].unit) for other in others):
             yield index

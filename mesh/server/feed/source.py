@@ -126,7 +126,7 @@ class NodeSource:
         running = [job for job in self._jobs.first_group() if job.state is JobState.RUNNING]
         for status in sorted(running, key=lambda job: -job.submitted_ms)[:MAX_WATCHED]:
             job = JobId(bytes.fromhex(status.job))
-            if job not in self._watched and not self._views.keeps(job):
+            if job not in self._watched and not self._views.is_keeper(job):
                 self._watched.add(job)
                 self._node.feed(Watch(job))
 
@@ -228,7 +228,9 @@ class NodeSource:
                 one.fraction / 255,
             )
             for one in meta.doing
-            if one.start < one.stop and not self._views.keeps(one.job) and not self._views.cancelled(one.job)
+            if one.start < one.stop
+            and not self._views.is_keeper(one.job)
+            and not self._views.cancelled(one.job)
         ]
 
 

@@ -33,7 +33,7 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.ids import JobId, short
 from mesh.node.errors import HomeUnwritable
-from mesh.sched.events import ActOnJob, ReportWarning, Watch
+from mesh.sched.events import EditJobRegister, ReportWarning, Watch
 from mesh.sched.ledger.delivery import delivery_words
 from mesh.services.delivery import problems
 from mesh.services.delivery.baselines import Baseline, Baselines
@@ -303,7 +303,7 @@ class Deliverer:
             return
         self._reported_at = now
         words = delivery_words(state, written)
-        self._host.feed(ActOnJob(view.job, EditName.DELIVERED, number=len(written), words=words))
+        self._host.feed(EditJobRegister(view.job, EditName.DELIVERED, number=len(written), words=words))
 
     def state(self) -> DeliveryState:
         return self._progress.state(is_held=bool(self.problem))

@@ -49,7 +49,7 @@ def former_packages(
 
 def _converted(old: _FormerRecord, host: DeliveryHost) -> DeliveryRecord:
     views, job = host.views, old.current
-    epochs, false = tuple(one.epoch for one in views.rerenders(job)), views.false_results(job)
+    epochs, false = tuple(one.epoch for one in views.rerenders(job)), views.incorrect_results(job)
     record = DeliveryRecord(
         job,
         Destination(str(old.place.whole), overwrite=True, within=old.request.within),

@@ -11,7 +11,7 @@ from dataclasses import replace
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.ids import JobId
 from mesh.model.status import ENDED, JobStatus
-from mesh.sched.events import ActOnJob
+from mesh.sched.events import EditJobRegister
 from mesh.sched.ledger.delivery import delivery_words
 from mesh.sched.notifications import JobChanged, JobEdited, JobKnown
 from mesh.services.delivery import problems
@@ -52,7 +52,7 @@ class LostDestinations:
                 count = view.delivery.frames
                 # It names no frames, so the farm keeps them all for the next destination.
                 words = delivery_words(_final_state(count), ())
-                self._host.feed(ActOnJob(job, EditName.DELIVERED, number=count, words=words))
+                self._host.feed(EditJobRegister(job, EditName.DELIVERED, number=count, words=words))
 
     def _notice(self, news: object) -> None:
         if isinstance(news, JobKnown | JobChanged | JobEdited):

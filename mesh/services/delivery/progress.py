@@ -65,7 +65,9 @@ class DeliveryProgress:
         requests = [
             request for request in views.rerenders(record.job) if request.epoch not in record.rerenders
         ]
-        incorrect = [pixels for pixels in views.false_results(record.job) if pixels not in record.corrected]
+        incorrect = [
+            pixels for pixels in views.incorrect_results(record.job) if pixels not in record.corrected
+        ]
         if not requests and not incorrect:
             return None
         named = {frame for request in requests for part in few_ranges(request.frames) for frame in part}

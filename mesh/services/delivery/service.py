@@ -343,7 +343,9 @@ class Deliveries:
         await in_own_thread(partial(self._drives.remember_folder, place.mount, place.real_folder))
         views = self._host.views
         epochs = tuple(one.epoch for one in views.rerenders(job))
-        return DeliveryRecord(job, destination, place, rerenders=epochs, corrected=views.false_results(job))
+        return DeliveryRecord(
+            job, destination, place, rerenders=epochs, corrected=views.incorrect_results(job)
+        )
 
     async def _prepare(
         self, record: DeliveryRecord, manifest: Manifest, keeps: Callable[[str], bool] = lambda _: False

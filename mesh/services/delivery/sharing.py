@@ -13,7 +13,7 @@ import trio
 from mesh.config.volumes import Volume, on_volume
 from mesh.errors import NotMounted
 from mesh.model.ids import Digest, JobId
-from mesh.sched.events import ActOnJob
+from mesh.sched.events import EditJobRegister
 from mesh.sched.views import Views
 from mesh.services.delivery.place import Place
 from mesh.services.delivery.record import DeliveryRecord
@@ -57,7 +57,7 @@ class SharedWriting:
         if new is not None and new[:2] not in self._removing:
             with suppress(OSError, NotMounted):
                 await self._threads.run(record.place.mount, lambda: _create_slots(record.place, record.job))
-                self._feed(ActOnJob(record.job, EditName.VOLUME_OUTPUT, words=new))
+                self._feed(EditJobRegister(record.job, EditName.VOLUME_OUTPUT, words=new))
 
     async def leave_old_place(self, record: DeliveryRecord) -> None:
         """Afterwards no node can write to a destination that the record has replaced."""
@@ -68,7 +68,7 @@ class SharedWriting:
         """The old folder may be on a share that hangs."""
         if (old := output_on_volume(self._views, job)) is None:
             return
-        self._feed(ActOnJob(job, EditName.VOLUME_OUTPUT))
+        self._feed(EditJobRegister(job, EditName.VOLUME_OUTPUT))
 
         def remove(volume: Volume) -> None:
             try:

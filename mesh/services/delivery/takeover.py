@@ -10,7 +10,7 @@ import trio
 from mesh.jobs.results.mounts import is_shared
 from mesh.model.ids import JobId
 from mesh.model.status import JobState
-from mesh.sched.events import ActOnJob
+from mesh.sched.events import EditJobRegister
 from mesh.services.delivery.deliverer import Deliverer
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.threads import DISK_SECONDS
@@ -69,7 +69,9 @@ class Takeovers:
         """Every node derives from this that the job's movies are outdated, and the jobs that ran after it."""
         view = self._host.views.job(job, shares=False)
         if view is not None and self._host.steers(view.submitter):
-            self._host.feed(ActOnJob(job, EditName.OVERWRITTEN, number=int(view.state is JobState.DONE)))
+            self._host.feed(
+                EditJobRegister(job, EditName.OVERWRITTEN, number=int(view.state is JobState.DONE))
+            )
 
     def mark_forgotten_overwritten(self, job: JobId) -> None:
         """Like `mark_overwritten`, for a job that has no deliverer to report its loss."""

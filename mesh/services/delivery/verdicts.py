@@ -24,8 +24,8 @@ from mesh.jobs.results.resaves import Resaves
 from mesh.jobs.results.shots import shot_address
 from mesh.model.ids import JobId
 from mesh.model.manifest import Manifest
-from mesh.sched.events import ActOnJob
-from mesh.sched.ledger.verdict import Cause, SubmitterFindings
+from mesh.sched.events import EditJobRegister
+from mesh.sched.ledger.submitter_report import Cause, SubmitterFindings
 from mesh.services.delivery.deliverer import Deliverer
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
@@ -230,15 +230,19 @@ class VerdictTracker:
             has_lost = bool(deliverer.record.overwritten()) if deliverer else old.lost_files
             new = SubmitterFindings(has_lost, newer.get(job), cause, name)
             if new != old:
-                self._host.feed(ActOnJob(job, EditName.VERDICT, number=int(new.lost_files), words=new.words))
+                self._host.feed(
+                    EditJobRegister(job, EditName.VERDICT, number=int(new.lost_files), words=new.words)
+                )
                 if cause and not old.cause and self._host.has_older_nodes():
-                    self._host.feed(ActOnJob(job, EditName.OUTDATED, words=(name,)))
+                    self._host.feed(EditJobRegister(job, EditName.OUTDATED, words=(name,)))
 
     def publish_loss(self, job: JobId) -> None:
         """A job without a delivery has lost files. That stands until the user gives it a destination again."""
         self._traces.setdefault(job, None)
         self._due.add(job)
-        self._host.feed(ActOnJob(job, EditName.VERDICT, number=1, words=self._views.findings(job).words))
+        self._host.feed(
+            EditJobRegister(job, EditName.VERDICT, number=1, words=self._views.findings(job).words)
+        )
 
     def _cause(self, job: JobId, found: Trace) -> tuple[Cause | None, str]:
         if found.replaced_by:

@@ -20,7 +20,7 @@ from mesh.services.jobs.steering import BadTerms
 from mesh.wire.effects import EventBatch
 from mesh.wire.jobs import EditName
 
-_Event = sched.ActOnJob | sched.RetryJob
+_Event = sched.EditJobRegister | sched.RetryJob
 
 _CLOSED = (JobState.DONE, JobState.CANCELLED)
 _TOO_LATE = {
@@ -59,23 +59,23 @@ def check_right(node: Node, view: JobView, action: str) -> None:
 def act(node: Node, view: JobView, action: JobAction) -> None:
     """Raises NotYourJob, and JobHasEnded if it is too late for the job and all its parts."""
     if action is JobAction.RETRY and view.waits.on_others:
-        node.feed(sched.GoOnWithout(view.job))
+        node.feed(sched.ContinueWithoutOffline(view.job))
         if not node.rights.steers(view.submitter):
             return
     check_right(node, view, action.value)
     events: dict[JobAction, _Event] = {
-        JobAction.CANCEL: sched.ActOnJob(view.job, EditName.CANCELLED, number=1),
-        JobAction.PAUSE: sched.ActOnJob(view.job, EditName.PAUSED, number=1),
-        JobAction.RESUME: sched.ActOnJob(view.job, EditName.PAUSED, number=0),
+        JobAction.CANCEL: sched.EditJobRegister(view.job, EditName.CANCELLED, number=1),
+        JobAction.PAUSE: sched.EditJobRegister(view.job, EditName.PAUSED, number=1),
+        JobAction.RESUME: sched.EditJobRegister(view.job, EditName.PAUSED, number=0),
         JobAction.RETRY: sched.RetryJob(view.job),
     }
     _apply(node, view, [events[action]], _TOO_LATE[action], action.value)
     # Resuming a job before its scout frames have ended must not skip their review.
     if action is JobAction.RESUME and view.scouting and view.scouting.finished:
-        node.feed(sched.ActOnJob(view.job, EditName.SCOUT))
+        node.feed(sched.EditJobRegister(view.job, EditName.SCOUT))
 
 
-def edit(node: Node, view: JobView, edits: Sequence[sched.ActOnJob]) -> None:
+def edit(node: Node, view: JobView, edits: Sequence[sched.EditJobRegister]) -> None:
     """The caller has checked the right. Raises JobHasEnded, BadTerms or ControlWouldBeIgnored, and then applies no edit."""
     _apply(node, view, edits, _CLOSED, "change")
 
@@ -93,7 +93,7 @@ def _apply(
         if view.state in too_late and all(kind_of(part.manifest) is Kind.BAKE for part in parts):
             raise JobHasEnded(name=view.manifest.name, state=view.state, action=action, job=short(view.job))
         if isinstance(event, sched.RetryJob):
-            planned += (sched.GoOnWithout(part.job) for part in parts if part.waits.on_others)
+            planned += (sched.ContinueWithoutOffline(part.job) for part in parts if part.waits.on_others)
         elif event.name is EditName.AFTER:
             _check_no_cycle(node, {job.job for job in (view, *parts)}, event.words)
         elif event.name.feature == Feature.JOB_CONTROLS and (event.number or event.words):
@@ -138,7 +138,7 @@ def _reached(node: Node, job: JobId, event: _Event, seen: set[JobId]) -> Iterato
         if part.job in seen:
             continue
         seen.add(part.job)
-        if isinstance(event, sched.ActOnJob):
+        if isinstance(event, sched.EditJobRegister):
             is_resumed = event.name is EditName.PAUSED and not event.number
             if event.name is EditName.START_AT:
                 is_resumed = int("".join(event.words) or 0) < part.controls.start_ms

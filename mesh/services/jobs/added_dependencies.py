@@ -15,7 +15,7 @@ from mesh.errors import ExitCode, MeshError
 from mesh.model.delivery import DeliveryState
 from mesh.model.ids import JobId
 from mesh.node.runtime import Node
-from mesh.sched.events import ActOnJob
+from mesh.sched.events import EditJobRegister
 from mesh.services.delivery.interface import DeliveryControl
 from mesh.services.missing.trees import read_tree
 from mesh.system import paths
@@ -32,7 +32,7 @@ class KeepsOldFrames(MeshError):
 
 async def check_added_dependencies(
     job: JobId,
-    edits: Iterable[ActOnJob],
+    edits: Iterable[EditJobRegister],
     node: Node,
     deliveries: DeliveryControl,
     plan: Callable[[JobId], Awaitable[JobPlan]],

@@ -38,7 +38,7 @@ def result_page(node: Node, view: JobView, after: int) -> ResultPage:
         # A client stops reading results once the job has ended, so it must not see the end before it has them all.
         node.feed(WantFrames(view.job))
         status = replace(status, state=JobState.RUNNING)
-    false, lost = views.false_results(view.job), views.lost_results(view.job)
+    false, lost = views.incorrect_results(view.job), views.lost_results(view.job)
     return ResultPage(cursor, entries, status, false, lost, picture, views.rerenders(view.job))
 
 

@@ -86,7 +86,7 @@ class Opening:
         # It keeps its date, so that later jobs keep their files. What has changed while it waited does not outdate it.
         job = await self.bakes.open(request, stored.submitted_ms, open_one)
         if request.terms.after:
-            self._node.feed(sched.ActOnJob(job, EditName.OPENED))
+            self._node.feed(sched.EditJobRegister(job, EditName.OPENED))
         return job
 
     async def manifest_of(
@@ -156,7 +156,7 @@ class Opening:
             job = job_id(manifest)
         except Unencodable as error:
             raise BadTerms(reason=str(error)) from None
-        if not node.jobs.takes(manifest):
+        if not node.jobs.fits_quota(manifest):
             raise TooMuchSubmitted(days=node.config.jobs.keep_days)
         is_bake = manifest.traits.chained  # it has the terms of its shot
         if owner and not asked_ns:
@@ -176,13 +176,13 @@ class Opening:
         feed = self._node.feed
         if terms.queued_with or terms.in_order:
             names = (terms.queued_with,) if terms.queued_with else ()
-            feed(sched.ActOnJob(job, EditName.QUEUE, number=int(terms.in_order), words=names))
+            feed(sched.EditJobRegister(job, EditName.QUEUE, number=int(terms.in_order), words=names))
         if terms.unlisted:
-            feed(sched.ActOnJob(job, EditName.UNLISTED, number=1))
+            feed(sched.EditJobRegister(job, EditName.UNLISTED, number=1))
         if owner:
-            feed(sched.ActOnJob(job, EditName.PART_OF, words=(owner[0].hex(),)))
+            feed(sched.EditJobRegister(job, EditName.PART_OF, words=(owner[0].hex(),)))
         for name, words in _provenance(terms).items():
-            feed(sched.ActOnJob(job, name, words=words))
+            feed(sched.EditJobRegister(job, name, words=words))
 
     def _check_inputs(self, request: SubmitRequest, inputs: Inputs) -> None:
         """Raises UnknownJob, BadTerms."""

@@ -160,7 +160,7 @@ class NodeJobOperations:
             if not node.rights.steers(view.submitter):
                 continue
             if chain and chain[0] in doomed and (kept := [one for one in chain if one not in doomed]):
-                node.feed(sched.ActOnJob(view.job, EditName.SUCCESSOR, words=(kept[0].hex(),)))
+                node.feed(sched.EditJobRegister(view.job, EditName.SUCCESSOR, words=(kept[0].hex(),)))
             is_behind = view.submitter != node.me and view.state is not JobState.DONE
             if (
                 (inputs := view.manifest.inputs)
@@ -169,7 +169,9 @@ class NodeJobOperations:
                 and self._views.rerenders(view.job)
             ):
                 node.feed(
-                    sched.ActOnJob(view.job, EditName.OUTDATED, words=(node.directory.job_name(inputs.job),))
+                    sched.EditJobRegister(
+                        view.job, EditName.OUTDATED, words=(node.directory.job_name(inputs.job),)
+                    )
                 )
 
     def _parts_to_delete(self, jobs: Collection[JobId]) -> dict[JobId, JobId]:
@@ -219,7 +221,7 @@ class NodeJobOperations:
 
     def _exclude(self, job: JobId, nodes: Collection[NodeId]) -> None:
         for node in nodes:
-            self._node.feed(sched.ActOnJob(job, EditName.EXCLUDED, node, Participation.EXCLUDED.value))
+            self._node.feed(sched.EditJobRegister(job, EditName.EXCLUDED, node, Participation.EXCLUDED.value))
 
     def _dependents(self, job: JobId) -> Iterator[JobView]:
         return filter(None, map(self._views.job, self._views.dependents(job)))

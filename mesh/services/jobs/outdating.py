@@ -35,7 +35,7 @@ class Dependents:
         """Return a note for each job that is now outdated."""
         if self.unaffected and self._node.rights.steers(self._job.submitter):
             words = tuple(one.job.hex() for one in self.unaffected[:MOST_JOBS])
-            self._node.feed(sched.ActOnJob(self._job.job, EditName.UNAFFECTED, words=words))
+            self._node.feed(sched.EditJobRegister(self._job.job, EditName.UNAFFECTED, words=words))
         told = reasons(self._node)
         return [
             f"{label(view)} is outdated: {problem.message}"

@@ -96,7 +96,7 @@ class Resubmitter:
         if is_partial and request.options != old.manifest.options:
             await self._correct_recipe(new, old.manifest, request)
         for node in old.excluded:
-            self._node.feed(sched.ActOnJob(new, EditName.EXCLUDED, node, Participation.EXCLUDED.value))
+            self._node.feed(sched.EditJobRegister(new, EditName.EXCLUDED, node, Participation.EXCLUDED.value))
         self._successors[old.job] = new
         return new
 
@@ -173,21 +173,21 @@ class Resubmitter:
         replaced = [view for view in map(self._views.job, self._successors) if view is not None]
         for view in replaced:
             new, is_last = self._successors[view.job], not self._views.successors(view.job)
-            self._node.feed(sched.ActOnJob(view.job, EditName.SUCCESSOR, words=(new.hex(),)))
+            self._node.feed(sched.EditJobRegister(view.job, EditName.SUCCESSOR, words=(new.hex(),)))
             if (
                 view.ticket and is_last
             ):  # any earlier, a watched folder would take the new job for a second copy
-                self._node.feed(sched.ActOnJob(new, EditName.TICKET, words=(view.ticket,)))
+                self._node.feed(sched.EditJobRegister(new, EditName.TICKET, words=(view.ticket,)))
         for view in replaced:
             if view.state not in ENDED and not self._views.cancelled(view.job):
-                self._node.feed(sched.ActOnJob(view.job, EditName.CANCELLED, number=1))
+                self._node.feed(sched.EditJobRegister(view.job, EditName.CANCELLED, number=1))
 
     def _redirect(self, dependent: JobView, old: JobId, new: JobId) -> list[str]:
         """Make a dependent name the new job itself, which nodes of 0.1.0 understand too."""
         after = [new if job == old else job for job in dependent.after]
         if self._node.rights.steers(dependent.submitter):
             words = tuple(job.hex() for job in after)
-            self._node.feed(sched.ActOnJob(dependent.job, EditName.AFTER, words=words))
+            self._node.feed(sched.EditJobRegister(dependent.job, EditName.AFTER, words=words))
         if new in self._views.after(dependent.job):
             return []
         command = reasons(self._node).command(dependent, "edit", "--after", ",".join(map(short, after)))

@@ -63,43 +63,45 @@ class Steering:
         mistakes.tell()
         return policy
 
-    def edits(self, job: JobId, change: JobChange, frames: Sequence[int]) -> list[sched.ActOnJob]:
+    def edits(self, job: JobId, change: JobChange, frames: Sequence[int]) -> list[sched.EditJobRegister]:
         """One write for each thing to change of a job of these frames; nothing is written unless all of it makes sense.
 
         Raises as `policy` does, and BadTerms where nothing is to be changed, and BadFrameSet.
         """
         mistakes = Mistakes()
-        edits: list[sched.ActOnJob] = []
+        edits: list[sched.EditJobRegister] = []
         with mistakes:
             if change.priority is not None:
-                edits.append(sched.ActOnJob(job, EditName.PRIORITY, number=_priority(change.priority)))
+                edits.append(sched.EditJobRegister(job, EditName.PRIORITY, number=_priority(change.priority)))
         with mistakes:
             if change.category is not None:
-                edits.append(sched.ActOnJob(job, EditName.CATEGORY, words=(_category(change.category),)))
+                edits.append(
+                    sched.EditJobRegister(job, EditName.CATEGORY, words=(_category(change.category),))
+                )
         with mistakes:
             if change.tags is not None:
-                edits.append(sched.ActOnJob(job, EditName.TAGS, words=_tags(change.tags)))
+                edits.append(sched.EditJobRegister(job, EditName.TAGS, words=_tags(change.tags)))
         with mistakes:
             if change.on is not None:
-                edits.append(sched.ActOnJob(job, EditName.ON, nodes=self._nodes(change.on)))
+                edits.append(sched.EditJobRegister(job, EditName.ON, nodes=self._nodes(change.on)))
         with mistakes:
             if change.frames is not None:
-                edits.append(sched.ActOnJob(job, EditName.LIMIT, words=_limit(change.frames, frames)))
+                edits.append(sched.EditJobRegister(job, EditName.LIMIT, words=_limit(change.frames, frames)))
         with mistakes:
             if change.after is not None:
                 words = tuple(other.hex() for other in self.jobs(change.after))
-                edits.append(sched.ActOnJob(job, EditName.AFTER, words=words))
+                edits.append(sched.EditJobRegister(job, EditName.AFTER, words=words))
         with mistakes:
             edits += _control_edits(job, change)
         if change.first:
-            edits.append(sched.ActOnJob(job, EditName.FIRST))
+            edits.append(sched.EditJobRegister(job, EditName.FIRST))
         for names, part in (
             (change.exclude, Participation.EXCLUDED),
             (change.include, Participation.INCLUDED),
         ):
             with mistakes:
                 edits += [
-                    sched.ActOnJob(job, EditName.EXCLUDED, subject=node, number=part.value)
+                    sched.EditJobRegister(job, EditName.EXCLUDED, subject=node, number=part.value)
                     for node in self._nodes(names)
                 ]
         mistakes.tell()
@@ -144,14 +146,14 @@ def _controls(given: JobTerms | JobChange) -> JobControls:
     return JobControls.of(given, start_ms=start_ms)
 
 
-def _control_edits(job: JobId, change: JobChange) -> list[sched.ActOnJob]:
+def _control_edits(job: JobId, change: JobChange) -> list[sched.EditJobRegister]:
     new = _controls(change)
     start = (str(new.start_ms),) if new.start_ms else ()
     edits = {
-        name: sched.ActOnJob(job, EditName[name.upper()], number=getattr(new, name))
+        name: sched.EditJobRegister(job, EditName[name.upper()], number=getattr(new, name))
         for name in CONTROL_RANGES
     }
-    edits["start_at"] = sched.ActOnJob(job, EditName.START_AT, words=start)
+    edits["start_at"] = sched.EditJobRegister(job, EditName.START_AT, words=start)
     return [edit for name, edit in edits.items() if getattr(change, name) is not None]
 
 

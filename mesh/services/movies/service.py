@@ -92,9 +92,9 @@ class NodeMovies:
         self._node.feed(Watch(view.job))
         frame, revision = view.manifest.frames[0], self._node.revision
         with trio.move_on_after(_LEDGER_SECONDS):
-            while view.state is JobState.DONE and views.newest_end_of(view.job, frame) is None:
+            while view.state is JobState.DONE and views.newest_final_result(view.job, frame) is None:
                 await revision.wait_change(revision.number)
-        result = views.newest_end_of(view.job, frame)
+        result = views.newest_final_result(view.job, frame)
         if result is None:
             raise MovieNotReady(name=name, job=short(view.job))
         file = await first_file(self._payloads.read(result.pixels, view, LONG_WAIT), result.size)

@@ -212,5 +212,5 @@ class NodePreviews:
     async def _wait_for_ledger(self, job: JobId, has_arrived: Callable[[], bool]) -> None:
         revision = self._node.revision
         with trio.move_on_after(_LEDGER_SECONDS):
-            while not (has_arrived() or self._views.keeps(job)):
+            while not (has_arrived() or self._views.is_keeper(job)):
                 await revision.wait_change(revision.number)

@@ -66,9 +66,9 @@ class NodeStills:
         self._check_right(view, "finish")
         if view.state in ENDED:
             raise JobHasEnded(name=view.manifest.name, state=view.state, action="finish")
-        self._node.feed(sched.ActOnJob(job, EditName.FINISH))
+        self._node.feed(sched.EditJobRegister(job, EditName.FINISH))
         if view.state is JobState.PAUSED:
-            self._node.feed(sched.ActOnJob(job, EditName.PAUSED, number=0))
+            self._node.feed(sched.EditJobRegister(job, EditName.PAUSED, number=0))
         await self._node.disk.records_written()
 
     async def resume(self, job: JobId, request: ContinueRequest) -> None:
@@ -79,7 +79,7 @@ class NodeStills:
         if reason := _why_not_continued(view, still, request.noise_limit):
             raise CannotContinue(name=view.manifest.name, reason=reason)
         words = continue_words(request.time_limit, request.noise_limit)
-        self._node.feed(sched.ActOnJob(job, EditName.CONTINUE, words=words))
+        self._node.feed(sched.EditJobRegister(job, EditName.CONTINUE, words=words))
         await self._node.disk.records_written()
 
     async def pixels(self, job: JobId) -> bytes:

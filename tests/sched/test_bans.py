@@ -19,7 +19,7 @@ from mesh.sched.events import PeerInfo, PeerUp, Restore, RestoredRecord, SetCapa
 from mesh.sched.notifications import ConvictionRefused, NodeConvicted, NodePardoned
 from mesh.sched.rights import AllowAll
 from mesh.sched.state.core import Core
-from mesh.sched.trust.convictions import ConvictionBook, is_standing
+from mesh.sched.trust.bans import BanList, is_in_force
 from mesh.wire.effects import Persist
 from mesh.wire.jobs import Edit, EditName, JobBrief, JobsKnown, Participation
 from mesh.wire.ledger import AuditFact, Entry, LedgerDelta
@@ -102,7 +102,7 @@ def test_what_one_alone_says_of_another_result_takes_no_conviction_away() -> Non
         one = Entry(audit=finding(C, pixels=pixels).fact)
         bench.hear(C, LedgerDelta(job, (log_run(C, Boot(1), 1 + (pixels > PIXELS), (one,)),), ()))
     # then it stays convicted
-    assert bench.machine.convictions.distrusted == {LIAR}
+    assert bench.machine.bans.banned == {LIAR}
 
 
 @pytest.mark.parametrize(
@@ -122,8 +122,8 @@ def test_what_one_alone_says_of_another_result_takes_no_conviction_away() -> Non
 def test_two_auditors_and_most_of_them_convict(findings: tuple[Finding, ...], stands: bool) -> None:
     bench = Bench()
     bench.hear(D, Convictions((conviction(*findings),)))
-    assert bool(bench.machine.convictions.standing(LIAR)) is stands
-    assert len({one.auditor for one in findings}) > 1 or not bench.machine.convictions.brief(), "remembered"
+    assert bool(bench.machine.bans.bans_in_force(LIAR)) is stands
+    assert len({one.auditor for one in findings}) > 1 or not bench.machine.bans.checksum(), "remembered"
 
 
 def test_what_is_remembered_is_bounded_and_pardoned_ones_go_first() -> None:
@@ -133,7 +133,7 @@ def test_what_is_remembered_is_bounded_and_pardoned_ones_go_first() -> None:
     bench.hear(A, Convictions((pardoned, *(conviction(job=job) for job in jobs[1:MAX_CONVICTIONS]))))
     for job in jobs[MAX_CONVICTIONS:]:
         bench.hear(A, Convictions((conviction(job=job),)))
-    held = [one.job for one in bench.machine.convictions.standing(LIAR)]
+    held = [one.job for one in bench.machine.bans.bans_in_force(LIAR)]
     assert held == sorted(jobs[1 : MAX_CONVICTIONS + 1])
 
 
@@ -145,7 +145,7 @@ def test_what_is_remembered_is_bounded_and_pardoned_ones_go_first() -> None:
 )
 def test_people_pardon_by_what_they_say_after_it_was_caught(after: int, counter: int, stands: bool) -> None:
     caught = conviction(finding(A, after=after), finding(B, after=after))
-    assert is_standing(replace(caught, pardon=include(counter))) is stands
+    assert is_in_force(replace(caught, pardon=include(counter))) is stands
 
 
 def test_who_is_pardoned_works_again_and_who_then_lies_again_does_not() -> None:
@@ -153,12 +153,12 @@ def test_who_is_pardoned_works_again_and_who_then_lies_again_does_not() -> None:
     bench.hear(A, Convictions((conviction(),)))
     effects = bench.hear(A, Convictions((replace(conviction(), pardon=include(3)),)))
     assert told(effects, NodePardoned) == [NodePardoned(JOB, LIAR, VICTIM)]
-    assert bench.machine.convictions.distrusted == frozenset()
+    assert bench.machine.bans.banned == frozenset()
     bench.hear(B, Convictions((conviction(),)))
-    assert bench.machine.convictions.distrusted == frozenset(), "old news undid a pardon"
+    assert bench.machine.bans.banned == frozenset(), "old news undid a pardon"
     later = (finding(node, after=3, pixels=Digest(b"q" * 32)) for node in (A, C))
     bench.hear(B, Convictions((conviction(*later),)))
-    assert bench.machine.convictions.distrusted == {LIAR}
+    assert bench.machine.bans.banned == {LIAR}
 
 
 said = st.one_of(
@@ -182,16 +182,16 @@ def test_nodes_that_heard_the_same_agree_once_they_have_compared(
     rng.shuffle(shuffled)
     books = []
     for order in (heard, shuffled):
-        book = ConvictionBook(Core(VICTIM, Boot(1), SchedConfig(), random.Random(1), None), AllowAll(VICTIM))
+        book = BanList(Core(VICTIM, Boot(1), SchedConfig(), random.Random(1), None), AllowAll(VICTIM))
         for one in order:
-            book.hear(A, Convictions((one,)))
+            book.receive(A, Convictions((one,)))
         books.append(book)
     one, other = books
     mine, theirs = Convictions(one.known()), Convictions(other.known())
-    one.hear(A, theirs)
-    other.hear(A, mine)
-    assert one.brief() == other.brief()
-    assert one.distrusted == other.distrusted
+    one.receive(A, theirs)
+    other.receive(A, mine)
+    assert one.checksum() == other.checksum()
+    assert one.banned == other.banned
 
 
 # --- with keys --------------------------------------------------------------------------------------
@@ -227,13 +227,13 @@ def test_nobody_is_convicted_by_what_others_have_not_signed(
     for why, second in forged.items():
         bench = Bench(rights=rights_of(cast["admin"]))
         effects = bench.hear(A, Convictions((Conviction(JOB, victim, (ada, second)),)))
-        assert bench.machine.convictions.distrusted == frozenset(), why
+        assert bench.machine.bans.banned == frozenset(), why
         assert told(effects, ConvictionRefused), why
     bench = Bench(rights=rights_of(cast["admin"]))
     bench.hear(A, Convictions((Conviction(JOB, victim, (ada, bob)),)))
-    assert bench.machine.convictions.distrusted == {liar}
+    assert bench.machine.bans.banned == {liar}
     bench.hear(A, Convictions((Conviction(JOB, liar, (ada, bob), include(1)),)))
-    assert bench.machine.convictions.distrusted == {liar}, "another submitter was made up, who may pardon"
+    assert bench.machine.bans.banned == {liar}, "another submitter was made up, who may pardon"
 
 
 def test_the_submitter_who_was_lied_to_and_admins_pardon_and_nobody_pardons_itself(

@@ -19,8 +19,8 @@ from mesh.model.manifest import Manifest
 from mesh.model.policy import JobPolicy
 from mesh.sched.events import PeerInfo
 from mesh.sched.fairness.ranking import waits_for
-from mesh.sched.fairness.shares import Demand, due
-from mesh.sched.state.constraints import obstacle, unsubmitted
+from mesh.sched.fairness.shares import Demand, fair_shares
+from mesh.sched.state.constraints import obstacle, placeholder_job
 from mesh.sched.state.core import Core
 from mesh.sched.view_types import Obstacle
 
@@ -50,9 +50,9 @@ def live_share(
     The session is treated as one more job. `lent` are the nodes that are on hold only because live sessions
     have them. `rivals` are the other sessions.
     """
-    everyone = (core.myself(), *(peer for peer in core.peers.infos() if core.here(peer.node)))
+    everyone = (core.myself(), *(peer for peer in core.peers.infos() if core.is_online(peer.node)))
     nodes = [replace(peer, held=False) if peer.node in lent else peer for peer in everyone]
-    as_job = unsubmitted(manifest, policy, core.me, Feature.LIVE)
+    as_job = placeholder_job(manifest, policy, core.me, Feature.LIVE)
     found = {peer.node: obstacle(as_job, peer) for peer in nodes}
     able = [node for node, reason in found.items() if reason is None]
     demands, wanted = _job_demands(core, nodes)
@@ -63,7 +63,7 @@ def live_share(
     ]
     pool = len({*able, *wanted, *lent})
     limit = min(len(able), core.config.user_nodes or pool)
-    spare = min(limit, max(0, int(pool - sum(demand.most for demand in demands))))
+    spare = min(limit, max(0, int(pool - sum(demand.max_nodes for demand in demands))))
     max_nodes = min(limit, core.config.job_share * pool)
     mine = Demand(_SESSION, policy.priority, str(category_checksum(policy.category)), max_nodes)
     return LiveShare(
@@ -78,7 +78,7 @@ def live_share(
 def _rounded_due(demands: tuple[Demand, ...], nodes: int) -> int:
     """Return the session's fair share in whole nodes. It is cached, because solving takes tens of
     milliseconds, which the view would show as a stutter at every heartbeat."""
-    return round(due(demands, nodes)[_SESSION])
+    return round(fair_shares(demands, nodes)[_SESSION])
 
 
 def _job_demands(core: Core, nodes: Sequence[PeerInfo]) -> tuple[list[Demand], Counter[NodeId]]:

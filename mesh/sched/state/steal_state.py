@@ -20,13 +20,13 @@ class Debounced:
     spans: IntervalSet = field(default_factory=IntervalSet)
     since: float = 0.0
 
-    def see(self, spans: IntervalSet, now: float) -> None:
+    def observe(self, spans: IntervalSet, now: float) -> None:
         """Keep the tracked positions that are still in `spans`. If none is left, start tracking `spans` from now."""
-        self.spans = self.spans.common(spans)
+        self.spans = self.spans.intersection(spans)
         if not self.spans:
             self.spans, self.since = spans.copy(), now
 
-    def ripe(self, now: float, wait: float) -> IntervalSet:
+    def pop_persistent(self, now: float, wait: float) -> IntervalSet:
         """Return and forget the tracked positions if they have persisted for `wait` seconds. Otherwise return none."""
         if not self.spans or now - self.since < wait - _ROUNDING:
             return IntervalSet()
@@ -46,7 +46,7 @@ class Assigned:
 
 
 @dataclass(slots=True)
-class Trade:
+class StealState:
     """This node's state as a thief and as a victim. Written by `stealing`."""
 
     granted_to: dict[NodeId, IntervalSet] = field(default_factory=dict)
@@ -59,10 +59,10 @@ class Trade:
     interrupted: IntervalSet = field(default_factory=IntervalSet)
     """Positions whose rendering was interrupted because their node went offline, and that this node has not restarted
     yet."""
-    rich: dict[str, list[NodeId]] = field(default_factory=dict)
-    """For each site, the nodes that had spare work according to the claims at `rich_at` (`work_hints.py`)."""
-    rich_at: float = -1e9
-    heard_pace: float = 0.0
+    likely_victims: dict[str, list[NodeId]] = field(default_factory=dict)
+    """For each site, the nodes that had spare work according to the claims at `likely_victims_at` (`work_hints.py`)."""
+    likely_victims_at: float = -1e9
+    peer_pace: float = 0.0
     """The seconds per bucket that another node last stated in a steal request or a grant."""
     overtaken_pace: float = 0.0
     """Seconds for a bucket of the last unit that a faster node had to start again. A slow node may never have a result."""
@@ -77,7 +77,7 @@ class Trade:
     """Nodes that dropped a unit, and when each may get another."""
     next_round: float = 0.0
 
-    def begun_twice(self) -> IntervalSet:
+    def speculative_positions(self) -> IntervalSet:
         """Return the positions that this node renders speculatively, for any slow node."""
         return IntervalSet(span for spans in self.speculative.values() for span in spans)
 
@@ -87,11 +87,11 @@ class Trade:
         for spans in (self.overdue, *self.speculative.values()):
             spans.remove(start, stop)
 
-    def begun(self, start: int, stop: int) -> None:
+    def clear_interrupted(self, start: int, stop: int) -> None:
         """Note that these positions have been started or finished, so they no longer count as interrupted."""
         self.interrupted.remove(start, stop)
 
-    def over(self) -> None:
+    def clear(self) -> None:
         """Forget all grants, speculative work and assignments, because the job has ended."""
         self.granted_to.clear()
         self.speculative.clear()

@@ -12,9 +12,9 @@ from mesh.model.rerenders import Rerenders
 from mesh.sched.ledger.facts import Change
 from mesh.sched.notifications import FrameGivenUp, JobChanged, ResultKnown, UnitFailed
 from mesh.sched.running.runner import Runner
-from mesh.sched.state.alarm import Alarm
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
+from mesh.sched.state.timer import SchedTimer
 from mesh.sched.storage.availability import Availability
 from mesh.sched.storage.copies import Copies
 from mesh.sched.storage.postponed import retry_first
@@ -24,7 +24,7 @@ from mesh.wire.effects import Fetch, Pin
 from mesh.wire.ledger import Entry, FailureFact, ResultFact
 
 
-class Consequences:
+class EntryEffects:
     def __init__(
         self, core: Core, copies: Copies, availability: Availability, audits: Audits, runner: Runner
     ) -> None:
@@ -34,7 +34,7 @@ class Consequences:
         self._availability = availability
         self._audits = audits
 
-    def entered(self, job: Job, author: NodeId, entry: Entry, change: Change) -> None:
+    def on_entry(self, job: Job, author: NodeId, entry: Entry, change: Change) -> None:
         """React to a new ledger entry by any node. `change` is what the entry has changed in the job's facts."""
         core = self._core
         if change.result is not None:
@@ -44,22 +44,22 @@ class Consequences:
         elif entry.holder is not None and author == core.me:
             held = job.facts.result_of(entry.holder.pixels)
             if held is not None:
-                self._copies.recall(job, held)
+                self._copies.restore_from_ledger(job, held)
         elif entry.thumbnail is not None:
             core.notify(JobChanged(job.id))
         if change.failure is not None:
             self._on_failure(job, author, change.failure)
         if self._may_change_availability(author, entry, change):
-            core.wake((Alarm.AWAY, job.id), core.now + core.config.settle_seconds)
+            core.set_timer((SchedTimer.AWAY, job.id), core.now + core.config.settle_seconds)
         if change.lost is not None:
-            self._copies.lost_by(job, author, change.lost)
+            self._copies.on_lost_by_peer(job, author, change.lost)
         # Check the disk again if this node was reported offline, because it may still hold those results.
         # Delivered files that were missing earlier may be back too.
         has_files = core.me == job.submitter and bool(job.stored.written)
         if change.away is not None and (core.me in change.away.nodes or has_files):
-            core.wake((Alarm.SCRUB,), core.now + core.config.settle_seconds)
+            core.set_timer((SchedTimer.SCRUB,), core.now + core.config.settle_seconds)
         if change.audit is not None:
-            self._audits.judged(job, author, change.audit)
+            self._audits.on_audit_entered(job, author, change.audit)
         for frame in change.frames_failed:
             core.notify(FrameGivenUp(job.id, frame, change.failure.reason if change.failure else ""))
 
@@ -67,13 +67,13 @@ class Consequences:
         """Release the positions of a new result, whichever node rendered it, and report the result to the rest of
         this node."""
         span = job.layout.covered_by(*job.layout.span(fact.unit))
-        job.replica.worked(self._core.now)
+        job.replica.note_work(self._core.now)
         job.work.release([span])
-        job.trade.begun(*span)
+        job.stealing.clear_interrupted(*span)
         result = job.facts.result(len(job.facts.results) - 1)
         if not job.layout.is_sum(fact.unit):
             self._core.notify(ResultKnown(job.id, result))
-        self._copies.recall(job, result)
+        self._copies.restore_from_ledger(job, result)
 
     def _on_failure(self, job: Job, author: NodeId, fact: FailureFact) -> None:
         """Report a failed unit, check whether its node must be blocked, and release the frame's positions that have
@@ -88,29 +88,35 @@ class Consequences:
     def _copy_log(self, job: Job, author: NodeId, log: Digest | None) -> None:
         """The submitter keeps a copy of every log, because its author may be gone by the time someone reads it."""
         if log is not None and self._core.me == job.submitter != author:
-            self._core.out.extend((Pin(job.id, log), Fetch(log, (author,))))
+            self._core.effects.extend((Pin(job.id, log), Fetch(log, (author,))))
 
     def _may_change_availability(self, author: NodeId, entry: Entry, change: Change) -> bool:
         """Return whether the entry may change which results are held only by offline nodes."""
         if entry.result is not None:
-            return not self._core.here(author)
+            return not self._core.is_online(author)
         return change.recounted or change.lost is not None or change.away is not None
 
-    def edited(self, job: Job, *, retry: bool) -> None:
+    def on_edits(self, job: Job, *, retry: bool) -> None:
         """React to new edits of the job. `retry` is set if a user has just asked for a retry."""
         reconsider_blocked(self._core, job)
         retry_first(self._core, (job,))
         if retry:
-            self._availability.insist(job)
-        if job.stored.absence is not None or job.end.unix_ms is not None:  # other frames may be delivered now
-            self._core.wake((Alarm.AWAY, job.id), self._core.now)
-        if job.end.unix_ms is not None and job.settled:  # it may have been kept only for its delivery
-            self._core.wake((Alarm.RETAIN, job.id), self._core.now + self._core.config.settle_seconds)
+            self._availability.stop_waiting(job)
+        if (
+            job.stored.offline_results is not None or job.end.unix_ms is not None
+        ):  # other frames may be delivered now
+            self._core.set_timer((SchedTimer.AWAY, job.id), self._core.now)
+        if (
+            job.end.unix_ms is not None and job.is_fully_delivered
+        ):  # it may have been kept only for its delivery
+            self._core.set_timer(
+                (SchedTimer.RETAIN, job.id), self._core.now + self._core.config.settle_seconds
+            )
 
-    def rerendered(self, job: Job, before: Rerenders) -> None:
+    def on_rerender(self, job: Job, before: Rerenders) -> None:
         """Restart this node's work on the frames that have a new epoch, because only work that starts from now on
         counts for them."""
         current = job.facts.rerenders
         self._runner.restart(job, lambda frame: current.epoch(frame) != before.epoch(frame))
-        for alarm in (Alarm.APPOINT, Alarm.AWAY):
-            self._core.wake((alarm, job.id), self._core.now + self._core.config.rescue_seconds)
+        for timer in (SchedTimer.APPOINT, SchedTimer.AWAY):
+            self._core.set_timer((timer, job.id), self._core.now + self._core.config.rescue_seconds)

@@ -12,9 +12,9 @@ from hypothesis import strategies as st
 from mesh.model.ids import Digest, NodeId
 from mesh.model.policy import FrameOrder
 from mesh.model.units import Unit, cover
+from mesh.sched.ledger.audit_votes import AuditVotes, audit_chance
 from mesh.sched.ledger.facts import Facts
 from mesh.sched.ledger.layout import Layout
-from mesh.sched.ledger.verdicts import Verdicts, audit_chance
 from mesh.sched.trust.rivals import Rivals, may_replace
 from mesh.wire.ledger import Entry
 from tests.support.audit_bench import OTHER, PIXELS, C, result, vote
@@ -40,12 +40,12 @@ D = NodeId(b"d" * 32)
 def test_a_result_is_false_where_two_and_most_find_it_so(
     votes: list[tuple[NodeId, bool]], counts: bool, disputed: bool
 ) -> None:
-    verdicts = Verdicts()
+    verdicts = AuditVotes()
     for auditor, equal in votes:
         verdicts.learn(auditor, vote(equal))
     assert verdicts.counts(A, PIXELS) is counts
     assert bool(verdicts.disputes()) is disputed
-    assert verdicts.convicted == (frozenset() if counts else {A})
+    assert verdicts.banned == (frozenset() if counts else {A})
 
 
 @given(
@@ -61,11 +61,11 @@ def test_the_same_votes_give_the_same_verdict_in_any_order(
 ) -> None:
     shuffled = votes[:]
     rng.shuffle(shuffled)
-    one, other = Verdicts(), Verdicts()
+    one, other = AuditVotes(), AuditVotes()
     for order, verdicts in ((votes, one), (shuffled, other)):
         for auditor, renderer, equal in order:
             verdicts.learn(auditor, vote(equal, renderer))
-    assert one.convicted == other.convicted
+    assert one.banned == other.banned
     assert one.counts(A, PIXELS) == other.counts(A, PIXELS)
 
 
@@ -138,7 +138,7 @@ def test_of_a_frame_published_again_without_end_a_few_are_looked_at_and_none_is_
     looked: list[int] = []
     for number in range(3000):
         facts.learn(A, result(1, Digest(number.to_bytes(32))))
-        looked += [index for index in rivals.found(facts, layout, number, rng) if index == number]
+        looked += [index for index in rivals.results_to_audit(facts, layout, number, rng) if index == number]
     assert looked[:64] == list(range(1, 65))
     assert len(looked) < 600
     assert looked[-1] > 2000

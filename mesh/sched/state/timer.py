@@ -1,19 +1,19 @@
-"""The names of the scheduler's timers. `alarms.py` maps each timer to the component that handles it."""
+"""The names of the scheduler's timers. `timers.py` maps each timer to the component that handles it."""
 
 from __future__ import annotations
 
 from enum import StrEnum
 
 
-class Alarm(StrEnum):
-    """A kind of timer. Those up to `ASKED`, and `UPLOADS`, concern the whole node. The others concern one job, whose
-    ID follows the kind in the timer's key."""
+class SchedTimer(StrEnum):
+    """A kind of timer. Those up to `JOB_REQUESTED`, and `UPLOADS`, concern the whole node. The others concern one
+    job, whose ID follows the kind in the timer's key."""
 
-    ROLL = "roll"
+    COMPARE_JOB_LISTS = "roll"
     """Compare the lists of jobs and bans with a random peer."""
     SEEK = "seek"
     """Look for work again."""
-    AHEAD = "ahead"
+    NEXT_UNIT = "ahead"
     """The engine will soon need its next unit."""
     SERVE = "serve"
     """Answer the steal requests that wait on this node."""
@@ -25,7 +25,7 @@ class Alarm(StrEnum):
     """Make copies of results that have too few."""
     RECOPY = "recopy"
     """A node has been offline for so long that the copies which it held are replaced."""
-    ASKED = "asked"
+    JOB_REQUESTED = "asked"
     """While this timer runs, an unknown job is not requested again."""
 
     FLUSH = "flush"
@@ -42,7 +42,7 @@ class Alarm(StrEnum):
     """It is this keeper's turn to adopt the work of a node that is gone."""
     GRANT = "grant"
     """A thief has not confirmed a grant in time."""
-    DEALT = "dealt"
+    DISTRIBUTION_OVER = "dealt"
     """The initial distribution of a new job ends. A node that has not asked for its share yet must steal."""
     RUMOUR = "rumour"
     """Mention a new job to a few random nodes, in case the broadcast missed some."""
@@ -54,7 +54,7 @@ class Alarm(StrEnum):
     """Check whether an audit is making progress."""
     AWAY = "away"
     """Check for results whose holders are all offline."""
-    UNCOPIED = "uncopied"
+    COPY_TIMEOUT = "uncopied"
     """A node that was asked to store a copy has not confirmed it in time."""
     UPLOADS = "uploads"
     """Check whether results are crossing a slow link."""
@@ -78,5 +78,5 @@ class Alarm(StrEnum):
     """Check whether the job ended so long ago that it may be forgotten."""
 
 
-AlarmKey = tuple[Alarm | bytes | int, ...]
+SchedTimerKey = tuple[SchedTimer | bytes | int, ...]
 """Identifies a timer: its kind, followed by the job, node or number that it concerns."""

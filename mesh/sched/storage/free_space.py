@@ -25,7 +25,7 @@ def reserve_of(space: int) -> int:
     return min(MAX_RESERVE, space // 4)
 
 
-class ResultRoom:
+class ResultSpace:
     def __init__(self, core: Core, recorder: Recorder) -> None:
         self._core = core
         self._recorder = recorder
@@ -36,7 +36,7 @@ class ResultRoom:
         self.shortage = 0
         """The bytes that are lacking for the reserve and the next results."""
 
-    def measured(self, free: int) -> None:
+    def on_measured(self, free: int) -> None:
         """Take a new measurement of the disk's free bytes."""
         self._space = free + sum(job.stored.pinned_bytes for job in self._core.jobs.values())
         self.review()
@@ -51,22 +51,27 @@ class ResultRoom:
         need = max((self._need(job) for job in jobs if job.stored.largest and not job.ended), default=0)
         self.shortage = max(0, self._reserve + min(need, self._space) - (self._space - self._pinned))
         for job in jobs if was_short or self.shortage else ():
-            was_full = self._core.me in job.stored.without_room
+            was_full = self._core.me in job.stored.nodes_without_space
             if self._is_full(job) != was_full or (job.stored.pinned_bytes and not was_short):
                 self._core.touch(job)
 
     def update(self, job: Job) -> None:
         """Record in the ledger whether this node has free space for the job,
         and refresh the job's list of full nodes."""
-        core, stored, is_full, full = self._core, job.stored, self._is_full(job), job.facts.without_room
+        core, stored, is_full, full = (
+            self._core,
+            job.stored,
+            self._is_full(job),
+            job.facts.nodes_without_space,
+        )
         # An entry may have no effect, if an earlier run of this node had a later boot number.
-        if is_full != (core.me in full) and stored.reported_room != (is_full, core.me in full):
+        if is_full != (core.me in full) and stored.reported_space != (is_full, core.me in full):
             self._recorder.append(job, Entry(has_room=not is_full))
-        if core.me in stored.without_room and not is_full:
+        if core.me in stored.nodes_without_space and not is_full:
             self.on_freed()
-        stored.reported_room = is_full, core.me in full
-        others = (node for node in full if node != core.me and core.follows(job))
-        job.stored.without_room = dict.fromkeys((*others, core.me) if is_full else others)
+        stored.reported_space = is_full, core.me in full
+        others = (node for node in full if node != core.me and core.follows_ledger(job))
+        job.stored.nodes_without_space = dict.fromkeys((*others, core.me) if is_full else others)
 
     def admits_copy(self, job: Job, size: int, coming: int) -> bool:
         """Return whether a copy of `size` bytes fits, beside the `coming` bytes that are still being fetched.
@@ -92,8 +97,8 @@ class ResultRoom:
         that reads a bake releases nothing, so it can be held up.
         """
         work, stored, inputs = job.work, job.stored, job.manifest.inputs
-        releases = work.last_steps and not (inputs and inputs.dedicated)
-        if not (self._pinned or work.runs) or releases or job.facts.awaiting_last_step:
+        releases = work.post_processing and not (inputs and inputs.dedicated)
+        if not (self._pinned or work.runs) or releases or job.facts.awaiting_post_processing:
             return False
         need = self._need(job) if stored.pinned_bytes or work.runs else stored.largest
         renders = self._core.capacity.slots and stored.scene is SceneState.HERE
@@ -102,7 +107,7 @@ class ResultRoom:
     def _need(self, job: Job) -> int:
         """Return the bytes that the job's next results need: one for each running unit or slot, and one more
         because a result is on the disk twice for a moment."""
-        return job.stored.largest * (1 + max(1, len(job.work.runs), self._core.at_once(job)))
+        return job.stored.largest * (1 + max(1, len(job.work.runs), self._core.concurrent_units(job)))
 
     def _fits(self, job: Job, size: int) -> bool:
         """Return whether `size` more bytes of the job fit without using the reserve.

@@ -16,7 +16,7 @@ from mesh.wire.effects import (
 )
 
 
-class Answers:
+class LocalEventDispatcher:
     def __init__(self, core: Core, components: Components) -> None:
         self._core = core
         self._components = components
@@ -26,14 +26,14 @@ class Answers:
         audits if it belongs to an audit, and otherwise to the runner."""
         job = self._core.jobs.get(event.job)
         if job is not None and isinstance(event, RenderFailed) and event.scene_gone:
-            self._components.scenes.gone(job)
+            self._components.scenes.mark_lost(job)
         if job is not None and isinstance(event, RenderFailed) and event.needs_all:
             self._components.parts.need_all(job)
         if job is not None and isinstance(event, RenderEnded) and event.load_seconds:
-            self._components.scenes.loaded(job, event)
+            self._components.scenes.on_loaded(job, event)
         if self._components.audits.on_render(event):
             if job is not None and isinstance(event, RenderFailed) and (event.scene_needs or event.no_room):
-                self._components.failing.too_large(job, event)
+                self._components.unit_failures.on_scene_too_large(job, event)
             return
         if job is None:
             return
@@ -42,7 +42,7 @@ class Answers:
         elif isinstance(event, RenderWorking):
             self._components.runner.on_working(job, event)
         elif isinstance(event, RenderEnded):
-            self._components.room.expect(job, event.size)
+            self._components.free_space.expect(job, event.size)
             self._components.runner.on_ended(job, event)
         elif isinstance(event, RenderDone):
             self._components.runner.on_done(job, event)
@@ -58,14 +58,14 @@ class Answers:
         parts = event.parts if isinstance(event, BlobReady) else None
         is_postponed = isinstance(event, BlobFailed) and event.is_postponed
         if self._components.scenes.on_blob(root, here=here, parts=parts, is_postponed=is_postponed):
-            self._components.thief.look_again()
+            self._components.thief.reset_backoff()
         for job in self._components.parts.on_blob(root, here=here, is_postponed=is_postponed):
             self._components.scenes.confirm_copies(job)
         lacking = event.lacking if isinstance(event, BlobFailed) else ()
         self._components.availability.on_blob(root, lacking)
         self._components.copies.on_blob(root, here=here)
-        for job, position, assigner in self._components.gathering.on_blob(root, lacking, here=here):
-            self._components.last_steps.give_back(job, position, assigner)
+        for job, position, assigner in self._components.step_inputs.on_blob(root, lacking, here=here):
+            self._components.post_processing.decline(job, position, assigner)
         self._components.merger.on_blob(root, here=here)
         self._components.audits.on_blob(root, here=here)
         self._components.scrub.on_blob(root, here=here)

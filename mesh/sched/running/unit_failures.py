@@ -32,12 +32,12 @@ from mesh.wire.ledger import MAX_MISSING, MAX_MISSING_BYTES, Entry, FailureFact
 from mesh.wire.stealing import WorkReturned
 
 
-class Failing:
+class UnitFailures:
     def __init__(self, core: Core, recorder: Recorder) -> None:
         self._core = core
         self._recorder = recorder
 
-    def failed(self, job: Job, span: Interval, event: RenderFailed) -> None:
+    def on_failed(self, job: Job, span: Interval, event: RenderFailed) -> None:
         """Record that a unit has failed here, and pass it to a random node that has not tried it.
 
         The caller has made the unit OWNED again. The failure is final if the unit needs more memory than any
@@ -54,17 +54,17 @@ class Failing:
         if others:
             job.work.release(rest)
             self._core.send(
-                self._core.rng.choice(others), WorkReturned(job.id, rest.numbers(MAX_SPAN_NUMBERS))
+                self._core.rng.choice(others), WorkReturned(job.id, rest.to_numbers(MAX_SPAN_NUMBERS))
             )
 
-    def second_try_failed(self, job: Job, span: Interval, event: RenderFailed, helped: NodeId) -> None:
+    def on_speculation_failed(self, job: Job, span: Interval, event: RenderFailed, helped: NodeId) -> None:
         """Leave the unit to the `helped` node, which is still rendering it and may ask another helper.
 
         That node may be the only one that can. If this failure counted, or the unit were passed on, a few idle nodes would
         use up its attempts and so end a healthy frame.
         """
         job.work.release([span])
-        job.trade.end_second_try(*span)
+        job.stealing.end_second_try(*span)
         is_too_small = event.scene_needs > self._core.capacity.memory_bytes or event.no_room
         self._core.send(helped, WorkReturned(job.id, span, is_second_try=True, has_failed=not is_too_small))
         if is_too_small:  # that says nothing about the unit, and uses up no attempt
@@ -85,7 +85,7 @@ class Failing:
         may_try_another = len(manifest.frames) > 1 and not manifest.traits.in_order
         return replace(event, no_room=has_overflowed_before or not may_try_another)
 
-    def too_large(self, job: Job, event: RenderFailed) -> None:
+    def on_scene_too_large(self, job: Job, event: RenderFailed) -> None:
         """Record that the scene does not fit into this node's memory. An audit showed that, so there is no
         unit to pass on."""
         self._record_failure(job, event.unit, event, retryable=True)
@@ -96,13 +96,13 @@ class Failing:
         core, failures = self._core, job.facts.failures
         # The recorded requirement must exclude this node, or it would retry for ever.
         needs = event.scene_needs if event.scene_needs > core.capacity.memory_bytes else 0
-        if (needs and core.me in failures.too_small) or (
-            event.no_room and core.me in failures.no_room | failures.small_cards
+        if (needs and core.me in failures.memory_too_small) or (
+            event.no_room and core.me in failures.disk_too_small | failures.small_cards
         ):
             return  # another unit of the same scene, which the engine already had
         reason = cut_to_bytes(event.reason, 1000)
         if event.log is not None:
-            core.out.append(Pin(job.id, event.log))
+            core.effects.append(Pin(job.id, event.log))
         epoch = failures.epoch_of(unit.frame)
         fact = FailureFact(
             unit, reason, event.log, retryable, epoch, needs, event.no_room, card_full=event.card_full

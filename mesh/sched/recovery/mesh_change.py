@@ -17,7 +17,7 @@ from enum import Enum
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId, NodeId
 from mesh.sched.events import RestoredRecord
-from mesh.sched.ledger.logs import read
+from mesh.sched.ledger.logs import decode_entry
 from mesh.sched.notifications import JobUnreadable
 from mesh.sched.rights import Rights
 from mesh.sched.state.core import Core
@@ -44,7 +44,7 @@ class JobUnverified(JobUnreadable):
     name: str
 
 
-class Migration:
+class MeshChange:
     def __init__(self, core: Core, recorder: Recorder, rights: Rights) -> None:
         self._core = core
         self._recorder = recorder
@@ -76,7 +76,7 @@ class Migration:
             self._move(job_id, record, records, ended)
         elif moved:
             core.persist(job_id, (), None)
-            core.out.append(Unpin(job_id))
+            core.effects.append(Unpin(job_id))
         else:
             core.notify(
                 JobUnverified(job_id, "its signature is not valid in this mesh", record.manifest.name)
@@ -92,7 +92,7 @@ class Migration:
         edits = (replace(edit, author=core.me) for edit in _user_edits(records))
         signed = (self._rights.sign_edit(job_id, edit) for edit in edits)
         job = self._recorder.open(replace(record, signature=signature), job_id, signed)
-        self._recorder.write_down(job)
+        self._recorder.persist_job(job)
         if ended is not None:
             job.end.restore(ended.unix_ms)
             core.persist(job_id, ("ended",), ended)
@@ -111,7 +111,7 @@ def _rendered(records: Sequence[object], me: NodeId) -> Iterator[ResultFact]:
     for record in records:
         facts: list[ResultFact] = []
         if isinstance(record, LogRun) and record.author == me:
-            facts = [entry.result for entry in map(read, record.entries) if entry.result is not None]
+            facts = [entry.result for entry in map(decode_entry, record.entries) if entry.result is not None]
         elif isinstance(record, StoredRecord):
             facts = [record.as_result()]
         yield from (replace(fact, holders=()) for fact in facts)
@@ -121,6 +121,6 @@ def _others_rendered(records: Sequence[object], me: NodeId) -> bool:
     return any(
         isinstance(record, LogRun)
         and record.author != me
-        and any(read(entry).result is not None for entry in record.entries)
+        and any(decode_entry(entry).result is not None for entry in record.entries)
         for record in records
     )

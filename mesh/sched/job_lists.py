@@ -13,17 +13,17 @@ from mesh.sched.state.job import Job
 from mesh.sched.state.peers import Peers
 from mesh.sched.sync.dissemination import Dissemination
 from mesh.sched.sync.tombstones import send_tombstone
-from mesh.sched.trust.convictions import ConvictionBook
+from mesh.sched.trust.bans import BanList
 from mesh.wire.jobs import JobBrief, JobEdits, JobsChecksum, JobsKnown
 
 _FEW_BRIEFS, _MAX_BRIEFS = 16, 4096
 
 
-class RollCall:
-    def __init__(self, core: Core, dissemination: Dissemination, convictions: ConvictionBook) -> None:
+class JobListSync:
+    def __init__(self, core: Core, dissemination: Dissemination, bans: BanList) -> None:
         self._core = core
         self._dissemination = dissemination
-        self._convictions = convictions
+        self._bans = bans
 
     def compare(self) -> None:
         """Start a comparison with one random peer. If there are many jobs and the peer supports it, send only a
@@ -47,10 +47,10 @@ class RollCall:
 
     def _checksum(self) -> int:
         jobs = self._listed_jobs(extensions=True)
-        briefs = sum(int.from_bytes(job.id[:7]) ^ job.edits.brief() for job in jobs)
-        return (briefs + self._convictions.brief(extensions=True)) % (1 << 56)
+        briefs = sum(int.from_bytes(job.id[:7]) ^ job.edits.checksum() for job in jobs)
+        return (briefs + self._bans.checksum(extensions=True)) % (1 << 56)
 
-    def greet(self, node: NodeId) -> None:
+    def on_peer_up(self, node: NodeId) -> None:
         """Send the list to a peer that has come online, because either node may lack jobs. In a large mesh no answer
         is requested, and an empty list is not sent."""
         core = self._core
@@ -60,7 +60,7 @@ class RollCall:
         if is_small_mesh or core.jobs:
             core.send(node, self._list_for(node, answer=is_small_mesh))
 
-    def on_known(self, sender: NodeId, known: JobsKnown) -> None:
+    def on_job_list(self, sender: NodeId, known: JobsKnown) -> None:
         """Compare a peer's list with this node's: send the jobs, edits and bans that it lacks, and request the
         unknown jobs.
 
@@ -76,7 +76,7 @@ class RollCall:
             if job.id not in theirs:
                 if not may_be_truncated:
                     self._dissemination.offer(sender, job)
-            elif theirs[job.id] != job.edits.brief(extensions=extensions):
+            elif theirs[job.id] != job.edits.checksum(extensions=extensions):
                 core.send(sender, JobEdits(job.id, job.edits.all()))
         # A job that was deleted here is answered with its tombstone, and is not requested.
         unknown = [
@@ -88,9 +88,9 @@ class RollCall:
             core.first_listed = unknown
         for job_id in unknown:
             self._dissemination.ask_for(sender, job_id)
-        bans_differ = known.convictions != self._convictions.brief(extensions=extensions)
+        bans_differ = known.convictions != self._bans.checksum(extensions=extensions)
         if bans_differ:
-            self._convictions.answer(sender)
+            self._bans.send_all(sender)
         if known.answer and (
             unknown or may_be_truncated or bans_differ or self._edits_differ(known, extensions=extensions)
         ):
@@ -100,7 +100,7 @@ class RollCall:
         """Return whether any job in a peer's list has different edits here."""
         jobs = self._core.jobs
         return any(
-            brief.job in jobs and jobs[brief.job].edits.brief(extensions=extensions) != brief.edits
+            brief.job in jobs and jobs[brief.job].edits.checksum(extensions=extensions) != brief.edits
             for brief in known.jobs
         )
 
@@ -109,8 +109,8 @@ class RollCall:
         agree."""
         extensions = self._core.reads_extensions(to)
         jobs = self._listed_jobs(extensions=extensions)[-_MAX_BRIEFS:]
-        briefs = tuple(JobBrief(job.id, job.edits.brief(extensions=extensions)) for job in jobs)
-        return JobsKnown(briefs, answer, self._convictions.brief(extensions=extensions))
+        briefs = tuple(JobBrief(job.id, job.edits.checksum(extensions=extensions)) for job in jobs)
+        return JobsKnown(briefs, answer, self._bans.checksum(extensions=extensions))
 
     def _listed_jobs(self, *, extensions: bool) -> list[Job]:
         jobs = self._core.jobs.values()

@@ -19,7 +19,7 @@ _SLACK = 5 / 4
 forgotten, and must not refuse a job that the submitter's own node has accepted."""
 
 
-class Allowance:
+class SubmitterQuota:
     """Tracks the estimated memory of each submitter's jobs against a quota."""
 
     def __init__(self, me: NodeId, max_bytes: int) -> None:
@@ -29,7 +29,7 @@ class Allowance:
         self._bytes_by_job: dict[JobId, int] = {}
         self._bytes_by_submitter: Counter[NodeId] = Counter()
 
-    def weigh(self, job: Job) -> None:
+    def update(self, job: Job) -> None:
         """Update the estimate for a job. Call this whenever the job is new or its edits have changed."""
         size = _estimated_bytes(job.manifest) + _EDIT_BYTES * len(job.edits)
         self._bytes_by_submitter[job.submitter] += size - self._bytes_by_job.get(job.id, 0)
@@ -39,7 +39,7 @@ class Allowance:
         """Stop counting a job that has been forgotten."""
         self._bytes_by_submitter[job.submitter] -= self._bytes_by_job.pop(job.id)
 
-    def has_room(self, submitter: NodeId, new: Manifest | None = None) -> bool:
+    def is_within_quota(self, submitter: NodeId, new: Manifest | None = None) -> bool:
         """Return whether the submitter is within its quota, counting the job `new` if it is given. Without `new`,
         this decides whether its existing jobs may grow by another edit."""
         used = self._bytes_by_submitter[submitter] + (0 if new is None else _estimated_bytes(new))

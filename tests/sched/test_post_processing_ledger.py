@@ -40,7 +40,7 @@ def test_a_last_step_goes_with_its_whole_frame_or_with_nothing(
 ) -> None:
     layout = Layout(manifest(frames=3, buckets=4, has_last_step=True), FrameOrder.FORWARD)
     assert layout.total == 15
-    assert layout.loose_last_steps(spans) == IntervalSet(loose)
+    assert layout.separate_steps(spans) == IntervalSet(loose)
 
 
 def test_a_last_step_is_no_unit_together_with_some_buckets() -> None:
@@ -78,10 +78,10 @@ def test_the_back_of_some_work_is_counted_in_buckets_and_has_the_last_steps_of_w
 ) -> None:
     layout = Layout(manifest(frames=3, buckets=4, has_last_step=True), FrameOrder.FORWARD)
     spans = IntervalSet((start, min(15, start + size)) for start, size in drawn)
-    buckets = [at for at in range(15) if at in spans and not layout.is_last_step(at)]
-    back = IntervalSet(layout.back(spans, count))
+    buckets = [at for at in range(15) if at in spans and not layout.is_post_processing(at)]
+    back = IntervalSet(layout.tail(spans, count))
     assert layout.buckets_in(spans) == len(buckets)
-    assert [at for at in range(15) if at in back and not layout.is_last_step(at)] == buckets[-count:]
+    assert [at for at in range(15) if at in back and not layout.is_post_processing(at)] == buckets[-count:]
     assert [at in back for at in (4, 9, 14)] == [
         spans.covers(at - 4, at + 1) and back.covers(at - 4, at) for at in (4, 9, 14)
     ]
@@ -108,14 +108,14 @@ def facts() -> Facts:
 def test_the_last_step_can_begin_when_all_pieces_have_results_and_makes_the_frame_done() -> None:
     known = facts()
     known.learn(A, result(0, 2))
-    assert not known.awaiting_last_step
+    assert not known.awaiting_post_processing
     known.learn(B, result(2, 4))
-    assert list(known.awaiting_last_step) == [0]
+    assert list(known.awaiting_post_processing) == [0]
     assert not known.complete
     known.learn(C, result(4, 5, FRONT, BACK))
     assert known.frames_done == 1
     assert known.complete
-    assert not known.awaiting_last_step
+    assert not known.awaiting_post_processing
 
 
 def test_pieces_may_be_lost_once_the_frame_is_finished_and_not_before() -> None:
@@ -124,7 +124,7 @@ def test_pieces_may_be_lost_once_the_frame_is_finished_and_not_before() -> None:
     known.learn(B, result(2, 4))
     known.learn(A, Entry(holder=HolderFact(FRONT, held=False)))
     assert known.missing == IntervalSet([(0, 2), (4, 5)])
-    assert not known.awaiting_last_step
+    assert not known.awaiting_post_processing
     known.learn(B, result(4, 5, FRONT, BACK))  # it had them already
     assert known.complete
     known.learn(B, Entry(holder=HolderFact(pixels_of(4, 5), held=False)))

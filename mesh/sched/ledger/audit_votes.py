@@ -18,7 +18,7 @@ from mesh.model.units import Unit
 from mesh.wire.ledger import AuditFact
 
 QUORUM = 2
-MOST_DIFFERENCES = 64
+MAX_DIFFERENCES = 64
 """How many differences one auditor may report in a job. An honest auditor finds only a few, because a node that is
 caught once takes no further part."""
 
@@ -26,7 +26,7 @@ ResultKey = tuple[NodeId, Digest]
 """The node that published a result, and the result's digest."""
 
 
-def is_false(against: int, votes: int) -> bool:
+def is_incorrect(against: int, votes: int) -> bool:
     """Return whether a result is incorrect if `against` of its `votes` found a difference."""
     return against >= QUORUM and 2 * against > votes
 
@@ -43,17 +43,17 @@ class Ballot:
         return [node for node, fact in self.votes.items() if not fact.equal]
 
     @property
-    def false(self) -> bool:
-        return is_false(len(self.against()), len(self.votes))
+    def is_incorrect(self) -> bool:
+        return is_incorrect(len(self.against()), len(self.votes))
 
     @property
     def disputed(self) -> bool:
         """Whether an auditor found a difference, and the votes have not yet decided which side is wrong."""
         against = len(self.against())
-        return against > 0 and not self.false and len(self.votes) - against < QUORUM
+        return against > 0 and not self.is_incorrect and len(self.votes) - against < QUORUM
 
 
-class Verdicts:
+class AuditVotes:
     """The audit votes of one job, and the bans that follow from them."""
 
     def __init__(self) -> None:
@@ -62,7 +62,7 @@ class Verdicts:
         """The number of buckets that audits have rendered."""
         self.confirmed: dict[NodeId, int] = {}
         """For each node, the number of audits that confirmed its results."""
-        self.convicted: frozenset[NodeId] = frozenset()
+        self.banned: frozenset[NodeId] = frozenset()
         self.pardoned: frozenset[NodeId] = frozenset()
         """The nodes that users have included again."""
         self._contested: dict[ResultKey, Ballot] = {}
@@ -97,18 +97,18 @@ class Verdicts:
     def _admit_difference(self, auditor: NodeId) -> bool:
         """Count a difference that the auditor reports, and return whether it is within the auditor's limit."""
         found = self._differences[auditor] = self._differences.get(auditor, 0) + 1
-        return found <= MOST_DIFFERENCES
+        return found <= MAX_DIFFERENCES
 
     def pardon(self, nodes: frozenset[NodeId]) -> bool:
         """Set the nodes that users have included again, and return whether that changes which results count."""
-        before = self.convicted - self.pardoned
+        before = self.banned - self.pardoned
         self.pardoned = nodes
-        return before != self.convicted - self.pardoned
+        return before != self.banned - self.pardoned
 
     def counts(self, author: NodeId, pixels: Digest) -> bool:
         """Return whether a result is trusted: it was not found incorrect, and its author is not banned or was
         included again."""
-        if author in self.convicted and author not in self.pardoned:
+        if author in self.banned and author not in self.pardoned:
             return False
         return (author, pixels) not in self._incorrect
 
@@ -117,7 +117,7 @@ class Verdicts:
         return sum(
             node in ballot.against()
             for ballot in self._contested.values()
-            if not ballot.false and not ballot.disputed
+            if not ballot.is_incorrect and not ballot.disputed
         )
 
     def disputes(self) -> list[tuple[ResultKey, Ballot]]:
@@ -125,10 +125,10 @@ class Verdicts:
 
     def _judge(self) -> bool:
         """Recompute the incorrect results and the banned nodes, and return whether the former have changed."""
-        incorrect = frozenset(key for key, ballot in self._contested.items() if ballot.false)
+        incorrect = frozenset(key for key, ballot in self._contested.items() if ballot.is_incorrect)
         changed = incorrect != self._incorrect
         self._incorrect = incorrect
-        self.convicted = frozenset(author for author, _ in incorrect)
+        self.banned = frozenset(author for author, _ in incorrect)
         return changed
 
 

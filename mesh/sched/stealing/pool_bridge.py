@@ -18,7 +18,7 @@ def claim_for_workers(core: Core, job: Job) -> None:
         core.claims_changed(job)
 
 
-def older_owners(core: Core, job: Job) -> list[PeerInfo]:
+def owners_without_pools(core: Core, job: Job) -> list[PeerInfo]:
     """Return the peers that have spare work and run a release without pools."""
     owners = filter(None, (core.peers.get(node) for node, claim in job.replica.claims.items() if claim.spare))
     return [peer for peer in owners if not peer.features & Feature.WORKER_POOLS]
@@ -35,11 +35,11 @@ def _stranded_work(core: Core, job: Job) -> IntervalSet:
     claims, taken = job.replica.claims, IntervalSet()
     if job.work.owned or job.paused or core.pool_keepers(job)[:1] != [core.me]:
         return taken
-    older = older_owners(core, job)
+    older = owners_without_pools(core, job)
     if not older or not _has_idle_worker(core, job):
         return taken
     for peer in older:
-        spans = job.facts.missing.common(claims[peer.node].spans)
+        spans = job.facts.missing.intersection(claims[peer.node].spans)
         spans.remove_all(job.layout.spans(activity.unit for activity in claims[peer.node].activities))
         for node, claim in claims.items():
             if node != peer.node:
@@ -47,8 +47,8 @@ def _stranded_work(core: Core, job: Job) -> IntervalSet:
         if not core.can_render(job, peer):
             taken.add_all(spans)
         elif not job.manifest.traits.in_order and (half := spans.size // job.layout.buckets // 2):
-            taken.add_all(spans.back(half * job.layout.buckets))
-    return taken.without(job.layout.loose_last_steps(taken))
+            taken.add_all(spans.tail(half * job.layout.buckets))
+    return taken.without(job.layout.separate_steps(taken))
 
 
 def _has_idle_worker(core: Core, job: Job) -> bool:

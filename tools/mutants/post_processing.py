@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from tools.mutants.mutant import Mutant
 
-_KNOWN = "tests/sched/test_last_steps_known.py"
-_TOLD = "tests/sched/test_last_steps.py"
+_KNOWN = "tests/sched/test_post_processing_ledger.py"
+_TOLD = "tests/sched/test_post_processing.py"
 _DONE = "tests/sched/test_finishing.py"
 
 MUTANTS = (
@@ -28,22 +28,22 @@ MUTANTS = (
     ),
     Mutant(
         "last-step-done-twice",
-        "sched/stealing/last_steps",
+        "sched/stealing/post_processing",
         " and not self._is_assigned(job, position):",
         ":",
         _TOLD,
     ),
     Mutant(
         "dead-finisher-waited-for",
-        "sched/stealing/last_steps",
-        "if assignment is not None and self._core.here(assignment.node):",
+        "sched/stealing/post_processing",
+        "if assignment is not None and self._core.is_online(assignment.node):",
         "if assignment is not None:",
         _TOLD,
     ),
     Mutant(
         "returned-last-step-is-lost",
         "sched/inbox",
-        "self._components.last_steps.on_returned(job, sender, message.spans)",
+        "self._components.post_processing.on_returned(job, sender, message.spans)",
         "pass",
         _TOLD,
     ),
@@ -56,8 +56,8 @@ MUTANTS = (
     ),
     Mutant(
         "piece-of-nobody-here",
-        "sched/stealing/last_steps",
-        "if any(map(self._core.here, piece.holders))]",
+        "sched/stealing/post_processing",
+        "if any(map(self._core.is_online, piece.holders))]",
         "]",
         _TOLD,
     ),
@@ -71,21 +71,21 @@ MUTANTS = (
     Mutant(
         "last-step-stolen-with-the-back",
         "sched/stealing/victim",
-        ".without(job.layout.loose_last_steps(back))",
+        ".without(job.layout.separate_steps(back))",
         "",
         _DONE,
     ),
     Mutant(
         "frame-waits-for-a-failed-piece",
         "sched/ledger/facts",
-        "self.failed.meets(start, last) and not self.missing.meets(start, last)",
+        "self.failed.overlaps(start, last) and not self.missing.overlaps(start, last)",
         "False",
         _KNOWN,
     ),
     Mutant(
         "finished-frame-needs-its-pieces",
         "sched/ledger/layout",
-        "return self.bounds(start // self.buckets) if self.is_last_step(stop - 1) else (start, stop)",
+        "return self.bounds(start // self.buckets) if self.is_post_processing(stop - 1) else (start, stop)",
         "return start, stop",
         _KNOWN,
     ),
@@ -99,7 +99,7 @@ MUTANTS = (
     Mutant(
         "buckets-with-a-last-step-not-theirs",
         "sched/ledger/layout",
-        "end if whole or not self.is_last_step(end - 1) else end - 1",
+        "end if whole or not self.is_post_processing(end - 1) else end - 1",
         "end",
         _KNOWN,
     ),
@@ -109,14 +109,14 @@ MUTANTS = (
     Mutant(
         "seeks-work-while-its-slot-is-kept",
         "sched/running/slots",
-        "self._core.audits_running + self.kept",
+        "self._core.audits_running + self.has_reservation",
         "self._core.audits_running",
         _DONE,
     ),
     Mutant(
         "waiting-frame-cut-for-a-bucket",
         "sched/stealing/rules",
-        "count = stock.frame\n",
+        "count = victim_work.frame_size\n",
         "pass\n",
         "tests/sched/test_basics.py",
     ),

@@ -24,11 +24,11 @@ from mesh.wire.jobs import EditName
 from mesh.wire.ledger import LogRun
 from mesh.wire.records import EditsRecord, EndedRecord
 
-Fails = Callable[[Sequence[RestoredRecord]], bool]
+CrashTest = Callable[[Sequence[RestoredRecord]], bool]
 """Returns whether a scheduler crashes when it starts from these records."""
 
 
-def written(job: Job, copies: Copies) -> Iterator[RestoredRecord]:
+def records_of(job: Job, copies: Copies) -> Iterator[RestoredRecord]:
     """Rebuild from memory the job's records that are on disk or are being written."""
     records: list[object] = [
         job.record(),
@@ -40,24 +40,24 @@ def written(job: Job, copies: Copies) -> Iterator[RestoredRecord]:
     if job.end.unix_ms is not None:
         records.append(EndedRecord(job.end.unix_ms, job.end.forgotten))
     for height in job.logs.heights():
-        records += job.logs.run((height.author, height.boot), 1)
+        records += job.logs.runs_from((height.author, height.boot), 1)
     return (RestoredRecord(job.id, (), record) for record in records)
 
 
 @dataclass(slots=True)
-class Bearable:
+class UsableRecords:
     """The records that a scheduler can start from without crashing, and what had to be excluded."""
 
     records: list[RestoredRecord] = field(default_factory=list)
-    left_out: dict[tuple[JobId, LogName], None] = field(default_factory=dict)
+    excluded_logs: dict[tuple[JobId, LogName], None] = field(default_factory=dict)
     """Other nodes' logs that crash the scheduler when they are replayed."""
-    aside: list[JobId] = field(default_factory=list)
+    excluded_jobs: list[JobId] = field(default_factory=list)
     """Jobs that crash the scheduler even without other nodes' logs."""
 
 
-def bearable(me: NodeId, records: Iterable[RestoredRecord], fails: Fails) -> Bearable:
+def usable_records(me: NodeId, records: Iterable[RestoredRecord], fails: CrashTest) -> UsableRecords:
     """Replay the records job by job, and return those that do not crash the scheduler."""
-    found = Bearable()
+    found = UsableRecords()
     by_job: dict[JobId, list[RestoredRecord]] = {}
     for record in records:
         by_job.setdefault(record.job, []).append(record)
@@ -70,7 +70,7 @@ def bearable(me: NodeId, records: Iterable[RestoredRecord], fails: Fails) -> Bea
 
 
 def _isolate_crash(
-    me: NodeId, job: JobId, job_records: list[RestoredRecord], fails: Fails, found: Bearable
+    me: NodeId, job: JobId, job_records: list[RestoredRecord], fails: CrashTest, found: UsableRecords
 ) -> None:
     """Find the records of a job that crash the scheduler, and add the outcome to `found`.
 
@@ -90,11 +90,11 @@ def _isolate_crash(
         else:
             kept.append(record)
     if fails(kept):
-        found.aside.append(job)
+        found.excluded_jobs.append(job)
         return
     for log, runs in by_log.items():
         if fails([*kept, *runs]):
-            found.left_out[job, log] = None
+            found.excluded_logs[job, log] = None
         else:
             kept += runs
     found.records += kept

@@ -7,7 +7,7 @@ from mesh.model.bounds import cut_to_bytes
 from mesh.sched import events as ev
 from mesh.sched.components import Components
 from mesh.sched.ledger.edits import rerender_subject
-from mesh.sched.state.constraints import is_current, participation
+from mesh.sched.state.constraints import knows_missing_frames, participation
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.wire.effects import Pin
@@ -15,12 +15,12 @@ from mesh.wire.jobs import EditName, Participation
 from mesh.wire.ledger import Entry
 from mesh.wire.records import JobRecord
 
-Wish = (
-    ev.ActOnJob
+UserRequest = (
+    ev.EditJobRegister
     | ev.RetryJob
     | ev.RerenderFrames
     | ev.DeleteJob
-    | ev.GoOnWithout
+    | ev.ContinueWithoutOffline
     | ev.WantFrames
     | ev.Watch
     | ev.ReplaceScene
@@ -31,7 +31,7 @@ Wish = (
 """A request about an existing job."""
 
 
-class Wishes:
+class UserRequestHandler:
     def __init__(self, core: Core, components: Components) -> None:
         self._core = core
         self._components = components
@@ -44,39 +44,39 @@ class Wishes:
             return
         record = JobRecord(event.manifest, event.policy, event.submitter, event.signature)
         job = self._components.recorder.open(record, event.job)
-        self._components.recorder.write_down(job)
-        core.out.append(Pin(job.id, job.manifest.scene_root))
-        self._components.scenes.have(job, event.parts)
+        self._components.recorder.persist_job(job)
+        core.effects.append(Pin(job.id, job.manifest.scene_root))
+        self._components.scenes.mark_present(job, event.parts)
         self._components.adoption.adopt(job, job.facts.missing)
-        self._components.dissemination.appoint(job)
+        self._components.dissemination.appoint_keepers(job)
         self._components.dissemination.announce(job)
         self._components.scenes.make_durable(job)
 
-    def hear(self, event: Wish) -> None:
+    def handle(self, event: UserRequest) -> None:
         """Carry out a request, unless its job is unknown."""
         job = self._core.jobs.get(event.job)
         if job is not None:
             self._carry_out(job, event)
 
-    def _carry_out(self, job: Job, event: Wish) -> None:
+    def _carry_out(self, job: Job, event: UserRequest) -> None:
         """Carry out a request about a known job. After an edit that may create work, the thief looks for work again
         at once."""
         if isinstance(event, ev.Watch):
             self._components.replication.watch(job)
-        elif isinstance(event, ev.GoOnWithout):
-            self._components.dissemination.appoint(job)
-            self._components.availability.insist(job)
+        elif isinstance(event, ev.ContinueWithoutOffline):
+            self._components.dissemination.appoint_keepers(job)
+            self._components.availability.stop_waiting(job)
         elif isinstance(event, ev.WantFrames):
-            if self._components.availability.want(job, event.frame) and job.settled:
-                self._components.dissemination.write(job, EditName.WANTED)
-                self._components.thief.look_again()
+            if self._components.availability.want(job, event.frame) and job.is_fully_delivered:
+                self._components.dissemination.write_edit(job, EditName.WANTED)
+                self._components.thief.reset_backoff()
         elif isinstance(event, ev.RetryJob):
-            self._components.dissemination.write(job, EditName.RETRY)
-            self._components.thief.look_again()
+            self._components.dissemination.write_edit(job, EditName.RETRY)
+            self._components.thief.reset_backoff()
         elif isinstance(event, ev.RerenderFrames):
             subject = rerender_subject(event.frames)
-            self._components.dissemination.write(job, EditName.RERENDER, subject, words=(event.frames,))
-            self._components.thief.look_again()
+            self._components.dissemination.write_edit(job, EditName.RERENDER, subject, words=(event.frames,))
+            self._components.thief.reset_backoff()
         elif isinstance(event, ev.ReplaceScene):
             self._replace_scene(job, event)
         elif isinstance(event, ev.ReportWarning) and event.is_absent_file:
@@ -91,25 +91,28 @@ class Wishes:
         elif isinstance(event, ev.DeleteJob):
             self._components.dissemination.delete(job)
         else:
-            self._components.dissemination.write(
+            self._components.dissemination.write_edit(
                 job, event.name, event.subject, event.number, event.words, event.nodes
             )
-            self._components.thief.look_again()
+            self._components.thief.reset_backoff()
 
     def _replace_scene(self, job: Job, event: ev.ReplaceScene) -> None:
         """Switch the job to a new scene tree, and retry its failed frames.
 
         Nodes of 0.1.0 would render the waiting frames without the new files, so they are excluded before the retry.
         """
-        write = self._components.dissemination.write
-        self._core.out.append(Pin(job.id, event.root))
+        write = self._components.dissemination.write_edit
+        self._core.effects.append(Pin(job.id, event.root))
         has_more = event.adds_files or job.has_added_files
         write(job, EditName.SCENE, number=int(has_more), words=(event.root.hex(),))
         for peer in self._core.peers.infos():
-            if not is_current(job, peer) and participation(job, peer.node) is not Participation.EXCLUDED:
+            if (
+                not knows_missing_frames(job, peer)
+                and participation(job, peer.node) is not Participation.EXCLUDED
+            ):
                 write(job, EditName.EXCLUDED, peer.node, Participation.EXCLUDED.value)
         write(job, EditName.RETRY)
-        self._components.thief.look_again()
+        self._components.thief.reset_backoff()
 
     def _warn(self, job: Job, text: str) -> None:
         """Add a warning to the ledger, made printable and cut to length, unless the ledger already has it."""

@@ -17,8 +17,8 @@ from hashlib import blake2b
 from mesh.model.extensible import features_of
 from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.units import Unit
-from mesh.sched.ledger.edits import makes_sense
-from mesh.sched.ledger.verdicts import QUORUM, Ballot, is_false
+from mesh.sched.ledger.audit_votes import QUORUM, Ballot, is_incorrect
+from mesh.sched.ledger.edits import is_valid_edit
 from mesh.sched.notifications import ConvictionRefused, NodeConvicted, NodePardoned, SelfConvicted
 from mesh.sched.rights import Rights
 from mesh.sched.state.core import Core
@@ -33,30 +33,30 @@ Key = tuple[JobId, NodeId]
 _MAX_REFUSED = 256
 
 
-class ConvictionBook:
+class BanList:
     def __init__(self, core: Core, rights: Rights) -> None:
         self._core = core
         self._rights = rights
         self._known: dict[Key, Conviction] = {}
         self._refused: dict[tuple[NodeId, Key], None] = {}
         """The invalid bans that were reported already, because they keep arriving."""
-        self.distrusted: frozenset[NodeId] = frozenset()
+        self.banned: frozenset[NodeId] = frozenset()
         """The banned nodes. They get no work of any job that has not explicitly included them."""
         self.on_change: Callable[[], None] = lambda: None
-        """Called when `distrusted` has changed."""
+        """Called when `banned` has changed."""
 
-    def standing(self, node: NodeId) -> list[Conviction]:
+    def bans_in_force(self, node: NodeId) -> list[Conviction]:
         """Return the node's bans that are in force."""
         return [
-            known for (_, whom), known in sorted(self._known.items()) if whom == node and is_standing(known)
+            known for (_, whom), known in sorted(self._known.items()) if whom == node and is_in_force(known)
         ]
 
-    def bars(self, job: JobId, node: NodeId) -> bool:
+    def is_banned_from(self, job: JobId, node: NodeId) -> bool:
         """Return whether the node was banned for this job and has not been pardoned since."""
         known = self._known.get((job, node))
-        return known is not None and is_standing(known)
+        return known is not None and is_in_force(known)
 
-    def brief(self, *, extensions: bool = True) -> int:
+    def checksum(self, *, extensions: bool = True) -> int:
         """Return a checksum of all bans for anti-entropy, or 0 if there are none. Without `extensions`, it
         covers only those that 0.1.0 can read."""
         digest = blake2b(digest_size=7)
@@ -70,7 +70,7 @@ class ConvictionBook:
 
     # --- updates ------------------------------------------------------------------------------------
 
-    def found(self, job: Job, node: NodeId, ballot: Ballot) -> None:
+    def update_from_ballot(self, job: Job, node: NodeId, ballot: Ballot) -> None:
         """Create or update a ban from the audits of a result of `node`. Later votes can also overturn a ban.
 
         Only findings that their auditors signed individually are used, because other nodes must be able to
@@ -80,7 +80,7 @@ class ConvictionBook:
         findings = [
             Finding(auditor, fact)
             for auditor, fact in sorted(ballot.votes.items())
-            if self._rights.has_found(job.id, job.submitter, auditor, fact)
+            if self._rights.verify_finding(job.id, job.submitter, auditor, fact)
         ]
         # Findings against the result come first, so that enough of them survive the cut to MAX_FINDINGS.
         findings.sort(key=lambda finding: finding.fact.equal)
@@ -96,7 +96,7 @@ class ConvictionBook:
         if known is not None and new and self._is_pardon(known, node, edit):
             self._merge([replace(known, pardon=edit)], None)
 
-    def hear(self, sender: NodeId, message: Convictions) -> None:
+    def receive(self, sender: NodeId, message: Convictions) -> None:
         """Merge the valid bans in a message from another node."""
         valid = [
             ban
@@ -105,7 +105,7 @@ class ConvictionBook:
         ]
         self._merge(valid, sender)
 
-    def answer(self, to: NodeId) -> None:
+    def send_all(self, to: NodeId) -> None:
         """Send all bans to a node whose checksum differs."""
         self._core.send(to, Convictions(self.known()))
 
@@ -149,23 +149,23 @@ class ConvictionBook:
         If it is full, a ban that is no longer in force is dropped."""
         if len(self._known) < MAX_CONVICTIONS:
             return True
-        pardoned = next((key for key, known in self._known.items() if not is_standing(known)), None)
+        pardoned = next((key for key, known in self._known.items() if not is_in_force(known)), None)
         if pardoned is not None:
             del self._known[pardoned]
         return pardoned is not None
 
     def _refresh(self) -> None:
-        before = self.distrusted
-        self.distrusted = frozenset(node for (_, node), known in self._known.items() if is_standing(known))
-        if self.distrusted != before:
+        before = self.banned
+        self.banned = frozenset(node for (_, node), known in self._known.items() if is_in_force(known))
+        if self.banned != before:
             self.on_change()
 
     def _notify_change(self, node: NodeId, before: Conviction | None, after: Conviction) -> None:
         """Notify clients if the node's ban has come into force or was lifted."""
         core = self._core
-        stood, stands = before is not None and is_standing(before), is_standing(after)
+        stood, stands = before is not None and is_in_force(before), is_in_force(after)
         if stands and not stood:
-            unit, witnesses = case(after)
+            unit, witnesses = evidence_of(after)
             if node == core.me:
                 core.notify(SelfConvicted(after.job, unit, witnesses))
             else:
@@ -182,7 +182,7 @@ class ConvictionBook:
         It needs signed findings about one result from a quorum of distinct other nodes. A ban that is dated
         so far ahead that no pardon could follow it yet is ignored for now, as such edits are.
         """
-        if _pardon_threshold(ban) > self._core.latest():
+        if _pardon_threshold(ban) > self._core.max_edit_counter():
             return False
         node = ban.findings[0].fact.renderer
         auditors = [finding.auditor for finding in ban.findings]
@@ -203,7 +203,7 @@ class ConvictionBook:
     def _is_signed(self, ban: Conviction) -> bool:
         """Return whether every finding is signed by its auditor, and that auditor is a member."""
         return all(
-            self._rights.has_found(ban.job, ban.submitter, finding.auditor, finding.fact)
+            self._rights.verify_finding(ban.job, ban.submitter, finding.auditor, finding.fact)
             for finding in ban.findings
         )
 
@@ -213,22 +213,22 @@ class ConvictionBook:
         expected = (EditName.EXCLUDED, node, Participation.INCLUDED.value)
         return (
             actual == expected
-            and makes_sense(edit)
+            and is_valid_edit(edit)
             and self._rights.may_pardon(ban.job, ban.submitter, node, edit)
         )
 
 
-def is_standing(ban: Conviction) -> bool:
+def is_in_force(ban: Conviction) -> bool:
     """Return whether the ban is in force. A pardon does not cover findings that were made after it."""
     pardoned = ban.pardon is not None and ban.pardon.counter > _pardon_threshold(ban)
     return not pardoned and _is_proven(ban)
 
 
 def _is_proven(ban: Conviction) -> bool:
-    return is_false(len(_against(ban)), len(ban.findings))
+    return is_incorrect(len(_against(ban)), len(ban.findings))
 
 
-def case(ban: Conviction) -> tuple[Unit, tuple[NodeId, ...]]:
+def evidence_of(ban: Conviction) -> tuple[Unit, tuple[NodeId, ...]]:
     """Return the piece that was found incorrect, and the auditors that found it so."""
     against = _against(ban)
     return against[0].fact.unit, tuple(finding.auditor for finding in against)
