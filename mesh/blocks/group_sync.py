@@ -42,7 +42,7 @@ class GroupSync:
             self._write_count += 1
 
     def flush(self) -> None:
-        """Return once everything that was `note_written` before this call is durable. Raises OSError."""
+        """Return once everything that was passed to `note_written` before this call is durable. Raises OSError."""
         with self._lock:
             wanted = self._write_count
         with self._syncing:

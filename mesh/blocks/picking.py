@@ -87,8 +87,8 @@ class Picker:
     def _to_take_over(self, node: NodeId, blob: BlobFetch, now: float) -> Iterator[Digest]:
         """Yield the blocks that a co-fetcher requested so long ago that this node should take them over.
 
-        Each node waits one more grace period for each rival that ranks before it, so that they do not all
-        step in at once.
+        Each node waits one more grace period for each rival that ranks before it, up to `_MAX_TURNS`, so that they
+        do not all step in at once.
         """
         grace = self._config.grace + 2 * self._swarm.peers[node].mean_delay
         for digest in blob.queues[self._swarm.neighbours.distance(node)].coming:

@@ -1,9 +1,9 @@
 """The hash tree that lists the blocks of a blob. These functions do no I/O.
 
 A blob is named by the BLAKE3 digest of its root *recipe*. A recipe lists entries of (digest, length). At
-level 1 the entries are *leaves*, the blocks of the blob's bytes. At level n they are recipes of level n -
-1. A blob of up to `INLINE_MAX` bytes is stored inside its root, at level 0, which saves a round trip for
-every small file.
+level 1 the entries are *leaves*, the blocks of the blob's bytes. At a higher level they are recipes of the
+level below. A blob of up to `INLINE_MAX` bytes is stored inside its root, at level 0, which saves a round trip
+for every small file.
 
 The boundaries between the recipes of a level depend only on the digests in it. This is content-defined
 chunking applied to entries, which Noms and Dolt call a prolly tree. An edit therefore changes one recipe

@@ -199,7 +199,11 @@ class Autoscaler:
     def _check_absent(
         self, name: str, seen: MachinePresence | None, survey: PoolSurvey, now: float
     ) -> list[object]:
-        """Handle a machine whose node is not online: stop it if it has left, or has had enough time to appear."""
+        """Handle a machine whose node is not online.
+
+        It is stopped if it has left, has not joined in time, or has been unreachable for too long. A machine in an
+        unknown state is stopped only after a wait, because gossip may not have reported its node yet.
+        """
         slot = self._slots[name]
         match slot.state:
             case SlotState.UNKNOWN:

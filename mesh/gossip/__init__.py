@@ -18,14 +18,16 @@ One event comes in, and a list of effects goes out (`Membership.handle`). Nothin
 3. Otherwise `GossipTimerKind.DIRECT_TIMEOUT` fires. `Prober.on_direct_timeout` sends a `PingRequest` to three helpers,
    and pings again over both UDP and TLS (`Send`). Each helper runs `Prober.probe_indirectly`, and forwards the target's
    `Ack` or sends a `Nack`.
-4. `GossipTimerKind.PROBE_TIMEOUT` fires without an `Ack`. `Detector.on_probe_timeout` normally probes once more, and
-   then calls `Suspicions.accuse`. That signs an `Accusation`, queues it with `Outbox.queue_rumour`, and sets
-   `GossipTimerKind.SUSPICION`. The effect `Notify(MemberSuspected)` informs the rest of the node.
-5. The rumour reaches `Detector.on_accusation` on the other nodes. They start their own timers, and each further accuser
-   shortens them. If the target is alive, it calls `LocalGossipNode.refute`. Its new record reaches
+4. `GossipTimerKind.PROBE_TIMEOUT` fires without an `Ack`. `Detector.on_probe_timeout` starts a second probe. If that
+   fails too, or if the TLS connection has already failed, it calls `Suspicions.accuse`. That signs an `Accusation`,
+   queues it with `Outbox.queue_rumour`, and sets `GossipTimerKind.SUSPICION`. The effect `Notify(MemberSuspected)`
+   informs the rest of the node.
+5. The rumour reaches `Detector.on_accusation` on the other nodes. They start their own timers, and the next two
+   accusers shorten them. If the target is alive, it calls `LocalGossipNode.refute`. Its new record reaches
    `MemberRecords.merge`, which ends the suspicion with `Notify(MemberCleared)`.
 6. Otherwise `GossipTimerKind.SUSPICION` fires. If there is a quorum of accusers, `Suspicions.on_timeout` asks once more
-   for a refutation, and then marks the target dead. The effect is `Notify(MemberDown)`.
+   for a refutation, and then marks the target dead. The effect is `Notify(MemberDown)`. Without a quorum, an accuser
+   keeps waiting, and the other nodes clear the target.
 
 **Modules.**
 

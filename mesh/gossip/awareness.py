@@ -1,8 +1,9 @@
 """The local health score: how likely it is that this node itself is the slow one (Lifeguard, section 4.1).
 
-The score rises when helpers do not answer during a failed probe, when a probe timer fires late, and when
-this node has to refute an accusation. It falls with every successful probe. A higher score stretches probe
-intervals and timeouts, so that an overloaded node does not accuse healthy ones.
+The score rises when a probe fails, unless every helper has answered with a Nack or the target is a pool's
+worker. It also rises when the timer that starts or ends a probe fires late, and when this node has to refute an
+accusation. It falls with every successful probe. A higher score stretches probe intervals and timeouts, so that
+an overloaded node does not accuse healthy ones.
 """
 
 from __future__ import annotations

@@ -27,7 +27,7 @@ _HELLO_INTERVAL = 1.0
 """Minimum seconds between two hellos to the same address."""
 
 HELLO = 0
-"""The probe number of a discovery Ping. An Ack with this number belongs to no probe."""
+"""The probe number of a discovery Ping. An Ack with this number is never passed to a probe."""
 
 
 @dataclass(slots=True)

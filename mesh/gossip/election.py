@@ -69,7 +69,7 @@ class Elections:
         self._table = table
         self._is_flapping = is_flapping
         self._table_revision = -1
-        self._changes = 0
+        self._revision = 0
         self._sites: dict[str, _SiteResult] = {}
         self._children: dict[str, tuple[str, ...]] = {}
         self._relays_of: dict[str, ElectedRelays] = {}
@@ -78,7 +78,7 @@ class Elections:
     def revision(self) -> int:
         """A counter that rises when a site's relays, their reports or its reachability change."""
         self._refresh()
-        return self._changes
+        return self._revision
 
     def relays(self, group: str) -> ElectedRelays:
         """The relays of a group, or none if it has no live member.
@@ -127,7 +127,7 @@ class Elections:
             before[site].fingerprint == result.fingerprint for site, result in self._sites.items()
         ):
             return
-        self._changes += 1
+        self._revision += 1
         children_of: dict[str, set[str]] = {}
         for site in self._sites:
             for child, parent in pairwise(groups_of(site)):

@@ -187,7 +187,7 @@ class DialAddress:
 
 @dataclass(frozen=True, slots=True)
 class LeftMesh:
-    """This node's goodbye has had time to spread. The machine ignores all further events."""
+    """This node's goodbye has had time to spread. `Membership` ignores all further events."""
 
 
 @dataclass(frozen=True, slots=True)

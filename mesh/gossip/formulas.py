@@ -14,17 +14,16 @@ def suspicion_bounds(mult: float, nodes: int, period: float, max_mult: float) ->
     return minimum, minimum * max_mult
 
 
-def suspicion_timeout(least: float, longest: float, confirmed: int, wanted: int) -> float:
-    """How long a suspicion lasts, from its start, once `confirmed` of `wanted` independent confirmations have
-    come.
+def suspicion_timeout(min_timeout: float, max_timeout: float, confirmed: int, wanted: int) -> float:
+    """The duration of a suspicion, once `confirmed` of `wanted` independent confirmations have come.
 
-    The timeout falls from `longest` to `least` with the logarithm of the confirmations. If none can come,
-    it is `least` from the start.
+    It falls from `max_timeout` to `min_timeout` with the logarithm of the confirmations. If none can come, it is
+    `min_timeout` from the start.
     """
     if wanted <= 0 or confirmed >= wanted:
-        return least
+        return min_timeout
     share = math.log(confirmed + 1) / math.log(wanted + 1)
-    return max(least, longest - (longest - least) * share)
+    return max(min_timeout, max_timeout - (max_timeout - min_timeout) * share)
 
 
 def wanted_confirmations(configured: int, electorate: int) -> int:
@@ -39,9 +38,10 @@ def quorum_of(configured: int, electorate: int) -> int:
 
 
 def retransmit_limit(mult: float, nodes: int) -> int:
-    """How often each node sends a rumour: lambda log n (SWIM, section 4.1).
+    """How many times each node sends a rumour: lambda log n (SWIM, section 4.1), with a lower bound.
 
-    Small sites raise that to ten times, or to three times for each other member if that is less.
+    The bound is ten times, or three times for each other member if that is less. With the default `mult`, the
+    logarithm exceeds it only in a site of about 900 nodes or more.
     """
     return max(min(10, 3 * (nodes - 1)), math.ceil(mult * math.log10(nodes + 1)))
 

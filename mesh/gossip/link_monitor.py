@@ -103,7 +103,8 @@ class LinkMonitor:
     def on_message(self, sender: NodeId, now: float) -> None:
         """Notes a TLS message from `sender`. If it is in a watched group, that group is reachable.
 
-        If the group was overdue, updates may have been lost, so a push-pull follows.
+        The first message after a ping also gives a sample of the round-trip time. If the group was overdue,
+        updates may have been lost, so a push-pull follows.
         """
         known = self._table.get(handle_of(sender))
         if known is None or known.site == self._table.own.site:

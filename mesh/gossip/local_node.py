@@ -88,8 +88,8 @@ class LocalGossipNode:
             self._outbox.set_timer(GossipTimerKind.PUBLISH, self._publisher.next_refutation())
 
     def leave(self, now: float) -> None:
-        """Publishes a goodbye record, and sets the timer that stops this machine once it has had time to
-        spread."""
+        """Publishes a goodbye record, and sets the timer that stops `Membership` once the record has had
+        time to spread."""
         if not self.leaving:
             self.leaving = True
             self._store_and_spread(self._publisher.goodbye(now), now)

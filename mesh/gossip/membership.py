@@ -124,7 +124,7 @@ class Membership:
         self._started = self._has_left = False
         self._is_multi_site = False
         """Whether more than one site was known after the last event."""
-        self._seen_election_changes = -1
+        self._election_revision = -1
         """The value of `Elections.revision` that the relay components last reacted to."""
         self._now = 0.0
 
@@ -448,8 +448,8 @@ class Membership:
         """
         is_multi_site = len(self._table.sites) > 1
         # This also runs once after the last other site has gone, so that the relay components stop.
-        if (is_multi_site or self._is_multi_site) and self._seen_election_changes != self._elections.revision:
-            self._seen_election_changes = self._elections.revision
+        if (is_multi_site or self._is_multi_site) and self._election_revision != self._elections.revision:
+            self._election_revision = self._elections.revision
             self._link_monitor.on_relays_changed(now)
             self._bulletins.on_relays_changed(now)
         self._is_multi_site = is_multi_site

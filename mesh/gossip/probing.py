@@ -228,11 +228,11 @@ class Prober:
         return probe.target, ProbeVerdict.FAILED
 
     def on_ack(self, ack: Ack, now: float) -> Handle | None:
-        """Handles an Ack, and returns the member that it proves alive, or None if it matches no probe in
-        flight.
+        """Handles an Ack, and returns its sender, or None if it matches no probe in flight.
 
-        The Ack of an indirect probe is forwarded to the member that requested it. The Ack of our own probe
-        ends that probe and improves the local health score.
+        An Ack with the number of an indirect probe ends that probe. If it comes from the target, it is forwarded
+        to the member that requested the probe. Our own probe needs an Ack from the expected boot of its target.
+        That ends it, and improves the local health score.
         """
         indirect = self._indirect_probes.pop(ack.probe, None)
         if indirect is not None:

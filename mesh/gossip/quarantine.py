@@ -1,8 +1,8 @@
-"""Quarantines flapping members. These have grey failures, such as a link that loses most packets in one
-direction.
+"""Quarantines flapping members: those with a grey failure, such as a link that loses most packets in one direction.
 
-A member is quarantined if a quorum suspects it repeatedly. It then gets no new work, and its suspicions
-use the maximum timeout. They are not reported until it has been stable for a while.
+A member is quarantined if a quorum suspects it repeatedly, and released once it has been stable for a while.
+In quarantine it gets no new work, and its own accusations are ignored. Suspicions of it use the maximum
+timeout, and the rest of the node is notified only if one ends in its death.
 
 Each node decides for itself from the signed accusations that all nodes receive, so they agree without a
 vote. A single accuser cannot cause a quarantine, however often it accuses.
@@ -60,12 +60,11 @@ class Quarantine:
     def record_episode(
         self, handle: Handle, start: float, accusers: frozenset[Handle], others: int, now: float
     ) -> bool:
-        """Records a suspicion that began at `start` and has reached a quorum. Returns whether this puts the
-        member into quarantine.
+        """Records a suspicion that has reached a quorum. Returns whether this puts the member into quarantine.
 
-        That takes enough episodes within the window, with enough distinct accusers among them. `others` is
-        the number of peers, which lowers that threshold in a small site. A second call with the same
-        `start` updates the episode.
+        That takes enough episodes within the window, with enough distinct accusers among them. `others` counts
+        the live members of the member's site, less two; a small site needs fewer accusers. `start` is when the
+        suspicion began, and a second call with the same `start` updates the episode.
         """
         if handle not in self._histories and len(self._histories) >= _MAX_TRACKED:
             return False

@@ -121,8 +121,8 @@ class GossipReceiver:
     def on_message(self, event: MessageReceived, now: float) -> None:
         """Handles a message that came over TLS. Messages of other protocols are ignored.
 
-        Each gossip message counts as a sign of life. If this node has not done a push-pull yet, it opens
-        one with the sender.
+        Each gossip message counts as a sign of life. If this node has not opened a push-pull yet, it opens one
+        with the sender, unless the message is itself part of a push-pull.
         """
         match event.message:
             case Sync() | SyncRecords() | SyncWanted() as exchange:

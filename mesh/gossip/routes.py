@@ -5,8 +5,9 @@ Groups with the same parent are *siblings*. The few with the fittest relays are 
 linked to each other. Each other sibling is a *spoke*, and is linked to only two hubs. A hundred laptops at
 home, each a group of its own, thus need a few hundred links instead of five thousand.
 
-Hubs forward updates as BGP's route reflectors do (RFC 4456). An update from the hub's own group or from a
-spoke goes to all other hubs and to its spokes. An update from another hub goes to its spokes.
+Hubs forward updates as BGP's route reflectors do (RFC 4456). A hub sends an update from its own group
+or from a spoke to all other hubs and to its own spokes. It sends one from another hub only to its own spokes,
+unless it bridges a link between two hubs that is down.
 """
 
 from __future__ import annotations
@@ -136,7 +137,7 @@ class Routes:
     def __init__(self, table: MemberTable, elections: Elections) -> None:
         self._table = table
         self._elections = elections
-        self._changes = -1
+        self._election_revision = -1
         self._siblings: dict[str, Siblings] = {}
         self._destinations: dict[tuple[str, str], tuple[str, ...]] = {}
 
@@ -212,8 +213,8 @@ class Routes:
 
     def _children_of(self, parent: str) -> Siblings:
         """The children of `parent` and their links, from the cache if it is still valid."""
-        if self._changes != self._elections.revision:
-            self._changes = self._elections.revision
+        if self._election_revision != self._elections.revision:
+            self._election_revision = self._elections.revision
             self._siblings, self._destinations = {}, {}
         found = self._siblings.get(parent)
         if found is None:

@@ -33,8 +33,8 @@ class UpdateKind(Flag):
     RECORD = auto()
     """It has a new record."""
     URGENT = auto()
-    """It is more than a progress update: an accusation, a change of state or of relay fields, or our own
-    record."""
+    """It is more than a progress update: an accusation, our own record, or a record that changes the member's
+    state or its relay fields."""
 
 
 class MemberTable:
@@ -54,12 +54,11 @@ class MemberTable:
         self._revisions: dict[str, int] = {}
         self.revision = 0
         """A counter that rises whenever `revision_of` does for any site."""
-        self._news: dict[Handle, UpdateKind] = {}
+        self._updates: dict[Handle, UpdateKind] = {}
         self.unreachable_sites: dict[str, float] = {}
         """The unreachable sites, and since when they have been. Their members are not considered dead."""
-        self._near: list[Handle] | None = None
-        """The NEAR members after us in the order of handles, then those before us, each nearest first. None
-        if this must be recomputed."""
+        self._cached_neighbours: list[Handle] | None = None
+        """The result of `_neighbours`, or None if it must be recomputed."""
         self.down_since: dict[Handle, float] = {}
         """When each dead or departed member went down, oldest first."""
         self.workers: dict[Handle, None] = {}
@@ -118,11 +117,11 @@ class MemberTable:
 
     def take_updates(self) -> dict[Handle, UpdateKind]:
         """Returns and clears the updates that have accumulated since the last call."""
-        news, self._news = self._news, {}
+        news, self._updates = self._updates, {}
         return news
 
-    def _add_news(self, handle: Handle, news: UpdateKind) -> None:
-        self._news[handle] = self._news.get(handle, UpdateKind(0)) | news
+    def _add_update(self, handle: Handle, news: UpdateKind) -> None:
+        self._updates[handle] = self._updates.get(handle, UpdateKind(0)) | news
 
     def is_in_own_site(self, handle: Handle) -> bool:
         """Whether a member belongs to our own site."""
@@ -146,7 +145,7 @@ class MemberTable:
         """Replaces this node's own record. If it names another site, the ring is rebuilt for that site."""
         old = self.own
         self._known[self.me] = known
-        self._add_news(self.me, UpdateKind.RECORD | UpdateKind.URGENT)
+        self._add_update(self.me, UpdateKind.RECORD | UpdateKind.URGENT)
         if _relay_fields(old) != _relay_fields(known):
             self.bump_revision(known.site)
         if old.site != known.site:
@@ -174,9 +173,9 @@ class MemberTable:
             or _relay_fields(old_record) != _relay_fields(current)
         )
         if fact is MemberFact.ACCUSED:
-            self._add_news(handle, UpdateKind.URGENT)
+            self._add_update(handle, UpdateKind.URGENT)
         elif known is not None:
-            self._add_news(
+            self._add_update(
                 handle, UpdateKind.RECORD | UpdateKind.URGENT if affects_election else UpdateKind.RECORD
             )
         was_live = old_state in (NodeState.ALIVE, NodeState.SUSPECT)
@@ -214,7 +213,7 @@ class MemberTable:
         """Drops a member that is no longer in the ring or among the live members of any site."""
         del self._known[handle]
         self.workers.pop(handle, None)
-        self._news.pop(handle, None)
+        self._updates.pop(handle, None)
         self._states.pop(handle, None)
         self.down_since.pop(handle, None)
 
@@ -227,7 +226,7 @@ class MemberTable:
 
     def _rebuild_sites(self, live: list[VerifiedRecord]) -> None:
         """Rebuilds the ring and the member lists of other sites from all live members."""
-        self._ring, self._remote_sites, self._remote_count, self._near = [], {}, 0, None
+        self._ring, self._remote_sites, self._remote_count, self._cached_neighbours = [], {}, 0, None
         for known in live:
             self.bump_revision(known.site)
             if known.site != self.own.site:
@@ -275,8 +274,11 @@ class MemberTable:
         return self._known[handle]
 
     def neighbour(self, step: int) -> VerifiedRecord | None:
-        """The live member of our site that is `step` places after us (1 to NEAR) or before us (-1 to -NEAR),
-        in the circular order of handles. Returns None if the site has too few members."""
+        """The live member of our site that is `step` places after us in the circular order of handles.
+
+        A negative `step` counts backwards. It must not be 0, or further than `NEIGHBOURS_PER_SIDE`. Returns None
+        if the site has too few members.
+        """
         near = self._neighbours()
         if abs(step) > len(self._ring):
             return None
@@ -287,29 +289,31 @@ class MemberTable:
         return handle in self._neighbours()
 
     def _neighbours(self) -> list[Handle]:
-        """The NEAR members after us in the circular order of handles, then those before us. The result is
-        cached."""
-        if self._near is None:
+        """The `NEIGHBOURS_PER_SIDE` members after us in the circular order of handles, then as many before us.
+
+        Each side is listed nearest first. The result is cached.
+        """
+        if self._cached_neighbours is None:
             order = sorted(self._ring)
             place, offsets = bisect_left(order, self.me), range(min(NEIGHBOURS_PER_SIDE, len(order)))
             after = [order[(place + offset) % len(order)] for offset in offsets]
             before = [order[(place - 1 - offset) % len(order)] for offset in offsets]
-            self._near = [*after, *before]
-        return self._near
+            self._cached_neighbours = [*after, *before]
+        return self._cached_neighbours
 
     def _invalidate_neighbours(self, handle: Handle) -> None:
         """Discards the cached neighbours, if the member that has joined or left the ring is close enough to
         change them."""
-        if self._near is None:
+        if self._cached_neighbours is None:
             return
-        half = len(self._near) // 2
+        half = len(self._cached_neighbours) // 2
         distance = self._distance_to(handle)
         if (
             half < NEIGHBOURS_PER_SIDE
-            or distance <= self._distance_to(self._near[half - 1])
-            or distance >= self._distance_to(self._near[-1])
+            or distance <= self._distance_to(self._cached_neighbours[half - 1])
+            or distance >= self._distance_to(self._cached_neighbours[-1])
         ):
-            self._near = None
+            self._cached_neighbours = None
 
     def _distance_to(self, handle: Handle) -> int:
         """The distance from our handle forwards to `handle`, on the circle of all handles."""
@@ -349,7 +353,9 @@ class MemberTable:
         live = {h for h in self._known if self._states.get(h) not in down} - {self.me}
         here = {handle for handle in live if self.is_in_own_site(handle)}
         assert set(self._ring) == here, "the ring is not the living of our site"
-        assert self._near is None or set(self._near) <= here, "a neighbour that is not alive"
+        assert self._cached_neighbours is None or set(self._cached_neighbours) <= here, (
+            "a neighbour that is not alive"
+        )
         away = {handle: site for site, members in self._remote_sites.items() for handle in members}
         assert away == {handle: self._known[handle].site for handle in live - here}, "lives at another site"
         assert len(away) == self._remote_count, "miscounted"

@@ -134,8 +134,11 @@ class Journal:
                 self._leases.release(message.group, sender, message.attempt)
 
     def _arbitrate(self, sender: NodeId, request: LeaseRequest) -> None:
-        """Grant or refuse a lease. The answer includes this node's receipts and entries for the alerts, in
-        case they are sent or closed."""
+        """Grant or refuse a lease.
+
+        The answer includes this node's receipts and entries for the alerts, because they may already have been sent
+        or closed.
+        """
         context, table = self._context, self.table
         receipts = [
             table.get(EntryKind.RECEIPT, alerts.receipt_key(key, request.group)) for key in request.alerts

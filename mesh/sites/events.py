@@ -17,8 +17,8 @@ NOWHERE: Address = ("", 0)
 
 @dataclass(frozen=True, slots=True)
 class Start:
-    """Starts the machine. `address` is the address that this node advertises. `site` is its configured site,
-    or empty if the node is to find one."""
+    """Starts the state machine. `address` is the address that this node advertises. `site` is its configured
+    site, or empty if the node is to find one."""
 
     address: Address
     site: str
@@ -176,7 +176,7 @@ class RunReachabilityCheck:
 
 @dataclass(frozen=True, slots=True)
 class DialNeighbour:
-    """Dial an address on this node's subnet. Met follows if a member answers there."""
+    """Dial an address on this node's subnet. `PeerDialled` follows if a member answers there."""
 
     address: Address
 

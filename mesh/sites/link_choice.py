@@ -36,12 +36,12 @@ class LinkAction(Enum):
 def next_action(
     book: AddressBook, node: NodeId, in_use: Collection[Address], now: float
 ) -> tuple[LinkAction, Address] | None:
-    """Return what to do next about the links to `node`, or None. `in_use` has the addresses of the
-    connections that this node has dialled.
+    """Return what to do next about the links to `node`, or None.
 
-    A link in use is left if it has failed and a measured one works, or if another is clearly faster once
-    no measurement is due. It is verified if it is untested or its last success is old. Otherwise the due
-    link with the fewest measurements is measured.
+    `in_use` has the addresses of the connections that this node has dialled. Such a link is left if it has
+    failed and a measured one works, or if another is clearly faster and no measurement is due. It is verified
+    if it is untested, or if it has been measured and its last success is old. Otherwise the due link with the
+    fewest measurements is measured.
     """
     links = _links(book, node, now)
     fastest = max((link.rate for link in links if link.works), default=0.0)

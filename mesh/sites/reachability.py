@@ -529,7 +529,7 @@ class Reachability:
         outside = [peer for peer in outside if peer.node not in self._away] or outside
         dialable = [peer for peer in outside if self._can_dial(peer)] or outside
         preferred = [peer for peer in dialable if peer.node not in self._results] or dialable
-        # If no check has got through, try peers that have answered before. Otherwise try our untested relays.
+        # If every check so far has failed, try peers that have answered before. Otherwise try our untested relays.
         is_blocked = self._got_through and not any(self._got_through.values())
         promising = filter(self._book.answered, self._peers) if is_blocked else self._unproven_relays()
         untried = set(promising) - self._got_through.keys()

@@ -2,7 +2,7 @@
 
     BlockRequest -> BlockData ..., BlockMissing      for blocks that the receiver has
     PullThrough  -> BlockData ..., BlockMissing      also for blocks that it first fetches from another site,
-                    BlocksComing meanwhile           on behalf of its own
+                    BlocksComing meanwhile           on behalf of the nodes near it
     BlocksHeld                                       which blocks a node has so far, of a blob that others fetch too
 
 Blocks use separate bulk connections, so gossip and the other messages here never wait behind them.

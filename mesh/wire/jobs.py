@@ -142,8 +142,7 @@ class JobOffer(Message):
     edits: Edits
     low: Key = b""
     high: Key = b""
-    """The receiver is responsible for the nodes between `low` and `high`
-    (`mesh/sched/sync/broadcast_tree.py`)."""
+    """The receiver passes the offer on to the nodes between `low` and `high` (`mesh/sched/sync/broadcast_tree.py`)."""
 
 
 @dataclass(frozen=True, slots=True)

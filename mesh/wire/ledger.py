@@ -136,8 +136,7 @@ class HolderFact:
 
 @dataclass(frozen=True, slots=True)
 class AwayFact:
-    """The author found all `nodes`, which hold `pixels`, offline for a long time or when a user asked for a
-    retry.
+    """All `nodes`, which hold `pixels`, had been offline for a long time, or were offline when a user asked for a retry.
 
     Their copies do not count until they return and confirm them.
     """
@@ -350,8 +349,8 @@ class LedgerPulse(Message):
 class LedgerVector(Message):
     """A version vector: how many entries of each log the sender has.
 
-    The receiver sends what the sender lacks of the listed logs, and of every unlisted log with `low <=
-    author < high`. With `answer`, it also reports what it lacks itself of the listed logs.
+    The receiver sends what the sender lacks of the listed logs, and of every unlisted log with
+    `low <= author < high`. With `answer`, it also reports what it lacks itself of the listed logs.
     """
 
     job: JobId

@@ -61,7 +61,7 @@ def integer(limits: Range) -> Check:
 
 
 def real(limits: Range) -> Check:
-    """A check for a finite float within `limits`. An int is converted if a float represents it exactly."""
+    """A check for a finite float within `limits`. An int of up to 53 bits is converted, which is exact."""
     low, high = limits.low, limits.high
 
     def check(value: Any) -> Any:
