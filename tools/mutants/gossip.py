@@ -185,8 +185,8 @@ MUTANTS = (
     Mutant(
         "suspicion-never-decays",
         "gossip/formulas",
-        "return max(least, longest - (longest - least) * share)",
-        "return longest + 0 * share",
+        "return max(min_timeout, max_timeout - (max_timeout - min_timeout) * share)",
+        "return max_timeout + 0 * share",
         _FORMULAS,
     ),
     Mutant("rumours-without-end", "gossip/rumours", "if rumour.transmits >= limit:", "if limit < 0:", _FUZZ),
