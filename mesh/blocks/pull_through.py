@@ -129,4 +129,4 @@ class PullThroughServer:
         """Check the invariants. Raises AssertionError."""
         owed = {(asker, digest) for asker, digests in self._owed.items() for digest in digests}
         wanted = {(asker, digest) for digest, want in swarm.wants.items() for asker in want.requesters}
-        assert owed == wanted, "whoever asked is owed what is fetched, and nothing else"
+        assert owed == wanted, "the owed blocks differ from the wanted blocks' requesters"

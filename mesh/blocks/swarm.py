@@ -377,16 +377,20 @@ class Swarm:
             for digest in blob.open:
                 want = self.wants[digest]
                 assert root in want.blobs
-                assert digest not in blob.held, "nothing is fetched twice"
+                assert digest not in blob.held, "a block that has arrived is still open"
                 direct = want.state is WantState.WAITING and want.agent is None and digest in queued
-                assert (digest in queued) == direct, "what is queued waits, and for no agent"
+                assert (digest in queued) == direct, "a queued block is not waiting, or has an agent"
             assert blob.for_others <= blob.open.keys()
-            assert queued <= blob.open.keys(), "what is queued is wanted"
-            assert blob.open or blob.state is BlobState.CHECKING, "a blob fetches what is open"
+            assert queued <= blob.open.keys(), "a queued block is not open"
+            assert blob.open or blob.state is BlobState.CHECKING, (
+                "a blob has no open block, and no store check is pending"
+            )
         for digest, want in self.wants.items():
-            assert want.blobs, "nothing is wanted for nobody"
+            assert want.blobs, "a wanted block belongs to no blob"
             waiting += want.state is WantState.WAITING
-            assert want.state is not WantState.ASKED or want.asked, "an asked block is asked of somebody"
+            assert want.state is not WantState.ASKED or want.asked, (
+                "a requested block has no outstanding request"
+            )
             assert (want.state is WantState.SAVING) == (digest in self.saving)
             assert all(
                 digest in self.peers[node].asked or digest in self.peers[node].pulled for node in want.asked

@@ -263,5 +263,7 @@ class BulletinSender:
     def check(self) -> None:
         """Raises AssertionError if queued updates have no timer to send them, or a member is queued twice."""
         waiting = any(queue.has_pending for queue in self._queues.values())
-        assert not waiting or self._timers.is_set(GossipTimerKind.RELAY), "news that nobody is told"
+        assert not waiting or self._timers.is_set(GossipTimerKind.RELAY), (
+            "updates are queued, but no timer will send them"
+        )
         assert all(not queue.urgent.keys() & queue.routine.keys() for queue in self._queues.values())

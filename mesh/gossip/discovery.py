@@ -177,5 +177,5 @@ class SeedDiscovery:
         assert len(self._seeds) <= _MAX_SEEDS
         assert len(self._last_hello) <= _MAX_HELLOS
         assert not self._seeds or self._timers.is_set(GossipTimerKind.RETRY_SEEDS), (
-            "addresses that nobody asks again"
+            "seeds are waiting, but no timer will retry them"
         )

@@ -165,7 +165,7 @@ class Elections:
         """Raises AssertionError if one of our own groups lacks active relays."""
         for group in groups_of(self._table.own.site):
             elected = self.relays(group)
-            assert elected.active, "a group of ours without a relay"
+            assert elected.active, "one of our groups has no active relay"
             assert len(elected.active) == ACTIVE_RELAYS or not elected.reserve, (
-                "a reserve, and offices that nobody holds"
+                "a group has a reserve, but too few active relays"
             )

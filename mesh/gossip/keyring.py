@@ -167,8 +167,10 @@ class Keyring:
 
     def check(self) -> None:
         """Raises AssertionError if an invariant is broken."""
-        assert self._in_use <= self._newest.number, "a key is in use that nobody has"
-        assert len(self._reminded) <= len(self._alive()) + 1, "reminders are remembered for ever"
+        assert self._in_use <= self._newest.number, "the key in use is newer than the newest known key"
+        assert len(self._reminded) <= len(self._alive()) + 1, (
+            "more reminders are stored than there are members"
+        )
 
     def _learn(self, news: MeshKeyNews, now: float) -> list[Effect]:
         """Adopts `news` if it outranks the newest key, and forwards it to a few nodes.

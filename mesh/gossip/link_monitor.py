@@ -219,8 +219,10 @@ class LinkMonitor:
 
     def check(self) -> None:
         """Raises AssertionError if an invariant is broken."""
-        assert self._unreachable.keys() <= self._last_heard.keys(), "a group is given up that we do not watch"
+        assert self._unreachable.keys() <= self._last_heard.keys(), "an unreachable group is not watched"
         assert not self._last_heard or self._timers.is_set(GossipTimerKind.CHECK_LINKS), (
-            "neighbours that nobody watches"
+            "groups are watched, but no timer will check their links"
         )
-        assert self._table.own.site not in self._table.unreachable_sites, "we are out of our own reach"
+        assert self._table.own.site not in self._table.unreachable_sites, (
+            "our own site is marked as unreachable"
+        )

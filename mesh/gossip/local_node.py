@@ -113,11 +113,11 @@ class LocalGossipNode:
         self._outbox.queue_rumour(record, now)
 
     def check(self) -> None:
-        assert self.known.version == self._publisher.version, "we do not know ourselves"
+        assert self.known.version == self._publisher.version, "the table lacks this node's latest record"
 
 
 def verify_own_record(verify_record: RecordVerifier, record: Record) -> VerifiedRecord:
     """Decodes a record that this node has signed itself, and which therefore must be valid."""
     known = verify_record(record)
-    assert known is not None, "our own record does not hold"
+    assert known is not None, "this node's own record is invalid"
     return known

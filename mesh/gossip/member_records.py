@@ -286,7 +286,7 @@ class MemberRecords:
 
     def check(self) -> None:
         assert all(self._table.get(handle) is not None for handle in self._last_seen), (
-            "signs of life of nobody"
+            "an unknown member has a last-seen time"
         )
 
 

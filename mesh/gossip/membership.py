@@ -427,7 +427,7 @@ class Membership:
         self._link_monitor.check()
         self._bulletins.check()
         assert not self._started or self._timers.is_set(GossipTimerKind.PROBE) or self._has_left, (
-            "nobody is probed"
+            "the probe timer is not set"
         )
 
     # --- steps of `handle` ----------------------------------------------------------------------------

@@ -146,5 +146,5 @@ class Outbox:
     def check(self) -> None:
         self._rumours.check()
         assert not self._rumours or self._timers.is_set(GossipTimerKind.GOSSIP), (
-            "rumours without a round to tell them"
+            "rumours are queued, but no gossip round is scheduled"
         )

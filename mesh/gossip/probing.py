@@ -298,6 +298,8 @@ class Prober:
         assert len(self._probes) <= _MAX_PROBES
         assert len(self._indirect_probes) <= _MAX_INDIRECT_PROBES
         for number in self._probes:
-            assert self._timers.is_set(GossipTimerKind.PROBE_TIMEOUT, number), "a probe that never ends"
+            assert self._timers.is_set(GossipTimerKind.PROBE_TIMEOUT, number), "a probe has no timeout"
         for number in self._indirect_probes:
-            assert self._timers.is_set(GossipTimerKind.INDIRECT_TIMEOUT, number), "help that never ends"
+            assert self._timers.is_set(GossipTimerKind.INDIRECT_TIMEOUT, number), (
+                "an indirect probe has no timeout"
+            )

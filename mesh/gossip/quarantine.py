@@ -101,4 +101,6 @@ class Quarantine:
 
     def check(self) -> None:
         assert len(self._histories) <= _MAX_TRACKED
-        assert all(history.episodes for history in self._histories.values()), "troubled without a trouble"
+        assert all(history.episodes for history in self._histories.values()), (
+            "a member's history has no episode"
+        )

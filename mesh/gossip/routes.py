@@ -104,17 +104,19 @@ class Siblings:
         Links must be symmetric, and the update must travel only over links. If no link is down, it must
         reach each group exactly once.
         """
-        assert all(source in self.linked(other) for other in self.linked(source)), "a link with one end"
+        assert all(source in self.linked(other) for other in self.linked(source)), "a link is not symmetric"
         reached = [source]
         pending = [(source, source)]
         while pending:
             group, came_from = pending.pop()
             for to in self.forward_targets(group, came_from):
-                assert to in self.linked(group), "news that goes by no link"
+                assert to in self.linked(group), "an update is forwarded between groups without a link"
                 if to not in reached:
                     pending.append((to, group))
                 reached.append(to)
-        assert self.down_links or sorted(reached) == sorted(self.groups), "news that comes twice, or never"
+        assert self.down_links or sorted(reached) == sorted(self.groups), (
+            "an update reaches a group twice, or not at all"
+        )
 
     def connected_to(self, start: str) -> frozenset[str]:
         """The siblings that are connected to `start` by working links, directly or through others, and

@@ -295,18 +295,18 @@ class Suspicions:
         """Raises AssertionError if a suspicion is inconsistent, or if a suspect or dead member lacks one."""
         self.quarantine.check()
         for handle, suspicion in self._by_member.items():
-            assert suspicion.accusations, "a suspicion that nobody has"
-            assert self._table[handle].version == suspicion.version, "a suspicion of a claim that is outdated"
+            assert suspicion.accusations, "a suspicion has no accuser"
+            assert self._table[handle].version == suspicion.version, "a suspicion is about an outdated record"
             assert handle not in suspicion.accusations, "a node that accuses itself"
             assert len(suspicion.accusations) <= max(
                 suspicion.wanted_confirmations + 1, self._config.quorum
-            ), "more accusers than are of use"
+            ), "a suspicion has more accusers than its limit"
             assert all(
                 (a.target, a.boot, a.incarnation, a.accuser) == (handle, *suspicion.version, accuser)
                 for accuser, a in suspicion.accusations.items()
-            ), "an accusation filed in another's case"
+            ), "an accusation is stored in the wrong suspicion"
         for handle in self._table.in_state(NodeState.SUSPECT):
-            assert handle in self._by_member, "suspected without a case"
-            assert self._timers.is_set(GossipTimerKind.SUSPICION, handle), "suspected for ever"
+            assert handle in self._by_member, "a suspect has no suspicion"
+            assert self._timers.is_set(GossipTimerKind.SUSPICION, handle), "a suspect has no suspicion timer"
         for handle in self._table.in_state(NodeState.DEAD):
-            assert self._config.quorum == 1 or handle in self._by_member, "dead without a case"
+            assert self._config.quorum == 1 or handle in self._by_member, "a dead member has no suspicion"

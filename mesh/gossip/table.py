@@ -347,23 +347,27 @@ class MemberTable:
     def check(self) -> None:
         """Raises AssertionError if the ring, the sites or `down_since` disagree with the records and states."""
         down = {NodeState.DEAD, NodeState.LEFT}
-        assert self.state(self.me) is NodeState.ALIVE, "we are always alive to ourselves"
+        assert self.state(self.me) is NodeState.ALIVE, "this node is not alive in its own table"
         assert self._states.keys() <= self._known.keys(), "a state without a record"
-        assert len(set(self._ring)) == len(self._ring), "twice in the ring"
+        assert len(set(self._ring)) == len(self._ring), "a member is in the ring twice"
         live = {h for h in self._known if self._states.get(h) not in down} - {self.me}
         here = {handle for handle in live if self.is_in_own_site(handle)}
-        assert set(self._ring) == here, "the ring is not the living of our site"
+        assert set(self._ring) == here, "the ring differs from the live members of our site"
         assert self._cached_neighbours is None or set(self._cached_neighbours) <= here, (
-            "a neighbour that is not alive"
+            "a cached neighbour is not a live member of our site"
         )
         away = {handle: site for site, members in self._remote_sites.items() for handle in members}
-        assert away == {handle: self._known[handle].site for handle in live - here}, "lives at another site"
-        assert len(away) == self._remote_count, "miscounted"
-        assert self.down_since.keys() == self._known.keys() - live - {self.me}, "down without a date"
+        assert away == {handle: self._known[handle].site for handle in live - here}, (
+            "the members of other sites differ from their records"
+        )
+        assert len(away) == self._remote_count, "the count of remote members is wrong"
+        assert self.down_since.keys() == self._known.keys() - live - {self.me}, (
+            "down_since differs from the dead and departed members"
+        )
         for handle, known in self._known.items():
-            assert known.handle == handle, "filed under another's name"
+            assert known.handle == handle, "a record is stored under the wrong handle"
             assert known.claim.left == (self._states.get(handle) is NodeState.LEFT) or handle == self.me, (
-                "only a goodbye makes a departure"
+                "the state LEFT disagrees with the member's record"
             )
 
 

@@ -207,11 +207,11 @@ class Roster:
 
     def check(self) -> None:
         """Raises AssertionError if an invariant is broken."""
-        assert self._known.keys() >= self.standing.valid, "something counts that is not known"
+        assert self._known.keys() >= self.standing.valid, "a valid statement is not stored"
         assert self.standing == evaluate(self._root, self._known), (
-            "the standing is not that of the statements"
+            "the roster's state differs from its statements"
         )
-        assert len(self._known) <= MAX_STATEMENTS, "more is remembered than can be told"
+        assert len(self._known) <= MAX_STATEMENTS, "there are more statements than one message can name"
 
     def _on_peer_met(self, node: NodeId) -> list[Effect]:
         """Decides whether to compare rosters with a node that has just come online.

@@ -563,12 +563,12 @@ class Reachability:
 
     def check(self) -> None:
         """Raises AssertionError if an invariant is broken."""
-        assert self._me not in self._peers, "nobody is his own peer"
+        assert self._me not in self._peers, "this node is among its own peers"
         assert self._away <= self._peers.keys()
         assert len(self._results) <= MAX_WITNESSES
         assert len(self._via) <= KEPT_RELAYS
-        assert self._announced.via == self._via, "relays that nobody is told of"
-        assert not self._via or not _is_public(self._outside), "relays for a node that all can dial"
+        assert self._announced.via == self._via, "the chosen relays have not been announced"
+        assert not self._via or not _is_public(self._outside), "a node with a public address has relays"
 
 
 def _is_public(address: Address) -> bool:
