@@ -151,7 +151,7 @@ class Keyring:
             case PushPullStarted(node=node):
                 return [Send(node, self._newest)]
             case TimerFired(KeyTimer(step, number)):
-                return self._on_timer(step, number)
+                return self._on_timer(step, number, now)
             case OlderKeys(numbers=numbers):
                 at = now + self._config.forget_after
                 return [SetTimer(KeyTimer(KeyStep.FORGET, number), at) for number in numbers]
@@ -175,7 +175,8 @@ class Keyring:
     def _learn(self, news: MeshKeyNews, now: float) -> list[Effect]:
         """Adopts `news` if it outranks the newest key, and forwards it to a few nodes.
 
-        Timers are set to forward it once more, to start using it, and to forget the previous key.
+        Timers are set to forward it once more and to start using it. The previous key is retired from here only if
+        this node never got to use it. The key in use is retired when its successor takes over, which further keys delay.
         """
         if precedence(news) <= precedence(self._newest):
             return []
@@ -186,11 +187,11 @@ class Keyring:
             (KeyStep.USE, news.number, config.use_after),
             (KeyStep.REPEAT, news.number, config.repeat_after),
         ]
-        if previous != news.number:
+        if previous not in (news.number, self._in_use):
             timers.append((KeyStep.FORGET, previous, config.use_after + config.forget_after))
         return effects + [SetTimer(KeyTimer(step, number), now + wait) for step, number, wait in timers]
 
-    def _on_timer(self, step: KeyStep, number: int) -> list[Effect]:
+    def _on_timer(self, step: KeyStep, number: int, now: float) -> list[Effect]:
         """Carries out a scheduled step for the key `number`.
 
         The key in use is never forgotten. A key that has been superseded is neither forwarded nor put to
@@ -204,8 +205,9 @@ class Keyring:
             return self._forward()
         if self._in_use == number:
             return []
-        self._in_use = number
-        return [Notify(KeyInUse(number))]
+        retired, self._in_use = self._in_use, number
+        forget = SetTimer(KeyTimer(KeyStep.FORGET, retired), now + self._config.forget_after)
+        return [Notify(KeyInUse(number)), forget]
 
     def _forward(self) -> list[Effect]:
         """Sends the newest key to `fanout` random live members."""

@@ -188,3 +188,16 @@ def test_of_two_keys_made_at_once_everyone_keeps_the_same() -> None:
     # Then one of the keys is everyone's
     assert {ring.newest for ring in mesh.rings} == {other}
     assert {ring.in_use for ring in mesh.rings} == {2}
+
+
+def test_every_old_key_is_forgotten_however_long_new_keys_delay_the_switch() -> None:
+    mesh = Ring(1)
+    last = 2 + int(CONFIG.forget_after / CONFIG.use_after) * 2
+    for number in range(2, last + 1):
+        mesh.tell(0, RotateKey(key(number)))
+        mesh.until(mesh.now + CONFIG.use_after - 1)
+
+    mesh.until(mesh.now + CONFIG.use_after + CONFIG.forget_after)
+
+    forgotten = [news.number for _, _, news in mesh.told if isinstance(news, KeyForgotten)]
+    assert sorted(forgotten) == list(range(1, last))
