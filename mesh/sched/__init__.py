@@ -27,8 +27,8 @@ The components change the shared state (`state/core.py`), and mark the jobs that
 **One frame, from event to effect.** This node is idle, and has the scene of a job that another node submitted.
 
 1. Settling reaches `Thief.seek_work`, which emits a `Send` effect with a `StealRequest`.
-2. The victim gets that as a `MessageReceived` event. `StealRequests.on_request` calls `Victim.try_grant`, which splits off some
-   positions and sends a `StealGrant`.
+2. The victim gets that as a `MessageReceived` event. `StealRequests.on_request` calls `Victim.try_grant`, which
+   splits off some positions and sends a `StealGrant`.
 3. Here, `Thief.on_grant` takes ownership of the positions and confirms them with `GrantTaken`. In the same call of `handle`,
    `Runner.fill` starts the first unit by emitting a `Render` effect.
 4. The engine reports `RenderProgress`, and then `RenderEnded`, which frees the slot. `RenderDone` follows when the result
@@ -37,8 +37,9 @@ The components change the shared state (`state/core.py`), and mark the jobs that
    to the submitter, which fetches a second copy and answers `PixelsCopied`.
 6. `Copies.on_copied` publishes the result with `Recorder.append`. `Facts.learn` marks its positions as done, and
    `EntryEffects.on_entry` emits a `Notify` effect with `ResultKnown`.
-7. `Replication.flush` sends the new entry to the keepers in a `LedgerDelta`. Once nothing is missing and all results are
-   reachable, `Lifecycle.update` ends the job with `JobFinished`, and the keepers notify the other nodes that worked on it.
+7. `Replication.flush` sends the new entry in a `LedgerDelta`: to the other keepers if this node is one, and otherwise to one
+   keeper, which forwards it. Once nothing is missing and all results are reachable, `Lifecycle.update` ends the job with
+   `JobFinished`, and the keepers notify the other nodes that worked on it.
 
 Only `sync/recorder.py` writes to the ledger. The missing work is never set directly: `ledger/facts.py` derives it from the
 entries, and from what users have forgiven with `mesh retry` and `mesh include`.
@@ -48,10 +49,10 @@ entries, and from what users have forgiven with `mesh retry` and `mesh include`.
 - If a copy is slow, `storage/uploads.py` reports that, and `stealing/speculation.py` lets a node with a better pace
   (`state/pace.py`) render the unit too.
 - If a node dies, a keeper adopts its work (`stealing/rescue.py`).
-- `storage/eviction.py` unpins a result once the submitter has its files. Until then, `storage/free_space.py` holds back new units
-  if the disk is full.
-- A frame may need post-processing after all its buckets, such as denoising. The code calls that its *last step*, and
-  `stealing/post_processing.py` assigns it to a node.
+- `storage/eviction.py` unpins a result once the submitter has its files. Until then, `storage/free_space.py` holds back
+  new units if the disk is full.
+- A frame may need post-processing after all its buckets, such as denoising. If the frame was split, that
+  is a separate unit, or *step*, which `stealing/post_processing.py` assigns to a node.
 - A job may read the results of another job. `sources.py` follows that job, and `stealing/dispatch.py` assigns the units
   whose inputs are ready.
 - `reuse.py` finds the earlier result that an unchanged frame is copied from.

@@ -27,8 +27,7 @@ class Dormancy:
     def update(self, job: Job) -> None:
         """Decide whether the job is dormant, and add it to or remove it from `Core.awake`.
 
-        If it has ended or was replaced, also touch the dormant jobs that were waiting for it and need wait no
-        longer.
+        If it has ended or was replaced, also touch the dormant jobs that were waiting for it and need wait no longer.
         """
         core = self._core
         is_idle = not _has_workers(job)

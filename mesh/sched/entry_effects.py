@@ -102,13 +102,11 @@ class EntryEffects:
         retry_first(self._core, (job,))
         if retry:
             self._availability.stop_waiting(job)
-        if (
-            job.stored.offline_results is not None or job.end.unix_ms is not None
-        ):  # other frames may be delivered now
+        # The edit may report delivered frames, whose results need no online holder.
+        if job.stored.offline_results is not None or job.end.unix_ms is not None:
             self._core.set_timer((SchedTimer.AWAY, job.id), self._core.now)
-        if (
-            job.end.unix_ms is not None and job.is_fully_delivered
-        ):  # it may have been kept only for its delivery
+        # The job may have been kept only for its delivery.
+        if job.end.unix_ms is not None and job.is_fully_delivered:
             self._core.set_timer(
                 (SchedTimer.RETAIN, job.id), self._core.now + self._core.config.settle_seconds
             )

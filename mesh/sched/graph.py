@@ -91,7 +91,7 @@ class JobGraph:
         )
 
     def movies(self, job: JobId) -> tuple[JobId, ...]:
-        """The movies of a job's frames, whoever asked for them."""
+        """The movies of a job's frames, whichever user asked for them."""
         found = (movie for segments in self.readers(job) for movie in self.readers(segments))
         return tuple(movie for movie in found if self.shot(movie) == job)
 

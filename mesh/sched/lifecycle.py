@@ -177,7 +177,7 @@ class Lifecycle:
         """Handle the report of node `by` that the job has ended and is forgotten there.
 
         The job is marked as forgotten once enough permanent peers have reported that. The report is ignored if
-        other nodes claim work of the job, or if `by` is too old to know whether work is missing.
+        other nodes claim work of the job, or if `by` runs a release that cannot know whether work is missing.
         """
         core = self._core
         permanent = {peer.node for peer in core.peers.infos() if not peer.pooled}

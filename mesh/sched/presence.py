@@ -29,9 +29,8 @@ class Presence:
             return
         core.knows_others |= not peer.pooled
         if core.out_of_reach.pop(peer.node, peer.boot) != peer.boot:
-            self._reassign_work_of(
-                peer.node
-            )  # it restarted while it was unreachable, so its earlier work is lost
+            # It restarted while it was unreachable, so its earlier work is lost.
+            self._reassign_work_of(peer.node)
         core.peers.put(peer)
         if not peer.pooled:
             core.names[peer.node] = peer.name

@@ -201,8 +201,8 @@ class Scheduler:
         ]
 
     def _usable_records(self, records: list[ev.RestoredRecord]) -> list[ev.RestoredRecord]:
-        """Return a job's records without the logs that crash the scheduler, or no records if the submitter's own
-        records do."""
+        """Return a job's records without the logs that crash the scheduler, or none if it also crashes without
+        the other nodes' logs."""
         usable = usable_records(self._core.me, records, self._crashes_on)
         self._core.ignored_logs |= usable.excluded_logs
         return usable.records

@@ -168,8 +168,7 @@ class SourceTracker:
     def _redo_invalid(self, job: Job, inputs: Inputs, source: Job) -> None:
         """Rerender the units that were made from invalid results of the source.
 
-        This catches what epochs miss: an audit that rejects a source frame, and two rerenders that cross each
-        other.
+        This catches what epochs miss: an audit that rejects a source frame, and two rerenders that cross each other.
         """
         theirs, ours = source.facts, job.facts
         state = (source.logs.count, source.edits.checksum(), theirs.rejections, len(ours.results))

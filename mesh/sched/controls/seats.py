@@ -109,8 +109,7 @@ class Seats:
     def _eligible_nodes(self, job: Job) -> set[NodeId]:
         """Return the online nodes that may render the job, have its scene and are within the user's quota.
 
-        A job that waits gets no nodes and so has no seats, so that it gets the machines that are free when it
-        starts.
+        None are returned for a job that waits, so that its seats go to the machines that are free when it starts.
         """
         core = self._core
         if job.paused or not job.open_work() or waits_for(core, job):

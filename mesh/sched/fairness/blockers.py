@@ -26,8 +26,7 @@ _MAX_IDLE = 32
 _MAX_BUSY = 3
 """How many busy nodes that could render the job are listed: one more than the status names."""
 _WAITING_TURNS = 2.0
-"""A started job counts as waiting after this many turns without work. Before that, it is just another
-job's turn."""
+"""A started job counts as waiting after this many turns without work. Before that, it is just another job's turn."""
 
 
 class Blockers:

@@ -20,8 +20,7 @@ SOON_SECONDS = 600.0
 
 
 def frame_seconds(queue: Sequence[Job], earlier: Sequence[Job] = ()) -> list[float]:
-    """Return one machine's time for a frame of each job in `queue`,
-    or an empty list if no shot has been measured.
+    """Return one machine's time for a frame of each job in `queue`, or an empty list if no shot has been measured.
 
     A shot without a result gets the mean of the measured shots, including the `earlier` ones. An unmeasured
     bake gets 0.

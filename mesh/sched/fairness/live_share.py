@@ -25,8 +25,7 @@ from mesh.sched.state.core import Core
 from mesh.sched.view_types import Obstacle
 
 _MAX_RIVALS = 32
-"""At most this many jobs, and as many sessions, are considered. That bounds the time on a farm of any
-size."""
+"""At most this many jobs, and as many sessions, are considered. That bounds the time on a farm of any size."""
 _SESSION = JobId(b"session")
 
 

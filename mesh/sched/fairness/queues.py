@@ -13,8 +13,7 @@ from mesh.wire.jobs import EditName
 
 
 class Queues:
-    """The order of the runnable jobs.
-    Only jobs with the same user, priority and category can share a queue."""
+    """The order of the runnable jobs. Only jobs with the same user, priority and category can share a queue."""
 
     def __init__(self, core: Core, jobs: Iterable[Job]) -> None:
         self._before: dict[JobId, list[Job]] = {}
@@ -65,8 +64,7 @@ class Queues:
                 self._before[job.id] = before
 
     def _form_queues(self, jobs: list[Job]) -> None:
-        """Divide a group into queues.
-        A queue is a set of two or more jobs that are connected by waiting for each other."""
+        """Divide a group into queues. A queue is a set of two or more jobs that are connected by waiting for each other."""
         queue_of = self._queue_of
         for job in jobs:
             queue = queue_of[job.id] = [job]

@@ -36,8 +36,7 @@ class Quotas:
         return node in self._nodes.get(user_of(job.manifest), ())
 
     def _refresh(self) -> None:
-        """Recompute the nodes of each user, if the peers,
-        this node's capacity or the open jobs have changed."""
+        """Recompute the nodes of each user, if the peers, this node's capacity or the open jobs have changed."""
         core = self._core
         jobs = [job for job in core.jobs.values() if not job.ended and not job.paused]
         key = (

@@ -1,8 +1,7 @@
 """Ranks the jobs for this node: urgent ones first, then the one whose turn it is, each behind the jobs that
 it is queued for.
 
-If its own job has no work available, a node takes other jobs in the order of Netrender's rating instead of
-waiting.
+If its own job has no work available, a node takes other jobs in the order of Netrender's rating instead of waiting.
 """
 
 from __future__ import annotations
@@ -150,9 +149,8 @@ class Ranking:
         if turn_job and (
             fronts := [job for job in self.queues.ahead(turn_job) if self.queues.place(job) == 1]
         ):
-            turn_job = fronts[
-                mixed(turn_job.id, self._core.me) % len(fronts)
-            ]  # the same one for the whole turn
+            # The hash picks the same job for the whole turn.
+            turn_job = fronts[mixed(turn_job.id, self._core.me) % len(fronts)]
         own_queue = self.queues.of(turn_job) if turn_job else None
         jobs.sort(
             key=lambda job: (

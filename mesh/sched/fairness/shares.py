@@ -38,8 +38,7 @@ class Demand:
 
 
 def fair_shares(demands: Sequence[Demand], nodes: float) -> dict[JobId, float]:
-    """Return each job's fair share in nodes.
-    The shares add up to `nodes`, or to what all jobs together could use.
+    """Return each job's fair share in nodes. The shares add up to `nodes`, or to what all jobs together could use.
 
     This bisects for the common rating at which the jobs use exactly that many nodes.
     """
@@ -86,8 +85,7 @@ def _usage(priority: int, max_nodes: float, level: float) -> float:
 
 
 def round_shares(dues: dict[JobId, float], turn: int) -> dict[JobId, int]:
-    """Round the shares to whole nodes for one turn,
-    so that each job gets its exact share on average over the turns.
+    """Round the shares to whole nodes for one turn, so that each job gets its exact share on average over the turns.
 
     This is systematic sampling of the remainders, with the phases of the turns spread by the golden ratio.
     Two equal jobs on three nodes get two and one in some turns, and one and two in the others.
@@ -100,7 +98,7 @@ def round_shares(dues: dict[JobId, float], turn: int) -> dict[JobId, int]:
     for job in job_ids:
         cumulative += remainders[job]
         if job == job_ids[-1]:
-            cumulative = round(cumulative, 6)  # whole, where the dues add up to whole nodes
+            cumulative = round(cumulative, 6)  # exact if the shares add up to a whole number
         extra_so_far = int(cumulative + phase)
         counts[job] = int(dues[job] + _ROUNDING) + extra_so_far - extra_given
         extra_given = extra_so_far

@@ -115,8 +115,7 @@ class Turns:
     def _compute_shares(self, jobs: list[Job], clock: int) -> None:
         """Recompute each job's possible nodes and fair share, unless the inputs are unchanged.
 
-        The newest jobs first get nodes for their first frames, and the remaining nodes are shared by
-        priority.
+        The newest jobs first get nodes for their first frames, and the remaining nodes are shared by priority.
         """
         core = self._core
         key = (

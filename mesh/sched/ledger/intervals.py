@@ -47,7 +47,7 @@ class IntervalSet:
             return NotImplemented
         return self._starts == other._starts and self._stops == other._stops
 
-    __hash__ = None  # type: ignore[assignment]  # it changes
+    __hash__ = None  # type: ignore[assignment]  # a mutable set must not be hashable
 
     def __repr__(self) -> str:
         return f"IntervalSet({list(self)})"

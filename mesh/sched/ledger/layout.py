@@ -1,12 +1,11 @@
 """Numbers a job's buckets in render order (*positions*), and converts between positions, frames and units.
 
-A frame's *place* is its index in the render order. Position p is bucket `p % buckets` of the frame at place `p //
-buckets`. All nodes compute the same order from the manifest and the policy.
+A frame's *place* is its index in the render order. Position p is bucket `p % buckets` of the frame at place
+`p // buckets`. All nodes compute the same order from the manifest and the policy.
 
-If the renderer post-processes whole frames (the *last step*), that step is one more position after the frame's
-buckets. A frame is either rendered whole, including its post-processing, or in pieces. In that case the
-post-processing is a separate unit, which runs when all pieces have results. Its result is the finished frame,
-however the frame was split.
+If the renderer post-processes whole frames, that step is one more position after the frame's buckets. A frame is
+either rendered whole, including its post-processing, or in pieces. In that case the post-processing is a separate
+unit, which runs when all pieces have results. Its result is the finished frame, however the frame was split.
 
 The positions of a progressive still are its samples, followed by post-processing that is always a separate unit.
 """
@@ -164,8 +163,7 @@ class Layout:
         return sum(self._buckets_before(stop) - self._buckets_before(start) for start, stop in spans)
 
     def tail(self, spans: IntervalSet, count: int) -> list[Interval]:
-        """Return the last `count` buckets of `spans`, plus the post-processing of each frame that is among them
-        whole.
+        """Return the last `count` buckets of `spans`, plus the post-processing of each frame that is among them whole.
 
         In a progressive still, the cut is rounded to a multiple of `step` samples.
         """

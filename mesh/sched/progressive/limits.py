@@ -30,8 +30,7 @@ class StillLimits:
         self._write = dissemination.write_edit
 
     def update(self, job: Job, facts: SumFacts) -> None:
-        """Update the still's render time and stop state.
-        The first keeper writes the stop once a limit is reached."""
+        """Update the still's render time and stop state. The first keeper writes the stop once a limit is reached."""
         core, state = self._core, job.sampling
         self._count_time(job, facts)
         if not facts.is_stopped:

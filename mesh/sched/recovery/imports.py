@@ -114,16 +114,14 @@ class Imports:
                 yield replace(edit, author=me, counter=edit.counter + (2 if edit.author == me else 1))
 
     def _ask_for_signature(self, job: Job) -> None:
-        """Ask the submitter for the signed job.
-        If it is offline, ask a random peer, which may have received it."""
+        """Ask the submitter for the signed job. If it is offline, ask a random peer, which may have received it."""
         core = self._core
         if job.signature == UNSIGNED and job.submitter != core.me:
             for node in [job.submitter] if job.submitter in core.peers else core.peers.sample(core.rng, 1):
                 self._dissemination.ask_for(node, job.id)
 
     def _publish_missing(self, job: Job, held: list[ImportedRecord]) -> None:
-        """Publish the imported results that this node holds and the ledger lacks,
-        and delete all records in `held`."""
+        """Publish the imported results that this node holds and the ledger lacks, and delete all records in `held`."""
         core = self._core
         while held:
             record = held.pop(0)

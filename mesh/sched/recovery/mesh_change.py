@@ -59,8 +59,8 @@ class MeshChange:
     def resolve(self, job_id: JobId, record: JobRecord, stored: Sequence[RestoredRecord]) -> None:
         """Handle a stored job that is not signed for this mesh.
 
-        This node's own job is moved to this mesh if possible. Any other job is deleted if it is known to be
-        from another mesh, and otherwise kept and reported.
+        This node's own job is moved to this mesh if possible. A job that is not moved is deleted if it is known to
+        be from another mesh, and otherwise kept and reported.
         """
         core, records = self._core, [item.record for item in stored]
         ended = next((item for item in records if isinstance(item, EndedRecord)), None)
@@ -69,9 +69,8 @@ class MeshChange:
         # A warrant of an unknown admin suggests a move. That is enough to take a job along, but not to delete one.
         probably = self.origin is Origin.UNKNOWN and not self._rights.is_member(record.signature)
         if can_move and (moved or probably):
-            for key in dict.fromkeys(
-                item.key for item in stored
-            ):  # keys of other releases are not among them
+            # Delete key by key, so that the records of other releases stay.
+            for key in dict.fromkeys(item.key for item in stored):
                 core.persist(job_id, key, None)
             self._move(job_id, record, records, ended)
         elif moved:
@@ -85,8 +84,7 @@ class MeshChange:
     def _move(
         self, job_id: JobId, record: JobRecord, records: Sequence[object], ended: EndedRecord | None
     ) -> None:
-        """Sign the job and its edits for this mesh,
-        and start its ledger with the results that this node rendered."""
+        """Sign the job and its edits for this mesh, and start its ledger with the results that this node rendered."""
         core = self._core
         signature = self._rights.sign_job(job_id, record.policy)
         edits = (replace(edit, author=core.me) for edit in _user_edits(records))

@@ -83,8 +83,7 @@ class Recovery:
         self._core.effects += (Unpin(READING), Unpin(COPYING))
 
     def _open(self, job_id: JobId, stored: list[RestoredRecord]) -> None:
-        """Open one job from its stored records,
-        or pass it to the migration if it is not signed for this mesh.
+        """Open one job from its stored records, or pass it to the migration if it is not signed for this mesh.
 
         Without a `JobRecord`, a lone `EndedRecord` marks a dropped job, and anything else is a leftover that
         is deleted.

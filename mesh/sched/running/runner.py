@@ -94,8 +94,7 @@ class Runner:
         )
 
     def jobs_to_steal(self) -> tuple[list[Job], bool]:
-        """Return the jobs to steal work of, best first,
-        and whether this node already owns a unit that it can start.
+        """Return the jobs to steal work of, best first, and whether this node already owns a unit that it can start.
 
         If it does, the list has only the jobs that rank above that unit's job.
         """
@@ -113,7 +112,8 @@ class Runner:
         return any(run.is_overdue for run in self._slots.begun())
 
     def speculative_runs(self) -> list[tuple[Job, Run, NodeId]]:
-        """Return the units that run here only because they are overdue on another node, each with that node."""
+        """Return the speculative units that may never finish, each with the node that renders it too. Those are
+        overdue here or on that node. Other speculative units are left out."""
         runs = ((self._core.jobs[run.job], run) for run in self._slots.begun())
         return [(job, run, node) for job, run in runs if (node := job.original_renderer(run)) is not None]
 
@@ -160,8 +160,8 @@ class Runner:
         return bool(tries)
 
     def return_blocked_speculation(self, job: Job) -> None:
-        """Return the unstarted speculative units if this node can no longer render the job, for example
-        because it is paused or full. Its claim would keep every other helper from them."""
+        """Return the unstarted speculative units if this node can no longer render the job, for example because it
+        is on hold or its disk is full. Its claim would keep every other helper from them."""
         if not job.stealing.speculative or self._core.i_can_render(job):
             return
         for helped, spans in job.stealing.speculative.items():
@@ -196,8 +196,7 @@ class Runner:
         )
 
     def _start_best(self) -> Run | None:
-        """Start the next unit of the best-ranked job that has one here, and return its run, or None if
-        nothing starts.
+        """Start the next unit of the best-ranked job that has one here, and return its run, or None if nothing starts.
 
         Assigned steps, which are post-processing and units with inputs, go before all other units. One slot
         is reserved for such a step while its pieces are fetched.
@@ -209,11 +208,11 @@ class Runner:
         reserved_until = 0.0
         for job in (*self._ranking.with_inputs(), *ranked):
             if job.work.post_processing and self.ready(job):
-                last_step = job.work.ready_post_processing()
-                if last_step is not None and self._awaits_copy(job):
+                position = job.work.ready_post_processing()
+                if position is not None and self._awaits_copy(job):
                     reserved_until = max(reserved_until, core.now + _RESERVE_SLOT_SECONDS)
-                elif last_step is not None and self._parts.prepare(job, last_step):
-                    return self._start_if_compatible(job, (last_step, last_step + 1))
+                elif position is not None and self._parts.prepare(job, position):
+                    return self._start_if_compatible(job, (position, position + 1))
                 reserved_until = max(reserved_until, job.work.slot_kept_until())
         if core.now < reserved_until:
             self._slots.has_reservation = True
@@ -279,8 +278,7 @@ class Runner:
         return self._start(job, span) if self._slots.is_compatible(job) else None
 
     def _plan_ahead(self, left: float) -> None:
-        """Set a timer for shortly before the engine runs out of work in `left` seconds,
-        even if it reports no progress.
+        """Set a timer for shortly before the engine runs out of work in `left` seconds, even if it reports no progress.
 
         The timer queues the next unit. It fires earlier if that unit has to be stolen first.
         """
@@ -351,8 +349,7 @@ class Runner:
         return any(node not in tried for node in self._core.eligible_peers(job))
 
     def _start(self, job: Job, span: Interval) -> Run:
-        """Give a unit to the engine: mark it as running, emit the `Render` effect,
-        and set the stall timer."""
+        """Give a unit to the engine: mark it as running, emit the `Render` effect, and set the stall timer."""
         core = self._core
         run = Run(job.id, core.next_attempt(), span[0], span[1], span[1], core.now, core.now)
         self._awaited = None
@@ -495,8 +492,9 @@ class Runner:
     def on_failed(self, job: Job, event: RenderFailed) -> None:
         """Make a failed unit OWNED again, and count the failure unless the unit is not to blame.
 
-        It is not to blame if scene files were missing, if its result could not be stored, or if it was asked
-        to end early.
+        It is not to blame if this node's disk lacked the scene, a part of it or an input, if its result could not
+        be stored, or if it was asked to end early. A failure for files that were never uploaded is recorded, so
+        that they can be added.
         """
         run = self._free_slot(job, event.attempt)
         if run is not None:
@@ -587,8 +585,7 @@ class Runner:
                 self._stop(job, run, keep=False)
 
     def _prune_samples(self, job: Job, facts: SumFacts) -> None:
-        """Stop the units of a progressive still that overlap finished samples,
-        because their sums would be useless.
+        """Stop the units of a progressive still that overlap finished samples, because their sums would be useless.
 
         Once the still has stopped, units that have begun are shortened so that they deliver what they have,
         and the others are stopped.

@@ -35,9 +35,8 @@ def time_left(job: Job, now: float) -> float | None:
 def next_samples(job: Job, facts: SumFacts, owned: Interval) -> Interval:
     """Return the next unit from the front of `owned`. A running unit cannot be stolen, so units shrink towards the end."""
     (start, stop), step = owned, job.layout.step
-    speed = inverse(
-        job.work.latest_pace
-    )  # an average would include the time that the first unit took to prepare
+    # An average would include the time that the first unit took to prepare.
+    speed = inverse(job.work.latest_pace)
     count = min(unit_seconds(job, facts) * speed, max(_MIN_SECONDS * speed, job.work.owned.size / 2))
     return start, min(stop, max(int(start + count) // step, start // step + 1) * step)
 

@@ -1,5 +1,4 @@
-"""Tracks this node's render slots: which units the engine has, how long they take,
-and whether the disk keeps up."""
+"""Tracks this node's render slots: which units the engine has, how long they take, and whether the disk keeps up."""
 
 from __future__ import annotations
 

@@ -1,8 +1,7 @@
 """Fetches the input pieces of the post-processing steps that are assigned to this node, so that the engine
 can start them.
 
-If a piece cannot be fetched, the step is returned, and the keeper assigns it again
-(`stealing/post_processing.py`).
+If a piece cannot be fetched, the step is returned, and the keeper assigns it again (`stealing/post_processing.py`).
 """
 
 from __future__ import annotations
@@ -22,8 +21,7 @@ _MAX_STEPS = 64
 """The most steps of one job that this node accepts at a time."""
 
 _RESERVE_SLOT_SECONDS = 10.0
-"""How long a slot is reserved for a step whose pieces are being fetched. Another unit might occupy it for
-hours."""
+"""How long a slot is reserved for a step whose pieces are being fetched. Another unit might occupy it for hours."""
 
 
 class StepInputs:
@@ -35,8 +33,8 @@ class StepInputs:
         self._pinned: dict[tuple[JobId, int], PostProcessingTask] = {}
 
     def accept(self, job: Job, position: int, pieces: Sequence[Piece], assigner: NodeId) -> bool:
-        """Accept the step at `position` that the keeper `teller` has assigned: claim it, and pin and fetch
-        its pieces. Returns False if this node cannot run it."""
+        """Accept the step at `position` that the keeper `assigner` has assigned: claim it, and pin and fetch its
+        pieces. Returns False if this node cannot run it."""
         core = self._core
         if job.work.holds(position):
             return True  # a duplicate assignment

@@ -11,15 +11,15 @@ from mesh.sched.ledger.intervals import Interval
 
 _PIECE_SECONDS = 4.0
 _MAX_PIECES_PER_STILL = 256
-"""Once the speed is known, a piece is at least one in this many parts of its still, because
-post-processing has to fetch every piece."""
+"""Sets the minimum size of a piece once the speed is known: the still's size divided by this. Post-processing has
+to fetch every piece."""
 _MIN_PIECES_PER_STILL, _FEW_BUCKETS = 24, 8
-"""A piece is at most one in this many parts of its still, or else this many buckets."""
+"""The maximum size of a piece is the still's size divided by the first number, or the second number of
+buckets if that is more."""
 
 
 def next_piece(mine: Sequence[Interval], grid: Grid, speed: float) -> Interval:
-    """Return the next piece to render of the spans in `mine`.
-    `speed` is in buckets per second, or 0 if unknown.
+    """Return the next piece to render of the spans in `mine`. `speed` is in buckets per second, or 0 if unknown.
 
     - Pieces go from the middle row outwards. Users look there first, and it usually costs most, so no node
       should be left alone with it at the end.

@@ -1,12 +1,10 @@
-"""Handles a unit that fails on this node: records the failure,
-and passes the unit to a node that has not tried it.
+"""Handles a unit that fails on this node: records the failure, and passes the unit to a node that has not tried it.
 
-Running out of memory is different, because it would happen again here, and on every node that has no more
-memory.
+Running out of memory is different, because it would happen again here, and on every node that has no more memory.
 
-- If the scene itself does not fit, the whole job needs a larger node. The scene's size goes into the ledger,
-  and counts from then on like a requirement that the user had set. If no node has that much memory, the job
-  waits.
+- If the scene itself does not fit, the whole job needs a larger node. The scene's size goes into the ledger.
+  It excludes this node at once, and every node with less memory once two nodes have reported it. If no node
+  has that much memory, the job waits.
 - If the scene could be opened and one frame needs too much, that frame goes to a node with more memory. If
   there is none, the frame has failed.
 
@@ -86,13 +84,12 @@ class UnitFailures:
         return replace(event, no_room=has_overflowed_before or not may_try_another)
 
     def on_scene_too_large(self, job: Job, event: RenderFailed) -> None:
-        """Record that the scene does not fit into this node's memory. An audit showed that, so there is no
-        unit to pass on."""
+        """Record that the scene does not fit into this node's memory or onto its disk. An audit showed that, so
+        there is no unit to pass on."""
         self._record_failure(job, event.unit, event, retryable=True)
 
     def _record_failure(self, job: Job, unit: Unit, event: RenderFailed, *, retryable: bool) -> None:
-        """Append the failure to the ledger and pin its log,
-        unless it repeats that this node is too small for the job."""
+        """Append the failure to the ledger and pin its log, unless it repeats that this node is too small for the job."""
         core, failures = self._core, job.facts.failures
         # The recorded requirement must exclude this node, or it would retry for ever.
         needs = event.scene_needs if event.scene_needs > core.capacity.memory_bytes else 0

@@ -172,7 +172,7 @@ class Core:
         self.effects.append(Persist(job, key, record))
 
     def set_timer(self, timer: SchedTimerKey, at: float) -> None:
-        """Set the timer `timer` to fire at time `at`, unless it is already set to fire no later."""
+        """Set a timer to fire at time `at`, unless it is already set to fire no later."""
         due = self._timers.get(timer)
         if due is None or at < due:
             self._timers[timer] = at
@@ -271,7 +271,7 @@ class Core:
         )
 
     def is_keeper(self, job: Job) -> bool:
-        """Return whether this node is one of the job's keepers."""
+        """Return whether this node is on the job's list of keepers, which store its whole ledger."""
         return self.me in job.keepers
 
     def follows_ledger(self, job: Job) -> bool:
@@ -279,8 +279,9 @@ class Core:
         return self.is_keeper(job) or job.replica.watching_until > self.now
 
     def is_first_keeper(self, job: Job) -> bool:
-        """Return whether this node is the job's first keeper, which does the tasks that only one node should do.
-        Keepers before it in the list are skipped if they are offline or too old for the job."""
+        """Return whether this node is the job's first keeper, which does the tasks that only one node should
+        do. Keepers before it in the list are skipped if they are offline, or run a release that cannot know
+        which frames are missing."""
         before = job.keepers[: job.keepers.index(self.me)] if self.is_keeper(job) else ()
         return self.is_keeper(job) and not any(
             self.is_online(node) and self.knows_missing_frames(job, node) for node in before

@@ -201,14 +201,14 @@ class Work:
                 held = self._sets[state].within(start, stop)
                 if held:
                     self._move(held, state, UnitState.ABSENT)
-        self._forget_last_steps()
+        self._forget_ended_steps()
 
     def release_all(self) -> None:
         """Give up all positions that are owned or granted, and all post-processing that has not started."""
         for state in _RELEASABLE:
             self._move(self._sets[state], state, UnitState.ABSENT)
         self.grants.clear()
-        self._forget_last_steps()
+        self._forget_ended_steps()
 
     # --- post-processing ----------------------------------------------------------------------------
 
@@ -227,7 +227,7 @@ class Work:
         """Return until when a slot is reserved for post-processing that awaits pieces, or 0 if none does."""
         return max((step.until for step in self.post_processing.values() if step.awaited), default=0.0)
 
-    def _forget_last_steps(self) -> None:
+    def _forget_ended_steps(self) -> None:
         """Drop the records of post-processing that is neither waiting nor running any more."""
         active = self._sets[UnitState.GATHERING], self._sets[UnitState.RUNNING]
         gone = [position for position in self.post_processing if not any(position in held for held in active)]
@@ -254,7 +254,7 @@ class Work:
         keep = keep and run.start not in self.post_processing
         self._move([(run.start, run.stop)], UnitState.RUNNING, UnitState.OWNED if keep else UnitState.ABSENT)
         del self.runs[run.attempt]
-        self._forget_last_steps()
+        self._forget_ended_steps()
 
     def store(self, run: Run, stop: int) -> None:
         """Record that a unit has a result that ends at `stop`. Any positions beyond that are owned again.
@@ -267,7 +267,7 @@ class Work:
         if done[1] < run.stop:
             self._move([(done[1], run.stop)], UnitState.RUNNING, UnitState.OWNED)
         del self.runs[run.attempt]
-        self._forget_last_steps()
+        self._forget_ended_steps()
 
     def record_rendered(self, buckets: int, seconds: float) -> None:
         """Record that the engine has rendered `buckets` in `seconds`."""

@@ -134,8 +134,7 @@ class InputDispatch:
     def _fail_with_source(self, job: Job, inputs: Inputs, source: Job, usable: int | None) -> None:
         """Fail the remaining units, because the source frames that they read have failed.
 
-        This happens only when no runnable unit is left, because failures can get this node blocked from the
-        job.
+        This happens only when no runnable unit is left, because failures can get this node blocked from the job.
         """
         units = [job.layout.unit(position, position + 1) for position in _positions(job.open_work())]
         if not any(self._input_results(source, inputs.frames_of(unit.frame), usable) for unit in units):
@@ -166,8 +165,7 @@ class InputDispatch:
     def _covered_units(self, state: _Round) -> IntervalSet:
         """Return the units that nodes already hold and that must not be assigned now, and fill in `state.held`.
 
-        A unit that is stuck, or that an idle node would finish much sooner, is left out so that it is
-        assigned again.
+        A unit that is stuck, or that an idle node would finish much sooner, is left out so that it is assigned again.
         """
         core, job = self._core, state.job
         assigned = job.stealing.assigned
@@ -175,9 +173,8 @@ class InputDispatch:
         covered = IntervalSet()
         for node, held in state.held.items():
             covered.add_all(held)
-            for position in islice(
-                _positions(held), _MAX_UNITS_PER_NODE
-            ):  # an earlier leader may have assigned them
+            # An earlier first keeper may have assigned them.
+            for position in islice(_positions(held), _MAX_UNITS_PER_NODE):
                 assigned.setdefault(position, Assigned(node, core.now))
         idle = self._fastest_idle(state)
         for position, assignment in assigned.items():
@@ -239,8 +236,7 @@ class InputDispatch:
     def _candidates(self, job: Job) -> list[NodeId]:
         """Return the nodes that may get units of the job, without those that more urgent jobs need.
 
-        Those are the nodes that a job ahead in the queue could use, and the nodes that hold work of a chained
-        job.
+        Those are the nodes that a job ahead in the queue could use, and the nodes that hold work of a chained job.
         """
         nodes = self._allowed_nodes(job)
         # These units would go first there, and hold up a chained job that no other node can continue.
@@ -319,8 +315,7 @@ class InputDispatch:
     def _assign_unit(
         self, state: _Round, position: int, results: list[JobResult], free: list[NodeId]
     ) -> None:
-        """Assign the unit at `position`, with its input `results`,
-        to the free node that would finish it first.
+        """Assign the unit at `position`, with its input `results`, to the free node that would finish it first.
 
         Nodes that have failed at the unit are skipped while another node has not tried it. A unit with too
         many inputs fails.

@@ -52,8 +52,7 @@ class PostProcessing:
         """The assignments, by job and position."""
 
     def assign(self, job: Job) -> None:
-        """Assign every post-processing step that is ready and has no node,
-        if this node is the first keeper."""
+        """Assign every post-processing step that is ready and has no node, if this node is the first keeper."""
         core = self._core
         before = self._assignments.pop(job.id, {})
         if not job.facts.awaiting_post_processing or job.ended or job.paused or not core.is_first_keeper(job):
@@ -83,8 +82,7 @@ class PostProcessing:
             self._core.send(assigner, WorkReturned(job.id, span))
 
     def on_returned(self, job: Job, node: NodeId, spans: tuple[int, ...]) -> None:
-        """Handle steps that `node` has returned.
-        They are assigned again, and that node is skipped for a while."""
+        """Handle steps that `node` has returned. They are assigned again, and that node is skipped for a while."""
         returned = from_numbers(spans, job.layout.total)
         for position, assignment in self._assignments.get(job.id, {}).items():
             if assignment.node == node and position in returned:
@@ -95,8 +93,7 @@ class PostProcessing:
     # --- choosing a node ----------------------------------------------------------------------------
 
     def _is_assigned(self, job: Job, position: int) -> bool:
-        """Return whether a node claims the step,
-        or was assigned it so recently that its claim may be in transit.
+        """Return whether a node claims the step, or was assigned it so recently that its claim may be in transit.
 
         A claim by another node than the assigned one is recorded as the new assignment.
         """
@@ -120,8 +117,8 @@ class PostProcessing:
         return claim is not None and position in claim.spans
 
     def _assign_step(self, job: Job, place: int, position: int) -> None:
-        """Assign the step of the frame at index `place` to the best node,
-        if there is one and all pieces are available."""
+        """Assign the post-processing of the frame at `place` in the render order to the best node, if there is one
+        and all pieces are available."""
         core = self._core
         before = self._assignments[job.id].get(position)
         unable = {} if before is None else before.declined_until
@@ -160,8 +157,7 @@ class PostProcessing:
     ) -> NodeId | None:
         """Return the node that would finish the step first, or None if no node may take it.
 
-        If possible, this is a node that has not failed at the step, has the scene, and is past its first
-        unit.
+        If possible, this is a node that has not failed at the step, has the scene, and is past its first unit.
         """
         core = self._core
         able = [

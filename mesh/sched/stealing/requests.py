@@ -24,11 +24,9 @@ _MAX_HINTS = 4
 _MAX_MISSES = 3
 """A pass over the parked requests ends once this many of them could not be served."""
 _PAUSE_PER_REQUEST = 0.001
-"""The seconds between two passes, for each request that a pass skips. The total is at most
-`flush_seconds`."""
+"""The seconds between two passes, for each request that a pass skips. The total is at most `flush_seconds`."""
 _RECHECK_SECONDS = 0.05
-"""The minimum seconds before a node with parked requests checks again whether its running units can be
-split."""
+"""The minimum seconds before a node with parked requests checks again whether its running units can be split."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,8 +51,7 @@ class StealRequests:
     def on_request(self, sender: NodeId, request: StealRequest) -> None:
         """Answer a steal request with work or a hint, or else park or refuse it.
 
-        It replaces the thief's parked request. Duplicates and requests from an earlier boot of the thief are
-        ignored.
+        It replaces the thief's parked request. Duplicates and requests from an earlier boot of the thief are ignored.
         """
         core = self._core
         peer = core.peers.get(sender)
@@ -136,8 +133,7 @@ class StealRequests:
     # --- answers ------------------------------------------------------------------------------------
 
     def _answer(self, thief: NodeId, request: StealRequest) -> bool:
-        """Grant work, or refer a waiting thief to a node with spare work.
-        Returns whether the request is answered."""
+        """Grant work, or refer a waiting thief to a node with spare work. Returns whether the request is answered."""
         if self._victim.try_grant(thief, request):
             return True
         return request.wait and self._send_hint(thief, request)

@@ -81,8 +81,7 @@ class Rescue:
         return False
 
     def _is_active(self, job: Job) -> bool:
-        """Return whether the job needs regular patrols: it has recent activity, or unclaimed or doubly
-        claimed work.
+        """Return whether the job needs regular patrols: it has recent activity, or unclaimed or doubly claimed work.
 
         A patrol also settles the job. Machine limits, jobs with inputs and post-processing rely on that to
         retry their steps.
@@ -116,8 +115,7 @@ class Rescue:
         return not core.is_keeper(source) and (job.submitter == core.me or core.is_first_keeper(job))
 
     def patrol(self, job: Job) -> None:
-        """Expire old claims, adopt work that has stayed unclaimed,
-        and release work that another node claims too.
+        """Expire old claims, adopt work that has stayed unclaimed, and release work that another node claims too.
 
         If the reachable nodes are running out of work, the claims of unreachable nodes are expired as well.
         """

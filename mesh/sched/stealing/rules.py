@@ -34,17 +34,14 @@ class VictimWork:
     chunk: int
     """The most that one node gets in one grant, or 0 for no limit."""
     nodes: int = 1
-    """How many nodes the victim's work is for: itself, and the subtrees that have not had their
-    shares."""
+    """How many nodes the victim's work is for: itself, and the subtrees that have not had their shares."""
     has_last_step: bool = False
-    """Whether frames have post-processing, for which the pieces of a split frame must be collected
-    again."""
+    """Whether frames have post-processing, for which the pieces of a split frame must be collected again."""
 
 
 @dataclass(frozen=True, slots=True)
 class Portion:
-    """The buckets that a thief gets: from the end of the owned work,
-    or else from the end of the running unit."""
+    """The buckets that a thief gets: from the end of the owned work, or else from the end of the running unit."""
 
     owned: int = 0
     tail: int = 0
@@ -53,8 +50,7 @@ class Portion:
 def portion(
     victim_work: VictimWork, mine: float, thief: float, *, i_render: bool, idle: bool, nodes: int = 1
 ) -> Portion:
-    """Return how much a thief gets.
-    `thief` and `mine` are the two speeds in buckets per second, or 0 if unknown.
+    """Return how much a thief gets. `thief` and `mine` are the two speeds in buckets per second, or 0 if unknown.
 
     The thief gets half or, if both speeds are known, so much that both nodes finish together. During the
     first distribution of a job, each side may stand for several nodes (`nodes` and `victim_work.nodes`), and they
@@ -80,9 +76,8 @@ def portion(
             )
             return Portion(owned=min(frames * victim_work.frame_size, limit))
         count = min(round(fair_share), victim_work.owned)
-        if (
-            is_distributing and idle and victim_work.in_progress
-        ):  # with more nodes than units, every share would be nothing
+        # With more nodes than units, every share would be rounded to nothing.
+        if is_distributing and idle and victim_work.in_progress:
             count = max(1, count)
         # Round most of a frame up to a whole one, so that its pieces need not be collected again.
         prefers_whole_frame = victim_work.has_last_step and victim_work.in_progress and not is_distributing
@@ -179,8 +174,7 @@ def _spare_per_cost(victim: VictimCandidate) -> float:
 
 
 def min_piece_size(pace: float, seconds: float) -> int:
-    """Return how many buckets take `seconds` at `pace` seconds each: at least one,
-    or 0 if the pace is unknown."""
+    """Return how many buckets take `seconds` at `pace` seconds each: at least one, or 0 if the pace is unknown."""
     if pace <= 0:
         return 0
     return max(1, round(seconds * inverse(pace)))

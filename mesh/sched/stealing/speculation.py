@@ -43,8 +43,7 @@ from mesh.wire.stealing import StealGrant, StealRequest, Want
 _MIN_BUDGET = 4
 """This many speculative starts are allowed however small the job is."""
 _MAX_FAILED_HELPERS = 3
-"""If this many helpers have failed at a unit, the frame is the likely cause, and no further node is
-asked."""
+"""If this many helpers have failed at a unit, the frame is the likely cause, and no further node is asked."""
 _HINT_PAUSE_SECONDS = 0.2
 """A straggler is named to one idle node at a time."""
 _SCAN_SECONDS, _SCAN_SECONDS_PER_CLAIM = 1.0, 0.005
@@ -176,8 +175,7 @@ class Speculation:
     def has_answered(self, thief: NodeId, request: StealRequest) -> bool:
         """Return whether this request already has a speculative grant.
 
-        A request arrives twice if two keepers have named this node, and its `GrantTaken` must stand for one
-        unit only.
+        A request arrives twice if two keepers have named this node, and its `GrantTaken` must stand for one unit only.
         """
         starts = (self._unconfirmed.get((want.job, thief, request.request)) for want in request.wants)
         return any(asked is not None and self._may_be_confirmed(asked) for asked in starts)
@@ -255,9 +253,8 @@ class Speculation:
         scanned_at, nodes = self._scans.get(job.id, (-1e9, []))
         due = scanned_at + min(_SCAN_SECONDS, _SCAN_SECONDS_PER_CLAIM * len(job.replica.claims))
         if scanned_at < core.now < due:
-            core.set_timer(
-                (SchedTimer.SERVE,), due
-            )  # a claim that arrived since the scan may be the last event for a long time
+            # A claim that arrived since the scan may be the last event for a long time.
+            core.set_timer((SchedTimer.SERVE,), due)
         elif core.now >= due:
             left = {node: self._longest_wait(job, node) for node in job.replica.claims if node in core.peers}
             nodes = nlargest(_MAX_STRAGGLERS, (node for node in left if left[node] > 0), key=left.__getitem__)
@@ -351,8 +348,7 @@ class Speculation:
     def _has_stall_rule(self, node: NodeId) -> bool:
         """Return whether the node's release has the stall rule, which came with `SCENE_CORRECTIONS`.
 
-        An older release would end a frame that reports no progress and pass it on, until its attempts are
-        used up.
+        An older release would end a frame that reports no progress and pass it on, until its attempts are used up.
         """
         peer = self._core.peers.get(node)
         return node == self._core.me or bool(peer and peer.features & Feature.SCENE_CORRECTIONS)
@@ -404,8 +400,8 @@ class Speculation:
         return {fact.helper for fact in failed if IntervalSet([job.layout.span(fact.unit)]).overlaps(*span)}
 
     def _is_helping(self, job: Job, helped: NodeId, fact: SpeculationFact, span: Interval) -> bool:
-        """Return whether the helper of a speculative start is still working on it. It may have died,
-        restarted, failed at the unit, or been taken back by its owner."""
+        """Return whether the helper of a speculative start is still working on it. It may have died, restarted or
+        failed at the unit, or may no longer render the job, for example because its owner is using the machine."""
         core = self._core
         helper = core.myself() if fact.helper == core.me else core.peers.get(fact.helper)
         if helper is None or 0 < fact.helper_boot < helper.boot or fact in self._returned.get(job.id, ()):
@@ -470,8 +466,7 @@ class Speculation:
         self._unconfirmed.pop((job.id, helper, request), None)
 
     def on_returned(self, job: Job, helper: NodeId, spans: IntervalSet, *, has_failed: bool) -> None:
-        """Note that a helper has declined, stopped or failed these positions,
-        so that another helper may be asked."""
+        """Note that a helper has declined, stopped or failed these positions, so that another helper may be asked."""
         if returned := {
             fact: has_failed
             for start, stop, _, fact in job.facts.speculations

@@ -73,7 +73,8 @@ class Thief:
         """The jobs whose `tree.parent` may still have to be asked for the initial share. Scanning all jobs
         would take too long."""
         self._parked_requests: list[int] = []
-        """The numbers of the requests that were parked with other nodes during the latest back-off."""
+        """The numbers of the requests that were parked with other nodes. The first back-off after a
+        reset clears the list."""
         self._refusals = 0
         self._refused_by: dict[NodeId, None] = {}
         self._backoff_until = 0.0
@@ -83,8 +84,7 @@ class Thief:
         self._backoffs = 0
         """How often this node has backed off since the last reset."""
         self._skipped = 0
-        """How many of the best-ranked jobs to skip because they had no work. A request can name only a few
-        jobs."""
+        """How many of the best-ranked jobs to skip because they had no work. A request can name only a few jobs."""
         self._asked = 0
         self._granted = 0
 
@@ -161,8 +161,7 @@ class Thief:
             self._core.set_timer((SchedTimer.SEEK,), self._core.now)
 
     def _peek(self, jobs: list[Job]) -> None:
-        """During a back-off, ask a victim anyway if the claims of a job
-        that this node follows show spare work."""
+        """During a back-off, ask a victim anyway if the claims of a job that this node follows show spare work."""
         core = self._core
         known = [job for job in jobs if core.follows_ledger(job)]
         if known and core.now >= self._peek_at and self._refusals < _MAX_REFUSALS:
@@ -327,8 +326,7 @@ class Thief:
         return [VictimCandidate(node, spare.get(node, 0), core.steal_cost(node)) for node in known]
 
     def _slow_senders(self, job: Job) -> list[NodeId]:
-        """On the submitter, return the nodes that are still uploading units
-        that this node could render again.
+        """On the submitter, return the nodes that are still uploading units that this node could render again.
 
         The submitter asks for those units ahead of time, because a round trip on a full link is long.
         """
@@ -360,8 +358,7 @@ class Thief:
         core.set_timer((SchedTimer.STEAL, request), core.now + patience)
 
     def _park_and_back_off(self, wants: tuple[Want, ...]) -> None:
-        """Park a request for these jobs, and back off.
-        The request is repeated after the pause, in case it was lost.
+        """Park a request for these jobs, and back off. The request is repeated after the pause, in case it was lost.
 
         Each job's request goes to this node's home for that job. Jobs without a home go to the lifelines,
         unless they are about to finish.
@@ -401,8 +398,7 @@ class Thief:
         self._core.send(node, StealRequest(number, self._core.boot, wants, wait=True, idle=True))
 
     def _home(self, job: Job) -> NodeId | None:
-        """Return the live keeper that this node reports to,
-        or None if this node follows the ledger itself."""
+        """Return the live keeper that this node reports to, or None if this node follows the ledger itself."""
         core, home = self._core, job.replica.home_keeper
         return home if not core.follows_ledger(job) and home in core.live_keepers(job) else None
 

@@ -48,8 +48,7 @@ class Victim:
         return any(grant.answers(thief, request.request) for grant in grants)
 
     def on_taken(self, job: Job, sender: NodeId, request: int) -> None:
-        """Handle a thief's confirmation of a grant.
-        The positions are remembered, to adopt them if the thief dies."""
+        """Handle a thief's confirmation of a grant. The positions are remembered, to adopt them if the thief dies."""
         granted = job.work.confirm_grant(sender, request)
         if granted is not None:
             if not job.ended:
@@ -76,8 +75,7 @@ class Victim:
         self._speculation.on_failed(job, thief, request)
 
     def on_peer_down(self, thief: NodeId) -> None:
-        """Take back the unconfirmed grants of a dead thief,
-        and adopt what it had confirmed and not finished."""
+        """Take back the unconfirmed grants of a dead thief, and adopt what it had confirmed and not finished."""
         for job in self._core.jobs.values():
             job.tree.remove_child(thief)
             self._take_back(job, lambda grant: grant.thief == thief)
@@ -192,8 +190,7 @@ class Victim:
         return []
 
     def _would_render_next(self, job: Job) -> bool:
-        """Return whether this node would render the job's next unit itself,
-        because no other job ranks higher.
+        """Return whether this node would render the job's next unit itself, because no other job ranks higher.
 
         It may hold only units that it has failed at: the node that it passed them to can return them before
         it learns of the failure.
@@ -207,8 +204,7 @@ class Victim:
         return is_next and self._runner.next_unit(job) is not None
 
     def _not_failed_by(self, job: Job, thief: NodeId, owned: IntervalSet) -> IntervalSet:
-        """Return `owned` without the units that the thief has failed at and
-        that another node has yet to try."""
+        """Return `owned` without the units that the thief has failed at and that another node has yet to try."""
         core, failures = self._core, job.facts.failures
         able = set(core.eligible_peers(job)) | ({core.me} if core.i_can_render(job) else set())
         rest = owned.copy()

@@ -1,5 +1,4 @@
-"""Estimates which nodes have spare work: from the claims if this node follows the job's ledger,
-or else from hints.
+"""Estimates which nodes have spare work: from the claims if this node follows the job's ledger, or else from hints.
 
 A keeper knows all claims. In every summary and refusal it names a few nodes near the receiver that have much
 spare work, so a thief knows which victim to ask before it runs out.
@@ -33,8 +32,7 @@ _MAX_CANDIDATES = 8
 """How many possible victims are compared."""
 _HINT_PAUSE_SECONDS = 0.2
 _TABLE_SECONDS = 5e-5
-"""The lifetime of the table of nodes with spare work, per claim. Ten thousand claims are scanned twice a
-second."""
+"""The lifetime of the table of nodes with spare work, per claim. Ten thousand claims are scanned twice a second."""
 _CAUTION = 4.0
 """How strongly uneven render times reduce the progress that a node is assumed to have made."""
 
@@ -86,11 +84,9 @@ class WorkHints:
         ]
 
     def hint_for(self, job: Job, thief: NodeId, speed: float) -> Hint | None:
-        """Return a hint for an idle `thief` that renders `speed` buckets per second,
-        or None if no steal would pay.
+        """Return a hint for an idle `thief` that renders `speed` buckets per second, or None if no steal would pay.
 
-        Each victim is named only once in a while, because the first thief that learns of its work will take
-        it.
+        Each victim is named only once in a while, because the first thief that learns of its work will take it.
         """
         core = self._core
         info = core.peers.get(thief)
@@ -107,8 +103,7 @@ class WorkHints:
         return None
 
     def has_stealable_work(self, job: Job, thief: NodeId, pace: float) -> bool:
-        """Return whether any node seems to have work
-        that is worth stealing for a thief with `pace` seconds per bucket."""
+        """Return whether any node seems to have work that is worth stealing for a thief with `pace` seconds per bucket."""
         core = self._core
         return any(
             self._is_worth_stealing(hint, inverse(pace), core.steal_cost(hint.node))
@@ -116,8 +111,7 @@ class WorkHints:
         )
 
     def is_worth_waiting_for(self, job: Job) -> bool:
-        """Return whether it is worth waiting for work of this job,
-        because some node will be busy long enough to share.
+        """Return whether it is worth waiting for work of this job, because some node will be busy long enough to share.
 
         This is also true if this node cannot tell, because it does not follow the ledger or the work is just
         changing hands.
@@ -149,8 +143,7 @@ class WorkHints:
         )
 
     def _is_worth_stealing(self, hint: Hint, speed: float, cost: float) -> bool:
-        """Return whether a thief of this speed should ask the hinted node,
-        if a steal takes `cost` seconds."""
+        """Return whether a thief of this speed should ask the hinted node, if a steal takes `cost` seconds."""
         seconds = self._core.config.grain_seconds(cost)
         return worth_asking(hint.spare, hint.speed, speed, seconds) or self._is_neglected(hint)
 
@@ -194,8 +187,7 @@ class WorkHints:
         return near[: count - len(far)] + far
 
     def _aged(self, job: Job, hint: Hint, age: float) -> Hint:
-        """Reduce a hint that is `age` seconds old by what its node has rendered
-        and other thieves have taken since."""
+        """Reduce a hint that is `age` seconds old by what its node has rendered and other thieves have taken since."""
         speed = hint.speed or speed_of(job, self._core.me, self._core.now)
         left = self._spare_left(job, hint.spare, age, speed)
         return replace(

@@ -1,2 +1,1 @@
-"""Keeps results and scenes on disk: replicates them, checks and evicts them,
-and has lost results rendered again."""
+"""Keeps results and scenes on disk: replicates them, checks and evicts them, and has lost results rendered again."""

@@ -41,8 +41,8 @@ class Availability:
     def review(self, job: Job) -> None:
         """Find the results whose holders are all offline, and record them as lost once the wait is over.
 
-        The rest is kept in `job.stored.offline_results`, and a timer repeats the review. Only one keeper records
-        losses, and not while it may be cut off itself.
+        The rest is kept in `job.stored.offline_results`, and a timer repeats the review. Normally only the first
+        keeper records losses, and not while it may be cut off itself.
         """
         core = self._core
         before, job.stored.offline_results = job.stored.offline_results, None
@@ -86,11 +86,10 @@ class Availability:
             self._give_up_on(job, nodes, [pixels])
 
     def stop_waiting(self, job: Job) -> None:
-        """Handle a user's retry: stop waiting,
-        and record as lost every result that no online node holds or sends.
+        """Handle a user's retry, or request to continue without offline nodes: stop waiting, and record as lost
+        every result that no online node holds or sends.
 
-        Those are rendered again at once. If a node has one after all, it reports that, and the result counts
-        again.
+        Those are rendered again at once. If a node has one after all, it reports that, and the result counts again.
         """
         job.stored.ignores_offline_nodes = True
         if self._records_losses(job):
@@ -105,8 +104,7 @@ class Availability:
         self._core.set_timer((SchedTimer.AWAY, job.id), self._core.now + self._core.config.settle_seconds)
 
     def want(self, job: Job, frame: int | None) -> bool:
-        """Handle a client's need for a frame (`WantFrames`),
-        and return whether anything has to be rendered again.
+        """Handle a client's need for a frame (`WantFrames`), and return whether anything has to be rendered again.
 
         The results of a delivered frame are recorded as lost if their holders lack them or have been offline
         for a while. If `frame` is None, the client wants the whole job, and the answer is whether the ledger
@@ -178,8 +176,7 @@ class Availability:
         return absent
 
     def _absence(self, job: Job, absent: Absent, cut_off: bool) -> OfflineResults:
-        """Summarize the unavailable results for the job's status.
-        There is no deadline while this node may be cut off."""
+        """Summarize the unavailable results for the job's status. There is no deadline while this node may be cut off."""
         results = [job.facts.results[index][1] for found in absent.values() for index in found]
         nodes = tuple(
             dict.fromkeys(node for holders in absent for node in self._returning_holders(job, holders))
@@ -214,9 +211,9 @@ class Availability:
     def _may_be_cut_off(self, job: Job, absent: Absent) -> bool:
         """Return whether this node must keep waiting, because it may be the one that is cut off.
 
-        That is so if it has heard from no other node, or if it misses more than two nodes and more than it
-        sees. Nodes that left at about the same time as the holders count as missed. It also waits if
-        `away_seconds` is 0.
+        That is so if it has no online peer and has heard from none since it started or woke, or if it misses more
+        than two nodes and more than it sees, counting itself. Nodes that left at about the same time as the holders
+        count as missed. It also waits if `away_seconds` is 0.
         """
         core = self._core
         if core.config.away_seconds <= 0:

@@ -48,8 +48,7 @@ class PendingCopy:
     block: bytes = b""
     """The whole result, if it is small enough to travel with the request."""
     units: list[StoredRecord] = field(default_factory=list)
-    """The units that are published when the copy is confirmed. It is empty if a lost copy is being
-    replaced."""
+    """The units that are published when the copy is confirmed. It is empty if a lost copy is being replaced."""
     asked: NodeId | None = None
     asked_at: float = 0.0
     until: float = 0.0
@@ -78,8 +77,7 @@ class Copies:
         self._refused: dict[tuple[JobId, NodeId], float] = {}
         """Nodes that could not copy a result of a job, and when. Others are asked first for a while."""
         self._avoided_until: dict[NodeId, float] = {}
-        """The nodes that have let a request wait without success, such as those behind a link outside its
-        hours."""
+        """The nodes that have let a request wait without success, such as those behind a link outside its hours."""
         self._incoming: dict[Digest, dict[tuple[JobId, NodeId], CopyPixels]] = {}
         """The results that this node is fetching as copies, with their requests. Several nodes may have
         rendered the same result."""
@@ -90,8 +88,7 @@ class Copies:
         return bool(self._pending or self._incoming)
 
     def unpublished(self, job: Job) -> list[StoredRecord]:
-        """Return the job's units that are on this disk
-        and wait for their second copy before they are published."""
+        """Return the job's units that are on this disk and wait for their second copy before they are published."""
         return [unit for key, pending in self._pending.items() if key[0] == job.id for unit in pending.units]
 
     def waiting_for(self, key: CopyKey) -> list[StoredRecord]:
@@ -162,8 +159,7 @@ class Copies:
             self._core.set_timer((SchedTimer.SCRUB,), self._core.now + self._core.config.settle_seconds)
 
     def on_copied(self, job: Job, sender: NodeId, answer: PixelsCopied) -> None:
-        """Handle the answer to a copy request: publish the waiting units if it succeeded,
-        or else try another node.
+        """Handle the answer to a copy request: publish the waiting units if it succeeded, or else try another node.
 
         A known holder also sends a negative answer unasked when it has lost its copy, which is then replaced.
         """
@@ -203,8 +199,7 @@ class Copies:
         return node in self._avoided_until and self._core.now < self._avoided_until[node]
 
     def on_progress(self, job: Job, sender: NodeId, progress: CopyProgress) -> None:
-        """Extend the deadline of a transfer that is making progress,
-        and of the other active transfers to that node."""
+        """Extend the deadline of a transfer that is making progress, and of the other active transfers to that node."""
         key = (job.id, progress.pixels)
         pending = self._pending.get(key)
         if pending is None or pending.asked != sender or pending.link is None:
@@ -267,17 +262,16 @@ class Copies:
             self._enqueue((job.id, pixels))
 
     def on_peer_down(self, node: NodeId) -> None:
-        """Send the open requests of a dead node to other nodes, whether or not it had received them."""
+        """Choose another node for each copy that the dead `node` was asked to store, whether or not it got the request."""
         for (job_id, pixels), pending in list(self._pending.items()):
             job = self._core.jobs.get(job_id)
             if pending.asked == node and job is not None:
                 self.on_timeout(job, pixels, node)
 
     def _publish(self, job: Job, record: StoredRecord, holders: tuple[NodeId, ...]) -> None:
-        """Append the result to the ledger with its other `holders`,
-        and remove the unit from this node's claim."""
+        """Append the result to the ledger with its other `holders`, and remove the unit from this node's claim."""
         core = self._core
-        # The ledger says that this node has lost identical data before, so correct that first.
+        # If the ledger lists this node as having lost identical data, the new result would not count as held here.
         if job.facts.holders.has_lost(core.me, record.pixels):
             self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, record.pixels)))
         self._recorder.append(job, Entry(result=record.as_result(holders[:8])))
@@ -292,7 +286,8 @@ class Copies:
         self.start_copies()
 
     def _take_off_link(self, key: CopyKey, pending: PendingCopy, *, has_arrived: bool = False) -> None:
-        """Take a copy off its link."""
+        """End a copy's request, and free its place on the link. With `has_arrived`, the transfer counts
+        towards the link's rate."""
         pending.asked = None
         link, pending.link = pending.link, None
         if link is not None:
@@ -512,8 +507,7 @@ class Copies:
             pending.is_new = False
 
     def _other_holders(self, job: Job, request: CopyPixels) -> tuple[NodeId, ...]:
-        """Return the other holders that the request names,
-        without those that the ledger knows to have lost the result."""
+        """Return the other holders that the request names, without those that the ledger knows to have lost the result."""
         known = job.facts.holders.believed(request.pixels, request.holders)
         return tuple(node for node in known if node != self._core.me)
 
@@ -551,8 +545,7 @@ class Copies:
                 self._recorder.append(job, Entry(holder=job.facts.holders.statement(core.me, pixels)))
 
     def make_evictable(self, job: Job, pixels: Digest) -> None:
-        """Unpin a result so that the cache may evict it,
-        unless an unpublished unit still waits for its copy."""
+        """Unpin a result so that the cache may evict it, unless an unpublished unit still waits for its copy."""
         if self._stop_copying(job, pixels):
             self._save(job, pixels, replace(job.stored.copies[pixels], is_evictable=True))
             # An audit may still want to compare it.
@@ -587,8 +580,7 @@ class Copies:
         self.start_copies()
 
     def _queue_if_needed(self, job: Job, pixels: Digest) -> None:
-        """Queue a copy of a result that needs a backup and has no other live holder,
-        unless one is in progress."""
+        """Queue a copy of a result that needs a backup and has no other live holder, unless one is in progress."""
         key = (job.id, pixels)
         if (
             key not in self._pending
@@ -600,15 +592,14 @@ class Copies:
             self._queue[key] = None
 
     def on_holder_gone(self, node: NodeId) -> None:
-        """Stop counting a node that has been offline for long as a holder, and replace its copies."""
+        """Replace the copies of a node that has been offline for `recopy_seconds`. It no longer counts as their holder."""
         for job in self._core.jobs.values():
             for copy in job.stored.copies.values():
                 copy.remove_holder(node)
             self.replace_lost_copies(job)
 
     def check_other_holder(self, job: Job, pixels: Digest) -> None:
-        """Ask one other holder to confirm or restore its copy of a result
-        that a scrub has found on this disk.
+        """Ask one other holder to confirm or restore its copy of a result that a scrub has found on this disk.
 
         After a restart or a disk fault, neither node may know what has happened to the other's copy.
         """
@@ -646,8 +637,7 @@ class Copies:
             self._recorder.append(job, Entry(holder=HolderFact(pixels, held=False)))
 
     def drop_job(self, job: Job) -> None:
-        """Cancel all of a job's pending and incoming copies.
-        Its unpublished units are discarded on purpose."""
+        """Cancel all of a job's pending and incoming copies. Its unpublished units are discarded on purpose."""
         self._discard(job, job.stored.unpublished)
         job.stored.unpublished = []
         for key in [key for key in self._pending if key[0] == job.id]:

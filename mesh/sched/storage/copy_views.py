@@ -26,8 +26,7 @@ def delivered_results(job: Job, frame: int) -> list[ResultFact]:
 
 
 def unconfirmed_frames(job: Job, after: int) -> set[int]:
-    """Return the frames that are not delivered and have a result from index `after` on
-    that is not delivered either."""
+    """Return the frames that are not delivered and have a result from index `after` on that is not delivered either."""
     copies, facts = job.stored.copies, (fact for _, fact in job.facts.results[after:])
     frames = {
         fact.unit.frame for fact in facts if not (fact.pixels in copies and copies[fact.pixels].is_delivered)
@@ -36,8 +35,7 @@ def unconfirmed_frames(job: Job, after: int) -> set[int]:
 
 
 def final_results(job: Job, frame: int) -> list[JobResult]:
-    """Return the valid results that go into a frame's files.
-    If the job has post-processing, the pieces are left out."""
+    """Return the valid results that go into a frame's files. If the job has post-processing, the pieces are left out."""
     facts, layout = job.facts, job.layout
     indices = filter(facts.counts, facts.results_of(layout.place(frame)))
     return [

@@ -31,8 +31,7 @@ _MIN_PAUSE, _MAX_PAUSE = 1.0, 600.0
 _PAUSE_PER_PEER = 0.01
 """This limits the requests that reach a submitter, however large the farm is."""
 FETCH_SECONDS = 240.0
-"""For this long after its job's end, a frame that was rendered again stays pinned for the client that
-missed it."""
+"""For this long after its job's end, a frame that was rendered again stays pinned for the client that missed it."""
 _NOTHING_TO_WRITE = DeliveryState.DELIVERED, DeliveryState.REPLACED
 
 
@@ -63,8 +62,7 @@ class Eviction:
             self._plan_request(source)
 
     def _plan_request(self, job: Job) -> None:
-        """Set the timer for the next eviction request,
-        if this node pins something that the submitter could release.
+        """Set the timer for the next eviction request, if this node pins something that the submitter could release.
 
         Any relevant change resets the back-off. Requests stop once the job has ended and the pause is at its
         maximum, unless disk space is short.
@@ -136,8 +134,8 @@ class Eviction:
             return False
         readers = self._readers(job) if RULES[kind_of(job.manifest)].is_intermediate else []
         return all(
-            user.cancelled or user.delivered().summary().state in _NOTHING_TO_WRITE
-            for user in readers or [job]
+            reader.cancelled or reader.delivered().summary().state in _NOTHING_TO_WRITE
+            for reader in readers or [job]
         )
 
     @property
@@ -194,13 +192,13 @@ class Eviction:
             """Return whether the result's frame is delivered. A result of a later epoch is not: it belongs to a
             rerender that this node has not learned of yet."""
             found = delivered(fact.unit.frame) if fact.unit.frame in job.stored.written else []
-            return any(fact.epoch <= other_fact.epoch for other_fact in found)
+            return any(fact.epoch <= written.epoch for written in found)
 
         def is_useful(frame: int) -> bool:
             """Return whether a delivered frame's result may still be read. If a client ever missed it, it has
             probably been rendered again for that client."""
             was_missed = is_recent and any(
-                other_fact.pixels in job.facts.holders.ever_lost for other_fact in delivered(frame)
+                fact.pixels in job.facts.holders.ever_lost for fact in delivered(frame)
             )
             return is_last_copy or was_missed or any(_reads(reader, frame) for reader in readers)
 
@@ -211,16 +209,13 @@ class Eviction:
             if (
                 not facts
                 or job.manifest.traits.chained
-                or any(job.layout.is_sum(other_fact.unit) for other_fact in facts)
+                or any(job.layout.is_sum(fact.unit) for fact in facts)
             ):
                 continue
-            if all(
-                _is_piece(job, other_fact) and is_finished(other_fact.unit.frame, other_fact.epoch)
-                for other_fact in facts
-            ):
+            if all(_is_piece(job, fact) and is_finished(fact.unit.frame, fact.epoch) for fact in facts):
                 yield root
             elif all(map(is_delivered, reversed(facts))):
-                is_free = not any(is_useful(other_fact.unit.frame) for other_fact in facts)
+                is_free = not any(is_useful(fact.unit.frame) for fact in facts)
                 if is_free or shortage > 0:
                     shortage -= 0 if is_free else facts[0].size
                     yield root

@@ -42,8 +42,7 @@ class ResultSpace:
         self.review()
 
     def review(self) -> None:
-        """Recompute the shortage, and touch the jobs that it affects.
-        Call this after results were pinned or unpinned."""
+        """Recompute the shortage, and touch the jobs that it affects. Call this after results were pinned or unpinned."""
         if self._space is None:
             return
         jobs, was_short = self._core.jobs.values(), self.shortage > 0
@@ -56,8 +55,7 @@ class ResultSpace:
                 self._core.touch(job)
 
     def update(self, job: Job) -> None:
-        """Record in the ledger whether this node has free space for the job,
-        and refresh the job's list of full nodes."""
+        """Record in the ledger whether this node has free space for the job, and refresh the job's list of full nodes."""
         core, stored, is_full, full = (
             self._core,
             job.stored,
@@ -112,8 +110,7 @@ class ResultSpace:
     def _fits(self, job: Job, size: int) -> bool:
         """Return whether `size` more bytes of the job fit without using the reserve.
 
-        A small job may use three quarters of the reserve, and a job that holds nothing here may use half of
-        it.
+        A small job may use three quarters of the reserve, and a job that holds nothing here may use half of it.
         """
         if self._space is None:
             return True

@@ -22,8 +22,7 @@ from mesh.wire.effects import Fetch
 from mesh.wire.ledger import Entry, SceneFact
 
 _FRAMES_AHEAD = 2
-"""The files of this many further frames are prefetched. Frames after those may still go to other
-nodes."""
+"""The files of this many further frames are prefetched. Frames after those may still go to other nodes."""
 _COPIES_AT_ONCE = 4
 """Safety copies are fetched a few at a time, so that they do not delay the files that a renderer waits for."""
 _MAX_HOLDERS = 16
@@ -86,8 +85,7 @@ class PartFetcher:
             self.keep(job)
 
     def on_blob(self, root: Digest, *, here: bool, is_postponed: bool) -> list[Job]:
-        """Handle the end of a fetch, if it was for a part of a scene.
-        Returns the jobs that have gained the part.
+        """Handle the end of a fetch, if it was for a part of a scene. Returns the jobs that have gained the part.
 
         A new part is announced in the ledger. A failed one is retried after a pause, which depends on the
         job's rank if the disk was full.

@@ -40,11 +40,10 @@ from mesh.wire.records import EndedRecord
 _MAX_HOLDERS = 16
 _RETRY_SECONDS = 3.0
 _MARGIN = 1.25
-"""A transfer is stopped only if it takes this many times as long as the job. Both times are estimates,
-and it should not stop and start repeatedly."""
+"""A transfer is stopped only if it takes this many times as long as the job. Both times are estimates, and it
+should not stop and start repeatedly."""
 _MEASURE_SECONDS = 120.0
-"""A stopped transfer is tried again after this time, because the link may have been busy with something
-else."""
+"""A stopped transfer is tried again after this time, because the link may have been busy with something else."""
 
 
 class Scenes:
@@ -202,9 +201,8 @@ class Scenes:
             core.touch(job)
             if not here:
                 job.stored.scene = SceneState.ABSENT
-                if (
-                    core.me in job.facts.scene_holders
-                ):  # recorded by an earlier process run; the disk has lost it
+                # An earlier process run may have recorded a scene that the disk has lost since.
+                if core.me in job.facts.scene_holders:
                     self._recorder.append(job, Entry(scene=SceneFact(held=False)))
                 if is_postponed:
                     postpone(core, job, SchedTimer.SCENE)
@@ -222,9 +220,8 @@ class Scenes:
         """Record that the scene is on this disk, after a fetch of `transfer` seconds."""
         state = job.stored.parts
         job.stored.scene, state.scene = SceneState.HERE, parts or SceneParts()
-        state.needs_all |= (
-            job.manifest.inputs is not None
-        )  # its units are not numbered like the scene's frames
+        # The units of a job with inputs are not numbered like the scene's frames.
+        state.needs_all |= job.manifest.inputs is not None
         fact = SceneFact(held=True, transfer=transfer, parts=state.announced())
         self._recorder.append(job, Entry(scene=fact))
 

@@ -32,7 +32,7 @@ class Scrub:
         self._lost: dict[JobId, int] = {}
 
     def begin(self) -> None:
-        """Queue a check of every copy on this node that is not queued already."""
+        """Queue a check of each copy that should be on this disk, unless it is queued already or its job is cancelled."""
         waiting = {*self._waiting, *((job, pixels) for pixels, job in self._running.items())}
         for job in self._core.jobs.values():
             if not job.cancelled:
@@ -46,8 +46,7 @@ class Scrub:
         return not job.stored.copies[pixels].is_evictable or job.facts.holders.has_lost(self._core.me, pixels)
 
     def on_blob(self, root: Digest, *, here: bool) -> None:
-        """Handle the end of a check: record a lost copy,
-        or correct the ledger if it lists an intact one as lost."""
+        """Handle the end of a check: record a lost copy, or correct the ledger if it lists an intact one as lost."""
         job_id = self._running.pop(root, None)
         if job_id is None:
             return
@@ -70,8 +69,7 @@ class Scrub:
             self._recorder.append(job, Entry(holder=HolderFact(pixels, held=False)))
 
     def _start_checks(self) -> None:
-        """Start queued checks, a few at a time.
-        When all have ended, report how many results each job has lost."""
+        """Start queued checks, a few at a time. When all have ended, report how many results each job has lost."""
         core = self._core
         while self._waiting and len(self._running) < _MAX_RUNNING:
             job_id, pixels = self._waiting.popleft()

@@ -17,8 +17,7 @@ from mesh.model.ids import DIGEST_SIZE, NodeId
 from mesh.sched.state.peers import broadcast_key, node_of
 
 _MAX_SITE_GROUPS = 8
-"""The most subtrees for the other sites that sort before this node's site, and again for those after
-it."""
+"""The most subtrees for the other sites that sort before this node's site, and again for those after it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,8 +58,7 @@ def _subtree(keys: Sequence[bytes]) -> Subtree:
 
 
 def _site_groups(keys: Sequence[bytes]) -> list[list[bytes]]:
-    """Group the keys by site. If there are many sites,
-    neighbouring ones are merged into groups of about equal size."""
+    """Group the keys by site. If there are many sites, neighbouring ones are merged into groups of about equal size."""
     groups: list[list[bytes]] = []
     first = 0
     while first < len(keys):

@@ -130,8 +130,7 @@ class Claims:
         )
 
     def receive(self, job: Job, sender: NodeId, claim: ClaimSet) -> None:
-        """Store another node's claim unless it is stale,
-        and mark it for forwarding if keepers or watchers need it.
+        """Store another node's claim unless it is stale, and mark it for forwarding if keepers or watchers need it.
 
         The claims of banned nodes are ignored. A recent claim also proves that a node that seemed to have
         vanished is alive.

@@ -1,9 +1,9 @@
 """Spreads jobs and their edits to every node, and appoints each job's keepers.
 
 A new job is offered to all nodes of a small mesh, and down a tree in a large one (`broadcast_tree.py`). Edits
-spread by gossip: their author sends them to all or to a few random nodes, and nodes that learn something new
-forward them. Anti-entropy finds the nodes that were missed: half a second after a job was received, and then
-every few seconds (`job_lists.py`).
+spread by gossip: their author sends them to all nodes of a small mesh. In a large one it sends them to a few, and
+nodes that learn something new forward them. Anti-entropy finds the nodes that were missed: in a large mesh half a
+second after the broadcast, and in any mesh every few seconds (`job_lists.py`).
 """
 
 from __future__ import annotations
@@ -53,8 +53,8 @@ class Dissemination:
     # --- jobs ---------------------------------------------------------------------------------------
 
     def announce(self, job: Job) -> None:
-        """Offer a job that was submitted here to all nodes: directly to its keepers and in a small mesh, and
-        otherwise through the broadcast tree."""
+        """Offer a job that was submitted here to all nodes. In a small mesh, each gets it directly. In a large one
+        only the keepers do, and the others get it through the broadcast tree."""
         row = self._core.peers.keys_between(b"", _ABOVE_ALL)
         is_small = len(row) <= self._core.config.small_mesh
         keepers = [key for key in row if node_of(key) in job.keepers]
@@ -64,8 +64,7 @@ class Dissemination:
         )
 
     def forward(self, job: Job, low: bytes, high: bytes) -> None:
-        """Forward the job to the nodes with keys from `low` to `high`.
-        They will ask this node for their shares."""
+        """Forward the job to the nodes with keys from `low` to `high`. They will ask this node for their shares."""
         self._offer_to_subtrees(job, self._subtrees(job, self._core.peers.keys_between(low, high)))
 
     def _subtrees(self, job: Job, row: list[bytes]) -> list[Subtree]:
@@ -92,8 +91,7 @@ class Dissemination:
         job.tree.children.clear()
 
     def gossip_job(self, job: Job) -> None:
-        """Send the job's edits to a few random peers of a large mesh,
-        to find nodes that the broadcast has missed."""
+        """Send the job's edits to a few random peers of a large mesh, to find nodes that the broadcast has missed."""
         core = self._core
         if len(core.peers) > core.config.small_mesh:
             for node in core.peers.sample(core.rng, core.config.fanout):
@@ -102,8 +100,8 @@ class Dissemination:
     def on_offer(self, sender: NodeId, offer: JobOffer) -> Job | None:
         """Handle a job offer, and return the job if it is new here.
 
-        A new job is opened if its signature is valid and its submitter is within the memory allowance. For a
-        known job, the edits are merged. In both cases the offer is forwarded to the subtree that it names.
+        A new job is opened if its signature is valid and its submitter is within its memory quota. For a known job,
+        the edits are merged. In both cases the offer is forwarded to the subtree that it names.
         """
         core = self._core
         if offer.job in core.dropped and not self._try_revive(sender, offer):
@@ -137,8 +135,8 @@ class Dissemination:
         return job
 
     def _try_revive(self, sender: NodeId, offer: JobOffer) -> bool:
-        """Reopen a job that this node has dropped, if the offer has a retry from after its end. Returns
-        whether it did.
+        """Accept a forgotten job again if the offer has a retry, rerender or continuation from after its end.
+        Returns whether it did.
 
         Otherwise the sender was offline when the job ended, and is notified that the job was deleted or
         forgotten. A job that was set aside stays so, without an answer.
@@ -156,8 +154,7 @@ class Dissemination:
         return False
 
     def _forward_offer(self, job: Job, sender: NodeId, offer: JobOffer) -> None:
-        """Forward the job to the subtree that the offer names, if any,
-        with the sender as this node's parent."""
+        """Forward the job to the subtree that the offer names, if any, with the sender as this node's parent."""
         if offer.low < offer.high and not job.ended and job.tree.subtrees < _MAX_SUBTREES:
             job.tree.subtrees += 1
             job.tree.parent = sender if self._core.i_can_render(job) else None
@@ -243,8 +240,7 @@ class Dissemination:
         )
 
     def _accepts_edit(self, job: JobId, submitter: NodeId, sender: NodeId, edit: Edit) -> bool:
-        """Return whether a received edit is acceptable.
-        A forged one is reported once, with the node that sent it."""
+        """Return whether a received edit is acceptable. A forged one is reported once, with the node that sent it."""
         # Counters are timestamps. One from the far future would win against all later edits.
         if edit.counter > self._core.max_edit_counter():
             return False
@@ -259,8 +255,7 @@ class Dissemination:
         return False
 
     def _spread_edits(self, job: Job, sender: NodeId | None, new_edits: list[Edit]) -> None:
-        """Report newly applied edits to this node's clients,
-        and send all of the job's edits to other nodes."""
+        """Report newly applied edits to this node's clients, and send all of the job's edits to other nodes."""
         if not new_edits:
             return
         core = self._core
@@ -296,7 +291,7 @@ class Dissemination:
     # --- keepers ------------------------------------------------------------------------------------
 
     def appoint_keepers(self, job: Job) -> None:
-        """Rewrite the job's list of keepers if it lacks live nodes.
+        """Rewrite the job's list of keepers if a keeper is offline or unsuitable, or if there are too few.
 
         This is the task of the first live keeper. If none is left, every node that notices does it, and the
         last writer wins. A submitter that is not on the list puts itself back, and any node steps in if no

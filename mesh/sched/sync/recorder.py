@@ -1,5 +1,4 @@
-"""Writes this node's replica of a job's ledger.
-Every new entry and edit, local or received, goes through here.
+"""Writes this node's replica of a job's ledger. Every new entry and edit, local or received, goes through here.
 
 It is persisted, applied to the job's facts, and marked to be sent to the nodes that follow the ledger.
 `entry_effects.py` decides how this node reacts.
@@ -152,7 +151,7 @@ class Recorder:
         self.listener.on_rerender(job, before)
 
     def _apply_retry(self, job: Job) -> bool:
-        """Apply a retry edit that is newer than the job's failures, and return whether there was one."""
+        """Apply a retry edit that has not been applied yet, and return whether there was one."""
         retry = job.edits.get(EditName.RETRY)
         if retry is None or retry.counter <= job.facts.failures.epoch:
             return False
@@ -215,8 +214,7 @@ class Recorder:
         self._core.persist(job.id, log_key(run), run)
 
     def sign_logs(self, job: Job) -> None:
-        """Sign this node's new entries.
-        Call this before sending them, because other nodes refuse unsigned entries."""
+        """Sign this node's new entries. Call this before sending them, because other nodes refuse unsigned entries."""
         job.logs.sign(lambda name, height, digest: self._rights.sign_log(_head(job, name[1], height, digest)))
 
     def merge_run(self, job: Job, run: LogRun, sender: NodeId) -> MergeOutcome:

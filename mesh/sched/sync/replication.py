@@ -68,8 +68,7 @@ class Replication:
     def plan_flush(self, job: Job) -> None:
         """Send the job's unsent entries and claims now, or set a timer to send them in a batch.
 
-        They go at once if the last flush is at least `flush_seconds` ago, or if this node has just run out of
-        work.
+        They go at once if the last flush is at least `flush_seconds` ago, or if this node has just run out of work.
         """
         if (
             job.replica.fresh_logs
@@ -132,8 +131,7 @@ class Replication:
         return [run for name, first in fresh.items() for run in job.logs.runs_from(name, first)]
 
     def _send_deltas(self, job: Job, to: NodeId, runs: Iterable[LogRun], claims: Iterable[ClaimSet]) -> None:
-        """Send log runs and claims in messages of bounded size, without the receiver's own claim and its
-        current log.
+        """Send log runs and claims in messages of bounded size, without the receiver's own claim and its current log.
 
         Its logs of earlier boots are sent, because it may have lost their ends in a torn write.
         """
@@ -218,15 +216,13 @@ class Replication:
     # --- comparing ----------------------------------------------------------------------------------
 
     def count_workers(self, job: Job) -> None:
-        """Sample how many nodes are working on the job,
-        if this node follows its ledger and a sample is due."""
+        """Sample how many nodes are working on the job, if this node follows its ledger and a sample is due."""
         core = self._core
         if core.follows_ledger(job) and (job.replica.is_dormant or job.replica.usage.is_due(core.now)):
             job.replica.usage.count(core.now, job.nodes_at_work())
 
     def plan_pulse(self, job: Job, *, is_active: bool) -> None:
-        """Set the timer for the next pulse: every second while the job is active,
-        and otherwise with back-off."""
+        """Set the timer for the next pulse: every second while the job is active, and otherwise with back-off."""
         core = self._core
         if is_active:
             job.replica.pulse_pause = 0.0
@@ -235,8 +231,8 @@ class Replication:
         )
 
     def pulse(self, job: Job) -> None:
-        """Send the ledger's checksum to a random other keeper,
-        and double the pause before the next pulse, up to a limit."""
+        """Send the ledger's checksum to a random other keeper, and double the pause before the next
+        pulse, up to a limit."""
         core = self._core
         longer = max(2 * job.replica.pulse_pause, core.config.pulse_seconds)
         crowded = (len(core.jobs) - _FEW_JOBS) * _PULSE_SECONDS_A_JOB * core.rng.uniform(0.5, 1.5)
@@ -275,8 +271,7 @@ class Replication:
             low = high
 
     def on_vector(self, job: Job, sender: NodeId, vector: LedgerVector) -> None:
-        """Send the entries that the sender's version vector lacks,
-        and all claims if it asks for the whole ledger.
+        """Send the entries that the sender's version vector lacks, and all claims if it asks for the whole ledger.
 
         If the sender has entries that are missing here, this node answers with its own heights of those logs.
         """
@@ -330,8 +325,7 @@ class Replication:
             self.compare(job, rendezvous(core.me, keepers, 1)[0], watch=True)
 
     def on_summary(self, job: Job, sender: NodeId, summary: JobSummary) -> IntervalSet:
-        """Store a keeper's summary of the job.
-        Releases and returns the positions that other nodes have finished."""
+        """Store a keeper's summary of the job. Releases and returns the positions that other nodes have finished."""
         core = self._core
         job.replica.hinted_at = core.now
         if summary.done > job.replica.summary_done:

@@ -84,8 +84,7 @@ class Audits:
         self._seen: dict[JobId, int] = {}
         """How many results of each job were considered."""
         self._selected: dict[tuple[JobId, NodeId, Digest], PlannedAudit | None] = {}
-        """The results whose audits were made or planned here, each with its check if that is a routine
-        one."""
+        """The results whose audits were made or planned here, each with its audit if that is a routine one."""
         self._planned: dict[JobId, int] = {}
         """How many audits of each job were selected at random. These count against the budget."""
         self._distrusted: dict[JobId, frozenset[NodeId]] = {}
@@ -146,7 +145,7 @@ class Audits:
             return
         mine = rendezvous(fact.pixels, self._auditors(job, author), 1) == [self._core.me]
         if mine and self._is_auditable(job, author, fact):
-            self._enqueue(self._random_check(job, author, fact), urgent=urgent)
+            self._enqueue(self._random_audit(job, author, fact), urgent=urgent)
 
     def _is_auditable(self, job: Job, author: NodeId, fact: ResultFact) -> bool:
         """Return whether a result can be audited: it is current and valid, and it has pixels. Post-processing
@@ -156,9 +155,8 @@ class Audits:
             return False
         return not finished and job.facts.audit_votes.counts(author, fact.pixels)
 
-    def _random_check(self, job: Job, author: NodeId, fact: ResultFact) -> PlannedAudit:
-        """Return an audit of a random bucket of the result,
-        so that its author cannot predict which one is checked."""
+    def _random_audit(self, job: Job, author: NodeId, fact: ResultFact) -> PlannedAudit:
+        """Return an audit of a random bucket of the result, so that its author cannot predict which one is checked."""
         unit = fact.unit
         bucket = self._core.rng.randrange(unit.start, unit.stop)
         return PlannedAudit(job.id, author, fact.pixels, unit, Unit(unit.frame, bucket, bucket + 1))
@@ -185,23 +183,23 @@ class Audits:
         passed = self._passed_audits(author)
         if core.rng.random() < audit_chance(core.config.audit_share, fact.unit.size, 1, passed, auditors):
             self._planned[job.id] = self._planned.get(job.id, 0) + 1
-            self._enqueue(self._random_check(job, author, fact), urgent=False)
+            self._enqueue(self._random_audit(job, author, fact), urgent=False)
 
     def _passed_audits(self, node: NodeId) -> int:
-        """Return how many audits of all known jobs have confirmed the node's results,
-        or 0 if it was ever outvoted."""
+        """Return how many audits of all known jobs have confirmed the node's results, or 0 if it has ever reported
+        a difference that other auditors refuted."""
         verdicts = [job.facts.audit_votes for job in self._core.jobs.values()]
         if any(of_job.outvoted(node) for of_job in verdicts):
             return 0
         return sum(of_job.confirmed.get(node, 0) for of_job in verdicts)
 
-    def _enqueue(self, check: PlannedAudit, *, urgent: bool) -> None:
+    def _enqueue(self, audit: PlannedAudit, *, urgent: bool) -> None:
         """Queue an audit, unless the result already has one here.
 
         An urgent audit goes to the front, and replaces a queued routine audit of the same result. A routine
         audit is skipped if the queue is full, unless every result is to be audited.
         """
-        key = (check.job, *check.key)
+        key = (audit.job, *audit.key)
         routine = self._selected.get(key)
         if urgent and routine is not None and routine in self._waiting:
             self._waiting.remove(routine)
@@ -209,17 +207,16 @@ class Audits:
         may_skip = not urgent and self._core.config.audit_share < 1
         if key in self._selected or (may_skip and len(self._waiting) >= _MAX_WAITING):
             return
-        self._selected[key] = None if urgent else check
+        self._selected[key] = None if urgent else audit
         if urgent:
-            self._waiting.appendleft(check)
+            self._waiting.appendleft(audit)
         else:
-            self._waiting.append(check)
+            self._waiting.append(audit)
 
     # --- rendering again ----------------------------------------------------------------------------
 
     def start(self, has_free_slot: Callable[[], bool], fetch_frame: Callable[[Job, int], bool]) -> None:
-        """Start the next queued audit if `has_free_slot()`,
-        and drop those that are impossible or pointless by now.
+        """Start the next queued audit if `has_free_slot()`, and drop those that are impossible or pointless by now.
 
         Audits go before other work, because they are few. They also run while a job is paused, or whatever a
         cheating node publishes meanwhile would count unchecked.
@@ -228,26 +225,26 @@ class Audits:
         """
         core = self._core
         while self._waiting and has_free_slot():
-            check = self._waiting.popleft()
-            job = core.jobs.get(check.job)
+            audit = self._waiting.popleft()
+            job = core.jobs.get(audit.job)
             if (
                 job is None
                 or job.cancelled
                 or not core.i_can_render(job)
-                or not job.facts.audit_votes.counts(*check.key)
-                or job.stored.parts.failed & job.stored.parts.needed_by(check.piece.frame)
+                or not job.facts.audit_votes.counts(*audit.key)
+                or job.stored.parts.failed & job.stored.parts.needed_by(audit.piece.frame)
             ):
-                self._selected.pop((check.job, *check.key), None)
+                self._selected.pop((audit.job, *audit.key), None)
                 continue
-            if not fetch_frame(job, check.piece.frame):
-                self._waiting.append(check)
+            if not fetch_frame(job, audit.piece.frame):
+                self._waiting.append(audit)
                 return
             attempt = core.next_attempt()
-            self._running[attempt] = check
+            self._running[attempt] = audit
             core.audits_running += 1
-            parts = job.stored.parts.to_unpack(check.piece.frame)
+            parts = job.stored.parts.to_unpack(audit.piece.frame)
             core.effects.append(
-                Render(job.id, job.current_manifest, check.piece, attempt, job.submitter, parts=parts)
+                Render(job.id, job.current_manifest, audit.piece, attempt, job.submitter, parts=parts)
             )
             self._clocks[attempt] = StallClock(core.now)
             self.on_stall(job, attempt)
@@ -256,8 +253,8 @@ class Audits:
     def on_render(self, event: RenderEvent) -> bool:
         """Handle an engine event if it belongs to an audit, and return whether it did. A finished audit goes
         on to the comparison."""
-        check = self._running.get(event.attempt)
-        if check is None:
+        audit = self._running.get(event.attempt)
+        if audit is None:
             return False
         if isinstance(event, RenderWorking):
             self._clocks[event.attempt].note_activity(self._core.now, is_progress=event.is_progress)
@@ -266,7 +263,7 @@ class Audits:
         if isinstance(event, RenderDone | RenderFailed):
             self._end(event.attempt)
         if isinstance(event, RenderDone):
-            self._fetch_original(check, event.pixels)
+            self._fetch_original(audit, event.pixels)
         return True
 
     def on_stall(self, job: Job, attempt: Attempt) -> None:
@@ -281,25 +278,25 @@ class Audits:
             core.set_timer((SchedTimer.AUDIT, job.id, attempt), clock.next_check(limits, core.now))
 
     def _stop(self, job: Job, attempt: Attempt) -> None:
-        check = self._running.get(attempt)
-        if check is not None:
+        audit = self._running.get(attempt)
+        if audit is not None:
             self._end(attempt)
-            stop: Effect = StopRender(job.id, check.piece, attempt)
+            stop: Effect = StopRender(job.id, audit.piece, attempt)
             self._core.effects.append(stop)
 
     def interrupt(self) -> None:
-        """Stop the running checks. They may be planned again."""
-        for attempt, check in list(self._running.items()):
-            self._selected.pop((check.job, *check.key), None)
-            self._stop(self._core.jobs[check.job], attempt)
+        """Stop the running audits. They may be planned again."""
+        for attempt, audit in list(self._running.items()):
+            self._selected.pop((audit.job, *audit.key), None)
+            self._stop(self._core.jobs[audit.job], attempt)
 
     def drop(self, job: Job) -> None:
         """Stop and forget all audits of a job that is cancelled or forgotten."""
-        for attempt, check in list(self._running.items()):
-            if check.job == job.id:
+        for attempt, audit in list(self._running.items()):
+            if audit.job == job.id:
                 self._stop(job, attempt)
-        self._waiting = deque(check for check in self._waiting if check.job != job.id)
-        self._selected = {taken: check for taken, check in self._selected.items() if taken[0] != job.id}
+        self._waiting = deque(audit for audit in self._waiting if audit.job != job.id)
+        self._selected = {taken: audit for taken, audit in self._selected.items() if taken[0] != job.id}
         self._seen.pop(job.id, None)
         self._planned.pop(job.id, None)
         self._distrusted.pop(job.id, None)
@@ -312,24 +309,24 @@ class Audits:
 
     # --- comparing ----------------------------------------------------------------------------------
 
-    def _fetch_original(self, check: PlannedAudit, again: Digest) -> None:
+    def _fetch_original(self, audit: PlannedAudit, again: Digest) -> None:
         """Fetch the original result, to compare it with this node's rendering `again`."""
-        job = self._core.jobs.get(check.job)
-        result = None if job is None else job.facts.result_of(check.pixels)
+        job = self._core.jobs.get(audit.job)
+        result = None if job is None else job.facts.result_of(audit.pixels)
         if job is None or result is None:
             return
-        self._comparing.setdefault(check.pixels, []).append((check, again))
+        self._comparing.setdefault(audit.pixels, []).append((audit, again))
         holders = tuple(node for node in result.holders if node != self._core.me)
-        self._core.effects.append(Fetch(check.pixels, holders))
+        self._core.effects.append(Fetch(audit.pixels, holders))
 
     def on_blob(self, root: Digest, *, here: bool) -> None:
         """Start the comparisons that waited for this result. If it could not be fetched, they are dropped."""
-        for check, again in self._comparing.pop(root, ()):
-            job = self._core.jobs.get(check.job)
+        for audit, again in self._comparing.pop(root, ()):
+            job = self._core.jobs.get(audit.job)
             if here and job is not None:
                 tolerance = job.manifest.traits.tolerance or EXACT
                 max_bytes = job.manifest.picture.payload_bytes
-                compare = Compare(check.job, *check.key, check.unit, again, check.piece, max_bytes, tolerance)
+                compare = Compare(audit.job, *audit.key, audit.unit, again, audit.piece, max_bytes, tolerance)
                 self._core.effects.append(compare)
 
     def on_compared(self, event: Compared) -> None:
@@ -366,8 +363,7 @@ class Audits:
             self._apply_bans(job)
 
     def _apply_bans(self, job: Job) -> None:
-        """Update the set of banned and removed nodes that get no work of this job,
-        and expire their claims."""
+        """Update the set of banned and removed nodes that get no work of this job, and expire their claims."""
         distrusted = (self._bans.banned - self._included_nodes(job)) | self._core.removed
         if self._core.removed:
             distrusted |= {node for node in job.logs.workers if self._core.is_removed(job, node)}
@@ -402,8 +398,7 @@ class Audits:
 
 
 def _unit_of(job: Job, key: ResultKey, frame: int) -> Unit | None:
-    """Return the unit of `frame` that was published with this author and digest,
-    or None if it is unknown here."""
+    """Return the unit of `frame` that was published with this author and digest, or None if it is unknown here."""
     try:
         indices = job.facts.results_of(job.layout.place(frame))
     except KeyError:

@@ -1,5 +1,4 @@
-"""The mesh-wide list of bans. A node
-that has published an incorrect result gets no work until a user pardons it.
+"""The mesh-wide list of bans. A node that has published an incorrect result gets no work until a user pardons it.
 
 When audits find a result incorrect, each node that follows the job's ledger collects the signed findings into
 a ban and gossips it. Every receiver verifies the findings itself, persists the ban, and forwards what is new
@@ -73,8 +72,7 @@ class BanList:
     def update_from_ballot(self, job: Job, node: NodeId, ballot: Ballot) -> None:
         """Create or update a ban from the audits of a result of `node`. Later votes can also overturn a ban.
 
-        Only findings that their auditors signed individually are used, because other nodes must be able to
-        verify them.
+        Only findings that their auditors signed individually are used, because other nodes must be able to verify them.
         """
         known = self._known.get((job.id, node))
         findings = [
@@ -89,8 +87,7 @@ class BanList:
             self._merge([ban], None)
 
     def pardon(self, job: Job, node: NodeId, edit: Edit) -> None:
-        """Attach an edit to the node's ban for this job,
-        if it is a valid pardon and newer than the findings."""
+        """Attach an edit to the node's ban for this job, if it is a valid pardon and newer than the findings."""
         known = self._known.get((job.id, node))
         new = known is not None and edit.counter > _pardon_threshold(known) and edit != known.pardon
         if known is not None and new and self._is_pardon(known, node, edit):
@@ -113,8 +110,7 @@ class BanList:
         return tuple(self._known.values())
 
     def restore(self, record: ConvictionsRecord) -> None:
-        """Load the persisted bans.
-        They are verified again, because this node may have joined another mesh since."""
+        """Load the persisted bans. They are verified again, because this node may have joined another mesh since."""
         self._known = {_key(ban): ban for ban in record.convictions if self._is_signed(ban)}
         self._refresh()
 
@@ -145,8 +141,7 @@ class BanList:
         self._refresh()
 
     def _make_space(self) -> bool:
-        """Return whether one more ban fits into the list.
-        If it is full, a ban that is no longer in force is dropped."""
+        """Return whether one more ban fits into the list. If it is full, a ban that is no longer in force is dropped."""
         if len(self._known) < MAX_CONVICTIONS:
             return True
         pardoned = next((key for key, known in self._known.items() if not is_in_force(known)), None)
@@ -176,10 +171,9 @@ class BanList:
     # --- verification -------------------------------------------------------------------------------
 
     def _verify(self, sender: NodeId, ban: Conviction) -> bool:
-        """Return whether a received ban is valid.
-        An invalid one is reported once, with the node that sent it.
+        """Return whether a received ban is valid. An invalid one is reported once, with the node that sent it.
 
-        It needs signed findings about one result from a quorum of distinct other nodes. A ban that is dated
+        A valid ban has signed findings about one result from a quorum of distinct other nodes. A ban that is dated
         so far ahead that no pardon could follow it yet is ignored for now, as such edits are.
         """
         if _pardon_threshold(ban) > self._core.max_edit_counter():
@@ -201,7 +195,7 @@ class BanList:
         return is_valid
 
     def _is_signed(self, ban: Conviction) -> bool:
-        """Return whether every finding is signed by its auditor, and that auditor is a member."""
+        """Return whether every finding is signed by its auditor, and that auditor was once admitted to the mesh."""
         return all(
             self._rights.verify_finding(ban.job, ban.submitter, finding.auditor, finding.fact)
             for finding in ban.findings
@@ -250,9 +244,9 @@ def _key(ban: Conviction) -> Key:
 def _join(mine: Conviction, theirs: Conviction) -> Conviction:
     """Merge two bans of the same node and job. The result does not depend on their order.
 
-    If they are about different results, the one that was found incorrect later wins. Otherwise their findings
-    are united, and an auditor that has signed both outcomes counts as confirming the result. The newest
-    pardon is kept.
+    If they are about different results, a ban that the votes prove wins, and then the one that was found after the
+    later pardon. Otherwise their findings are united, and an auditor that has signed both outcomes counts as
+    confirming the result. The newest pardon is kept.
     """
     pardons = [ban.pardon for ban in (mine, theirs) if ban.pardon is not None]
     pardon = max(pardons, key=lambda edit: (edit.counter, edit.author, edit.proof), default=None)

@@ -10,11 +10,9 @@ from mesh.wire.jobs import Participation
 
 
 def reconsider_blocked(core: Core, job: Job) -> None:
-    """Recompute the job's blocked nodes, and report new ones.
-    Call this when failures, edits or peers have changed.
+    """Recompute the job's blocked nodes, and report new ones. Call this when failures, edits or peers have changed.
 
-    A node that a user has included is never blocked. If every node that can render the job would be blocked,
-    none is.
+    A node that a user has included is never blocked. If every node that can render the job would be blocked, none is.
     """
     unit_failures = {
         node

@@ -1,5 +1,4 @@
-"""Rivals are results that may be used in place of others.
-They are audited even when the audit budget is spent.
+"""Rivals are results that may be used in place of others. They are audited even when the audit budget is spent.
 
 Otherwise a node could wait until a frame is finished and its job's budget is spent, and then publish an
 incorrect result for it.
@@ -24,9 +23,9 @@ from mesh.sched.ledger.intervals import IntervalSet
 from mesh.sched.ledger.layout import Layout
 
 ALWAYS_AUDITED = 64
-"""This many overlapping results of a node are all audited. Of n results beyond that, about `ALWAYS * (1 +
-log(n / ALWAYS))` are. A node that publishes endlessly therefore cannot keep the auditors busy, and never
-knows which results are audited."""
+"""This many overlapping results of a node are all audited. Of n results beyond that, about
+`ALWAYS * (1 + log(n / ALWAYS))` are. A node that publishes endlessly therefore cannot keep the auditors busy, and
+never knows which results are audited."""
 
 
 def may_replace(unit: Unit, other: Unit) -> bool:
