@@ -261,20 +261,20 @@ class Scheduler:
         """Assert that no work, copy, claim or surplus timer is left. Simulations call this some time after all jobs
         are done, when anything that remains is a leak."""
         for job in self._core.jobs.values():
-            assert not job.work, "something is still held"
+            assert not job.work, "the node still holds positions"
             assert not (job.work.runs or job.work.grants or job.tree.children or job.stored.unpublished), (
-                "something is still under way"
+                "a run, a grant, an initial share or an unpublished result is left"
             )
             assert not (job.stealing.granted_to or job.replica.fresh_claims), (
-                "something is still expected or to be said"
+                "a confirmed grant or an unsent claim is left"
             )
             known = sum(
                 self._core.alive(node) or node in self._core.out_of_reach for node in job.replica.claims
             )
-            assert known == len(job.replica.claims), "a node that is gone still has a claim"
+            assert known == len(job.replica.claims), "a dead node still has a claim"
         assert not self._components.copies.busy, "copies are still being made"
         max_timers = _MAX_IDLE_TIMERS * (1 + len(self._core.jobs))
-        assert self._core.timer_count() <= max_timers, "alarms pile up"
+        assert self._core.timer_count() <= max_timers, "too many timers are set"
 
     # --- events -------------------------------------------------------------------------------------
 

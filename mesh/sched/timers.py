@@ -49,7 +49,7 @@ class TimerDispatcher:
                     core.touch(timer_job)
                     self._on_job_timer(timer_job, timer)
             case _:
-                raise AssertionError(f"unknown alarm {timer}")
+                raise AssertionError(f"unknown timer {timer}")
 
     def _on_job_timer(self, job: Job, timer: SchedTimerKey) -> None:
         """Dispatch a timer that belongs to a known job."""
@@ -104,4 +104,4 @@ class TimerDispatcher:
             case (SchedTimer.RETAIN, _):
                 self._components.lifecycle.forget_if_expired(job)
             case _:
-                raise AssertionError(f"unknown alarm {timer}")
+                raise AssertionError(f"unknown timer {timer}")

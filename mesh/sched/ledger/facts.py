@@ -296,9 +296,11 @@ class Facts:
 
     def check(self) -> None:
         total = self._layout.total
-        assert self.done.size + self.failed.size + self.missing.size == total, "the ledger does not add up"
-        assert not self.missing.intersection(self.done), "done is missing"
-        assert not self.missing.intersection(self.failed), "failed is missing"
+        assert self.done.size + self.failed.size + self.missing.size == total, (
+            "done, failed and missing do not add up to the job's positions"
+        )
+        assert not self.missing.intersection(self.done), "a position is both done and missing"
+        assert not self.missing.intersection(self.failed), "a position is both failed and missing"
 
     def facts_of(self, pixels: Digest) -> list[ResultFact]:
         """All results with these pixels."""

@@ -332,6 +332,8 @@ class Work:
         total = sum(held.size for held in self._sets.values())
         assert total == self.claimed().size, "a position is in two states"
         running = sum(run.stop - run.start for run in self.runs.values())
-        assert running == self._sets[UnitState.RUNNING].size, "units run that are not RUNNING, or the reverse"
-        assert sum(grant.spans.size for grant in self.grants) >= self.granted.size, "GRANTED to nobody"
-        assert all(grant.spans for grant in self.grants), "nothing was granted"
+        assert running == self._sets[UnitState.RUNNING].size, "the runs differ from the RUNNING positions"
+        assert sum(grant.spans.size for grant in self.grants) >= self.granted.size, (
+            "a GRANTED position is in no grant"
+        )
+        assert all(grant.spans for grant in self.grants), "a grant is empty"
