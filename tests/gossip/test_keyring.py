@@ -126,6 +126,13 @@ def test_keys_of_an_earlier_life_are_forgotten_too() -> None:
     assert mesh.told == [(CONFIG.forget_after, 0, KeyForgotten(0))]
 
 
+def test_a_stored_key_that_lost_a_tie_does_not_take_the_key_in_use_with_it() -> None:
+    mesh = Ring(1)
+    mesh.tell(0, OlderKeys((1, 0)))
+    mesh.until(CONFIG.forget_after + 1.0)
+    assert mesh.told == [(CONFIG.forget_after, 0, KeyForgotten(0))]
+
+
 def test_who_was_away_is_reminded_when_heard_under_the_old_key_and_not_too_often() -> None:
     mesh = Ring(5, away={4})
     mesh.tell(0, RotateKey(key(2)))
