@@ -89,9 +89,13 @@ class Prober:
         self._awareness = awareness
         self._rng = rng
         self._probes: dict[int, _Probe] = {}
+        """Our own probes in flight, by probe number."""
         self._indirect_probes: dict[int, _IndirectProbe] = {}
+        """The probes that we run for other members, by the number of our own Ping."""
         self._rtt: dict[Handle, float] = {}
+        """The smoothed round-trip time of each member, in seconds."""
         self._last_datagram_at = 0.0
+        """When any datagram last arrived. Total silence suggests that our own network is down."""
 
     def rtt(self, handle: Handle) -> float | None:
         return self._rtt.get(handle)

@@ -124,6 +124,7 @@ class ReuseAdvisor:
 
         def similarity(other: Job) -> tuple[bool, int, int]:
             theirs = other.manifest
+            # The common prefix of the names, without trailing digits such as a version number.
             length = sum(takewhile(bool, map(eq, mine.name, theirs.name)))
             shared = mine.name[:length].rstrip("0123456789")
             return theirs.traits.series == mine.traits.series, len(shared), theirs.submitted_ms

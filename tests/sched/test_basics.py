@@ -345,7 +345,7 @@ def test_a_lender_that_renders_nothing_gives_its_last_work_whole(
 
 
 @pytest.mark.parametrize(
-    ("tail", "has_last_step", "expected"),
+    ("tail", "has_post_processing", "expected"),
     [
         (12, True, 16),  # nearly all of it: whole, so that nobody has to bring its pixels together
         (12, False, 15),
@@ -353,10 +353,16 @@ def test_a_lender_that_renders_nothing_gives_its_last_work_whole(
     ],
 )
 def test_a_waiting_frame_with_a_last_step_is_cut_only_where_it_pays(
-    tail: int, has_last_step: bool, expected: int
+    tail: int, has_post_processing: bool, expected: int
 ) -> None:
     stock = VictimWork(
-        owned=16, tail=tail, in_progress=2, frame_size=16, min_piece=1, chunk=0, has_last_step=has_last_step
+        owned=16,
+        tail=tail,
+        in_progress=2,
+        frame_size=16,
+        min_piece=1,
+        chunk=0,
+        has_post_processing=has_post_processing,
     )
     assert portion(stock, 0, 0, i_render=True, idle=True) == Portion(owned=expected)
 

@@ -46,6 +46,7 @@ _NO_STATEMENT = _Statement(Boot(0), held=True, after=0)
 class Holders:
     def __init__(self) -> None:
         self._statements: dict[Digest, dict[NodeId, _Statement]] = {}
+        """For each result, each node's latest statement about whether it holds it."""
         self._away_counts: dict[Digest, dict[NodeId, int]] = {}
         """For each result, how often each holder was reported offline."""
         self._away_reports: dict[tuple[NodeId, Digest], int] = {}

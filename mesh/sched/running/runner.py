@@ -111,7 +111,7 @@ class Runner:
     def has_overdue_unit(self) -> bool:
         return any(run.is_overdue for run in self._slots.begun())
 
-    def speculative_runs(self) -> list[tuple[Job, Run, NodeId]]:
+    def overdue_speculation(self) -> list[tuple[Job, Run, NodeId]]:
         """Return the speculative units that may never finish, each with the node that renders it too. Those are
         overdue here or on that node. Other speculative units are left out."""
         runs = ((self._core.jobs[run.job], run) for run in self._slots.begun())
@@ -123,13 +123,14 @@ class Runner:
         """Start units in all free slots. Then queue enough further units that the engine does not have to
         wait for the scheduler when it finishes one."""
         slots = self._slots
-        slots.has_reservation = False
-        if self._core.renderers:
+        slots.has_reservation = False  # `_start_best` renews it if an assigned step still waits
+        if self._core.renderers:  # some job runs several renderers side by side
             self._make_way()
         self._fill_free_slots()
         if self._return_second_tries():
             self._fill_free_slots()
-        if slots.idle() or not slots.may_queue() or self.has_overdue_unit() or self.speculative_runs():
+        # A slot that is still free found nothing to start. Work behind an overdue unit might never begin.
+        if slots.idle() or not slots.may_queue() or self.has_overdue_unit() or self.overdue_speculation():
             return
         ahead = self._core.config.engine_ahead_seconds
         left = slots.busy_for()
@@ -148,7 +149,7 @@ class Runner:
     def _return_second_tries(self) -> bool:
         """Stop speculative runs of overdue units: all of them if other work is waiting, or else those that
         two other nodes started earlier. Returns whether any was stopped."""
-        tries = self.speculative_runs()
+        tries = self.overdue_speculation()
         if not tries:
             return False
         jobs = (*self._ranking.with_inputs(), *self._ranking.renderable())

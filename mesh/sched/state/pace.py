@@ -143,6 +143,7 @@ def as_want(job: Job, pace: Pace) -> Want:
 def thief_pace(want: Want, usual: float = 0.0) -> Pace:
     """Return the pace that a thief states in its steal request. A thief that does not know its speed is assumed to
     take `usual` seconds for a bucket."""
+    # `speed` is buckets per second over all lanes. Its inverse is 0 if it is unknown.
     return Pace(
         rendering=inverse(want.speed) * want.lanes or usual,
         lanes=want.lanes,

@@ -284,6 +284,7 @@ class InputDispatch:
         core, queues = self._core, self._ranking.queues
         later = (job for job in queues.of(state.job) if queues.place(job) > queues.place(state.job))
         lenders = {job.id for job in later if not job.manifest.traits.chained}
+        # The competitors. This job has inputs, so `ranked` does not list it.
         ranked = (
             job
             for job in self._ranking.ranked()

@@ -35,7 +35,7 @@ class VictimWork:
     """The most that one node gets in one grant, or 0 for no limit."""
     nodes: int = 1
     """How many nodes the victim's work is for: itself, and the subtrees that have not had their shares."""
-    has_last_step: bool = False
+    has_post_processing: bool = False
     """Whether frames have post-processing, for which the pieces of a split frame must be collected again."""
 
 
@@ -80,7 +80,9 @@ def portion(
         if is_distributing and idle and victim_work.in_progress:
             count = max(1, count)
         # Round most of a frame up to a whole one, so that its pieces need not be collected again.
-        prefers_whole_frame = victim_work.has_last_step and victim_work.in_progress and not is_distributing
+        prefers_whole_frame = (
+            victim_work.has_post_processing and victim_work.in_progress and not is_distributing
+        )
         if (
             prefers_whole_frame
             and _ALMOST_A_FRAME * victim_work.frame_size

@@ -151,7 +151,7 @@ class Thief:
     def _is_idle(self) -> bool:
         """Return whether a slot is free. A speculative run of an overdue unit yields to any other work, so it
         counts as idle too."""
-        return self._slots.idle() or bool(self._runner.speculative_runs())
+        return self._slots.idle() or bool(self._runner.overdue_speculation())
 
     def _try_others(self) -> None:
         """Forget the refusals, and look for work again at once if a slot is free."""

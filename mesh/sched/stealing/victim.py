@@ -171,7 +171,7 @@ class Victim:
             min_piece=min_piece_size(pace, core.config.grain_seconds(cost)),
             chunk=job.policy.chunk * frame,
             nodes=1 + sum(count for child, count in job.tree.children.items() if child != thief),
-            has_last_step=job.layout.has_post_processing,
+            has_post_processing=job.layout.has_post_processing,
         )
         if not victim_work.owned and not pace:
             return []  # without a pace, it is unknown whether splitting a running unit pays

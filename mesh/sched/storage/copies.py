@@ -617,7 +617,7 @@ class Copies:
             self._core.send(other, PixelsCopied(job.id, pixels, copied=False))
         job.stored.drop(pixels)
         self._core.persist(job.id, ("copy", pixels.hex()), None)
-        if copy.is_delivered:  # its drive may come back
+        if copy.is_delivered:  # it can be read from the output files again if their drive returns
             self._save(job, pixels, replace(copy, others=(), is_evictable=True))
         if (job.id, pixels) not in self._pending:
             return

@@ -124,6 +124,7 @@ class Scenes:
             return
         if stored.scene is SceneState.FETCHING and not self._fetching(old):
             self._core.effects.append(DropBlob(old))
+        # A node that had the old tree, or submitted the job, must keep the new one too.
         stored.scene_asked |= stored.scene is SceneState.HERE or job.submitter == self._core.me
         self.mark_lost(job)
         stored.scene, stored.replaced_root = SceneState.ABSENT, job.scene_root
