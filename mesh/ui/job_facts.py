@@ -15,24 +15,26 @@ from mesh.model.delivery import DeliveryState
 from mesh.model.frames import frames_in_words, parse_frames
 from mesh.model.ids import JobId, short
 from mesh.model.kinds import Kind
+from mesh.model.problems.problem import Topic
 from mesh.model.status import ENDED, JobState, JobStatus, NodeStatus
+from mesh.model.status_problems import problem_of
 from mesh.model.verdict import Verdict
 from mesh.model.words import duration, harmless, percent, picture, plural, size
 from mesh.ui.delivered import delivered_cell
+from mesh.ui.job_commands import job_command, open_command
 from mesh.ui.job_rows import (
     as_shown,
     queue_end,
     state_cell,
     state_word,
     verdict_age,
-    why_outdated,
 )
 
 
 def job_facts(
     detail: JobDetail, nodes: Sequence[NodeStatus], delivery: DeliveryDetail, disk: FilesOnDisk
 ) -> dict[str, str]:
-    """Return the facts by their labels. A fact may have several lines. If files are missing, this checks their drive."""
+    """Return the facts by their labels, without the problems. A fact may have several lines. If files are missing, this checks their drive."""
     job = as_shown(detail.status)
     submitted = datetime.fromtimestamp(job.submitted_ms / 1000).strftime("%Y-%m-%d %H:%M:%S")
     facts = {
@@ -63,8 +65,6 @@ def job_facts(
         facts["replaced"] = f"by {_short(job.successor)}"
     elif job.newer_version:
         facts["newer"] = f"the shot's newest version is {_short(job.newer_version)}"
-    if reason := why_outdated(job):
-        facts["outdated"] = reason
     if job.verdict_ms:
         facts["as of"] = verdict_age(job)
     if disk.edited:
@@ -76,21 +76,20 @@ def job_facts(
     if disk.scene_changes:
         facts["scene"] = harmless(f"changed since: {', '.join(disk.scene_changes)}")
     if still := job.progressive:
-        more = f"; add more with: {job.command('continue')}" if still.can_continue else ""
+        more = f"; add more with: {job_command(job, 'continue')}" if still.can_continue else ""
         facts["samples"] = still.summary + more
     if job.subject:
         facts["shows"] = ", ".join(job.subject)
     if job.source:
         facts["source"] = str(job.source)
-    if detail.flagged:
-        facts["flagged"] = (
-            f"{detail.flagged} (black, magenta, or unlike both neighbours); "
-            f"to render again, run: mesh rerender {job.short} --frames={detail.flagged}"
-        )
+    if detail.flagged and not any(problem.topic == Topic.FRAMES for problem in job.problems):
+        facts["flagged"] = f"{detail.flagged} (black, magenta, or unlike both neighbours)"
     if job.destination:
         facts["output"] = job.destination
     if machines := job.machines:
-        lines = (*(one.text for one in machines.unable), *(fix.sentence for fix in machines.fixes))
+        offered = [fix for problem in job.problems for fix in problem.fixes]
+        fixes = (fix.sentence for fix in machines.fixes if fix not in offered)
+        lines = (*(group.text for group in machines.unable), *fixes)
         facts["machines"] = "\n".join(map(harmless, (machines.summary, *lines)))
     if job.mix_builds:
         facts["builds"] = "\n".join(("mixed", *map(str, job.builds)))
@@ -116,12 +115,12 @@ def job_facts(
             f"{plural(job.speculated, 'sample' if still else 'bucket')} also started elsewhere, because a node was slow"
         )
     if job.queue:
-        move = f"move it to the front with: {job.command('edit', '--first')}" if job.queue.place > 1 else ""
+        move = (
+            f"move it to the front with: {job_command(job, 'edit', '--first')}" if job.queue.place > 1 else ""
+        )
         facts["queue"] = "; ".join(filter(None, (f"place {job.queue.place}", queue_end(job), move)))
     if job.sending:
         facts["network"] = job.sending
-    if job.waiting or job.delivery_waiting:
-        facts["waiting"] = "; ".join(filter(None, (job.waiting, job.delivery_waiting)))
     return facts
 
 
@@ -135,7 +134,7 @@ def _copies(detail: JobDetail) -> str:
 def delivered_text(job: JobStatus, delivery: DeliveryDetail, disk: FilesOnDisk) -> str:
     """How many frames were written. The submitting machine also knows which, and checks that they are still there."""
     if job.delivery is DeliveryState.NONE:
-        return f"none; fetch the frames with: mesh collect {job.short}" if job.frames_done else "none"
+        return f"none; fetch the frames with: {open_command(job, 'collect')}" if job.frames_done else "none"
     count = f"{job.frames_delivered} of {job.frames_total}"
     text = f"{delivery.written} ({count})" if delivery.written else count
     if disk.missing:
@@ -146,7 +145,7 @@ def delivered_text(job: JobStatus, delivery: DeliveryDetail, disk: FilesOnDisk) 
             if isinstance(missing, OtherDrive):
                 return f"{written}, but a different drive is mounted at {harmless(missing.mount)}"
             return f"{written}, but the drive at {harmless(missing.mount)} is not mounted"
-        return f"{lost} can no longer be found; restore with: mesh collect {job.short} --deliver"
+        return f"{lost} can no longer be found; restore with: {open_command(job, 'collect', '--deliver')}"
     if job.overwritten and not job.successor:
         return f"{text}, but another job has taken over the files of {frames_in_words(parse_frames(job.overwritten))}"
     if job.delivery is DeliveryState.REPLACED:
@@ -154,7 +153,7 @@ def delivered_text(job: JobStatus, delivery: DeliveryDetail, disk: FilesOnDisk) 
         if delivery.destination and job.kind is not Kind.PACKAGE and not job.successor:
             return (
                 f"{text}; to replace that job's files with these frames, run: "
-                f"mesh collect {job.short} --deliver --overwrite"
+                f"{open_command(job, 'collect', '--deliver', '--overwrite')}"
             )
         return text
     return f"{text} ✓" if job.verdict is Verdict.CURRENT else text
@@ -162,7 +161,7 @@ def delivered_text(job: JobStatus, delivery: DeliveryDetail, disk: FilesOnDisk) 
 
 def _movie_delivered(job: JobStatus) -> str:
     if job.delivery is DeliveryState.NONE:
-        return f"no; fetch it with: mesh collect {job.short}" if job.frames_done else "no"
+        return f"no; fetch it with: {open_command(job, 'collect')}" if job.frames_done else "no"
     return delivered_cell(job)
 
 
@@ -181,7 +180,7 @@ def _left(job: JobStatus) -> str:
     if job.seconds_left is not None:
         return f"{duration(job.seconds_left)} left"
     under_way = job.state in (JobState.WAITING, JobState.RUNNING, JobState.PAUSED)
-    if under_way and job.waiting:
+    if under_way and problem_of(job, Topic.WAITING):
         return "waiting"
     return "time left unknown" if under_way else "nothing left"
 

@@ -7,7 +7,9 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from itertools import compress
 
+from mesh.model.problems.problem import Topic
 from mesh.model.status import JobStatus
+from mesh.model.status_problems import problem_of
 from mesh.model.verdict import Verdict
 from mesh.model.words import duration, harmless
 
@@ -96,11 +98,6 @@ def queue_note(job: JobStatus) -> str:
     return f"{job.name} goes first, and {queue_end(job)}." if is_first and queue_end(job) else ""
 
 
-def why_outdated(job: JobStatus) -> str:
-    """Empty also if that no longer matters, because the job was replaced or cancelled."""
-    return job.outdated if job.verdict_reason == job.outdated else ""
-
-
 def verdict_age(job: JobStatus) -> str:
     return (
         f"{duration(max(0.0, time.time() - job.verdict_ms / 1000))} ago; the machine that submitted it is off"
@@ -113,12 +110,15 @@ def machines_cell(job: JobStatus) -> str:
 
 
 def machines_note(job: JobStatus) -> str:
-    """Why some machines cannot render the job, and what would help. It is empty if `waiting` has all of that."""
+    """Why some machines cannot render the job, and what would help, without what its problems say already."""
     machines = job.machines
-    if machines is None or not (machines.unable or machines.unreachable):
+    if machines is None or not (machines.unable or machines.unreachable) or problem_of(job, Topic.MACHINES):
         return ""
-    adds_nothing = job.waiting and not machines.able and not (machines.lacking or machines.unreachable)
-    return "" if adds_nothing else harmless(machines.text)
+    if problem_of(job, Topic.WAITING) and not (machines.able or machines.lacking or machines.unreachable):
+        return ""
+    offered = [fix for problem in job.problems for fix in problem.fixes]
+    fixes = (fix.sentence for fix in machines.fixes if fix not in offered)
+    return harmless(". ".join((machines.reasons, *fixes)))
 
 
 def frames_cell(job: JobStatus) -> str:

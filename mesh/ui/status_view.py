@@ -15,6 +15,7 @@ from rich.table import Table
 from rich.text import Text
 
 from mesh.model.delivery import UNDER_WAY, DeliveryState
+from mesh.model.problems.problem import Topic
 from mesh.model.site_status import site_words
 from mesh.model.status import (
     ENDED,
@@ -23,6 +24,7 @@ from mesh.model.status import (
     NodeState,
     NodeStatus,
 )
+from mesh.model.status_problems import problem_of
 from mesh.model.words import duration, engine_words, percent, picture, plural, size
 from mesh.ui.delivered import delivered_cell, delivered_style
 from mesh.ui.job_rows import (
@@ -34,7 +36,6 @@ from mesh.ui.job_rows import (
     machines_note,
     queue_note,
     state_cell,
-    why_outdated,
 )
 from mesh.ui.live_lines import live_lines
 from mesh.ui.pieces import (
@@ -120,7 +121,7 @@ def job_reason(job: JobStatus) -> str:
         return ". ".join(filter(None, (f"{job.name} is waiting: {job.waiting}", machines_note(job))))
     if job.delivery_waiting:
         return f"{job.name} is not delivered yet: {job.delivery_waiting}"
-    if why_outdated(job):
+    if problem_of(job, Topic.OUTDATED):
         return f"{job.name} is outdated: {job.outdated}"
     notes = ". ".join(filter(None, (job.sending, job.reuse_summary, machines_note(job))))
     return f"{job.name}: {notes}" if notes else queue_note(job)
@@ -300,7 +301,7 @@ def jobs_table(jobs: Sequence[JobStatus], width: int) -> RenderableType:
 
 
 def job_style(job: JobStatus) -> str:
-    return "yellow" if why_outdated(job) else JOB_STYLES[job.state]
+    return "yellow" if problem_of(job, Topic.OUTDATED) else JOB_STYLES[job.state]
 
 
 def _frames_text(job: JobStatus) -> Text:

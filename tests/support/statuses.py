@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 from dataclasses import replace
 
+from mesh.api.older_nodes import job_with_problems, with_problems
 from mesh.model.ids import short
 from mesh.model.status import (
     ActivityStatus,
@@ -74,7 +75,8 @@ def job_status(name: str = "still-life", done: int = 0, total: int = 24, **chang
         samples=64,
         failures=(),
     )
-    return replace(job, **changes)  # type: ignore[arg-type]
+    job = replace(job, **changes)  # type: ignore[arg-type]
+    return job if "problems" in changes else job_with_problems(job)
 
 
 def event(number: int, text: str, **changes: object) -> EventStatus:
@@ -95,4 +97,5 @@ def mesh_status(**changes: object) -> MeshStatus:
         cache_bytes=3_200_000_000,
         cache_limit_bytes=20_000_000_000,
     )
-    return replace(status, **changes)  # type: ignore[arg-type]
+    status = replace(status, **changes)  # type: ignore[arg-type]
+    return status if "problems" in changes else replace(status, problems=with_problems(status).problems)

@@ -1,8 +1,7 @@
-"""The jobs command, which prints one line for each job and the reason why any of them is waiting."""
+"""The jobs command, which prints one line for each job and then their problems."""
 
 from __future__ import annotations
 
-import re
 import sys
 from collections.abc import Sequence
 from dataclasses import replace
@@ -11,15 +10,15 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from mesh.api.choosing import JobChoice, this_user
-from mesh.cli.shared.common import connect, json_option, print_json, print_table
+from mesh.cli.shared.common import connect, json_option, print_json, print_notices, print_table
 from mesh.cli.shared.misuse import MeshCommand, slips
 from mesh.cli.shared.numbers import Whole
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.kinds import RULES
-from mesh.model.requests import RequestState
+from mesh.model.problems.problem import Topic
 from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.model.verdict import Verdict
-from mesh.model.words import duration, harmless, listed, percent, plural
+from mesh.model.words import duration, listed, percent, plural
 from mesh.ui.delivered import delivered_cell
 from mesh.ui.job_rows import (
     as_shown,
@@ -34,16 +33,14 @@ from mesh.ui.job_rows import (
     state_cell,
     state_word,
     verdict_age,
-    why_outdated,
 )
+from mesh.ui.problems import failure_notices, few_names, shared_notices
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
 _ENOUGH = 40
 """The maximum number of jobs listed on a terminal, unless --last asks for more."""
-_NAMED = 3
-"""The maximum number of jobs named in one line about a shared reason for waiting."""
 
 
 _WORDS: dict[str, JobState | Verdict] = {one.value: one for one in JobState}
@@ -210,25 +207,11 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
     for job, difference in zip(shown, differences(shown), strict=True):
         if difference and not is_terminal:
             click.echo(f"{_names([job])}: {difference}", err=True)
-    waiting: dict[str, list[JobStatus]] = {}
-    for job in shown:
-        if note := queue_note(job):
-            click.echo(note)
-        if job.waiting and not (is_terminal and job.is_queued):
-            waiting.setdefault(job.waiting, []).append(job)
-    for reason, alike in waiting.items():
-        if len(alike) == 1:
-            click.echo(f"{_names(alike)} is waiting: {reason}.")
-        else:
-            click.echo(f"{_names(alike)} are waiting: {re.sub('^it ', 'each ', reason)}.")
+    for note in filter(None, map(queue_note, shown)):
+        click.echo(note)
+    _print_problems(shown, shows_places=is_terminal)
     _print_machines(shown)
     for job in shown:
-        if job.request_state is RequestState.FAILED:
-            click.echo(harmless(f"{_names([job])} was refused: {' '.join(job.failures)}"))
-        if job.delivery_waiting:
-            click.echo(f"{_names([job])} is not delivered yet: {job.delivery_waiting}")
-        if why_outdated(job):
-            click.echo(f"{_names([job])} is outdated: {job.outdated}")
         if job.reuse_summary and job.verdict not in (Verdict.RESUBMITTED, Verdict.REPLACED):
             click.echo(f"{_names([job])}: {job.reuse_summary}")
     absent: dict[str, list[JobStatus]] = {}
@@ -239,6 +222,18 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
         click.echo(
             f"{_names(alike)}: last reported {verdict_age(max(alike, key=lambda job: job.verdict_ms))}."
         )
+
+
+def _print_problems(shown: Sequence[JobStatus], *, shows_places: bool) -> None:
+    """If the table `shows_places` in the queue, those are not repeated."""
+    named = [
+        (_names([job]), problem)
+        for job in shown
+        for problem in job.problems
+        if not (shows_places and job.is_queued and problem.topic == Topic.WAITING)
+    ]
+    print_notices(notice for job in shown for notice in failure_notices(job, _names([job])))
+    print_notices(shared_notices(sorted(named, key=lambda pair: pair[1].is_routine)))
 
 
 def _print_machines(shown: Sequence[JobStatus]) -> None:
@@ -254,7 +249,4 @@ def _print_machines(shown: Sequence[JobStatus]) -> None:
 
 def _names(jobs: Sequence[JobStatus]) -> str:
     """`shot1 (7f3a-91c2), shot2 (0c1d-22ef) and 30 more`."""
-    names = [f"{job.name} ({job.short})" for job in jobs]
-    if len(names) > _NAMED:
-        names[_NAMED:] = [f"{len(names) - _NAMED} more"]
-    return listed(names)
+    return few_names([f"{job.name} ({job.short})" for job in jobs])

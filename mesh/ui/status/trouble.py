@@ -11,7 +11,6 @@ from mesh.model.requests import BlockerKind, RequestState
 from mesh.model.status import ENDED, NO_DISK_SPACE, JobState, JobStatus, NodeState, NodeStatus
 from mesh.model.verdict import Verdict
 from mesh.model.words import plural
-from mesh.ui.job_rows import why_outdated
 from mesh.ui.status_view import job_reason, still_note
 
 _RECENT_SECONDS = 3 * 24 * 3600
@@ -113,7 +112,7 @@ def _obstacle(job: JobStatus, now: float) -> str:
         return "stuck"
     if job.delivery_waiting:
         return "not delivered"
-    if why_outdated(job):
+    if job.verdict is Verdict.OUTDATED:
         return "outdated"
     fixes = job.machines.fixes if job.machines else ()
     return "needs software" if any(fix.action in ("install", "switch", "mix") for fix in fixes) else ""

@@ -13,7 +13,7 @@ from mesh.model.delivery import DeliveryState
 from mesh.model.status import ActivityStatus, JobStatus, NodeStatus
 from mesh.model.words import duration, listed, percent
 from mesh.ui.delivered import delivered_cell, delivered_style
-from mesh.ui.job_rows import frames_cell, share_table, state_cell, why_outdated
+from mesh.ui.job_rows import frames_cell, share_table, state_cell
 from mesh.ui.pieces import QUIET, activity_cells, bar, node_dot
 from mesh.ui.status.farm import FarmSnapshot
 from mesh.ui.status.lines import LazyLines, LineBlock, fact_lines, paragraph, rule
@@ -112,7 +112,7 @@ def _reasons(job: JobStatus, width: int) -> list[Text]:
         *((f"{ban}.", "red") for ban in job.verdicts),
         (job.waiting and f"It is waiting: {job.waiting}.", "yellow"),
         (job.delivery_waiting and f"It is not delivered yet: {job.delivery_waiting}", "yellow"),
-        (why_outdated(job) and f"It is outdated: {job.outdated}", "yellow"),
+        (job.outdated and f"It is outdated: {job.outdated}", "yellow"),
         *((f"Warning from {warning}", "yellow") for warning in job.warnings),
     ]
     if job.verdict_reason not in (job.outdated, job.delivery_waiting):

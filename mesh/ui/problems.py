@@ -1,0 +1,149 @@
+"""How the terminal shows a problem: its outlook, subject and sentence in one line, and then a line for each fix.
+
+    [needs you] shot-010 (7f3a-91c2) is waiting: it is paused.
+      resume it with: mesh resume 7f3a-91c2
+
+Nothing here knows a kind of problem, so the kinds of a later release are shown like any other.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from dataclasses import replace
+
+from mesh.lazy.dataclasses import dataclass
+from mesh.model.problems.fix import Fix
+from mesh.model.problems.problem import Outlook, Problem, SubjectKind, Topic
+from mesh.model.requests import RequestState
+from mesh.model.status import NO_DISK_SPACE, JobState, JobStatus, NodeStatus
+from mesh.model.verdict import Verdict
+from mesh.model.words import harmless, listed, plural
+
+OUTLOOKS = {
+    Outlook.PASSES: "passes by itself",
+    Outlook.NEEDS_PERSON: "needs you",
+    Outlook.NEVER: "can never pass",
+}
+_CONDITIONS: dict[str, str] = {
+    Topic.WAITING: "waiting",
+    Topic.DELIVERY: "not delivered yet",
+    Topic.OUTDATED: "outdated",
+}
+_OBSOLETE = (Verdict.CANCELLED, Verdict.REPLACED, Verdict.RESUBMITTED)
+_MAX_NAMED = 3
+
+
+@dataclass(frozen=True, slots=True)
+class Notice:
+    """A paragraph about a job, a machine or the farm."""
+
+    text: str
+    style: str = ""
+    """`red` or `yellow` for trouble."""
+    fixes: tuple[Fix, ...] = ()
+    label: str = ""
+    """A few words for a cell of a table."""
+
+    @property
+    def lines(self) -> list[str]:
+        """Print these without wrapping them, so that each command can be copied."""
+        return [harmless(line) for line in (self.text, *(f"  {fix.proposal}" for fix in self.fixes))]
+
+
+def notice_of(problem: Problem, name: str | None = None) -> Notice:
+    """`name` replaces the subject's own. Pass an empty one if the reader knows the subject already."""
+    if name is None:
+        name = "" if problem.subject.kind == SubjectKind.FARM else problem.subject.name
+    condition = _CONDITIONS.get(problem.topic, "")
+    lead = f"{name} is {condition}" if name and condition else name or condition
+    text = f"[{OUTLOOKS[problem.outlook]}] {lead}{': ' if lead else ''}{problem.sentence}"
+    if problem.is_routine:
+        return Notice(text, "", problem.fixes)
+    return Notice(text, "red" if problem.outlook is Outlook.NEVER else "yellow", problem.fixes, problem.short)
+
+
+def identity(problem: Problem) -> Hashable:
+    """What stays the same while a problem lasts. Its sentence does not, because it may count seconds."""
+    return problem.kind, problem.subject.id, problem.short, tuple(fix.command for fix in problem.fixes)
+
+
+class NewProblems:
+    """For output that scrolls. A problem is new when it appears, and again if it comes back."""
+
+    def __init__(self) -> None:
+        self._present: set[Hashable] = set()
+
+    def among(self, problems: Sequence[Problem]) -> list[Problem]:
+        new = [problem for problem in problems if identity(problem) not in self._present]
+        self._present = set(map(identity, problems))
+        return new
+
+
+def shared_notices(named: Iterable[tuple[str, Problem]]) -> Iterator[Notice]:
+    """Subjects that have the same problem share a notice. If they need different commands, only many of them do."""
+    groups: dict[tuple[str, str], list[tuple[str, Problem]]] = {}
+    for name, problem in named:
+        groups.setdefault((problem.kind, problem.sentence), []).append((name, problem))
+    for group in groups.values():
+        first_name, first = group[0]
+        has_same_fixes = all(problem.fixes == first.fixes for _, problem in group)
+        if len(group) == 1 or (len(group) <= _MAX_NAMED and not has_same_fixes):
+            yield from (notice_of(problem, name) for name, problem in group)
+            continue
+        names = few_names([name for name, _ in group])
+        notice = notice_of(first, f"each of {names}" if first.topic in _CONDITIONS else names)
+        yield notice if has_same_fixes else replace(notice, text=f"{notice.text}. For {first_name}:")
+
+
+def few_names(names: Sequence[str]) -> str:
+    """`a, b, c and 30 more`."""
+    more = [f"{len(names) - _MAX_NAMED} more"] if len(names) > _MAX_NAMED else []
+    return listed([*names[:_MAX_NAMED], *more])
+
+
+def job_notices(job: JobStatus, name: str) -> list[Notice]:
+    return [*failure_notices(job, name), *(notice_of(problem, name) for problem in job.problems)]
+
+
+def failure_notices(job: JobStatus, name: str) -> list[Notice]:
+    """A failure or flagged frames that a node has reported without a problem, as those of earlier releases do."""
+    if job.verdict in _OBSOLETE or any(not problem.is_routine for problem in job.problems):
+        return []
+    name = name or "It"
+    if job.request_state is RequestState.FAILED:
+        return [Notice(f"{name} was refused: {' '.join(job.failures)}", "red", label="refused")]
+    if job.state is JobState.FAILED:
+        return [Notice("; ".join((f"{name} has failed", *job.failures[:1])), "red", label="failed")]
+    if job.frames_flagged:
+        flagged = plural(job.frames_flagged, "flagged frame")
+        return [Notice(f"{name} has {flagged}.", "yellow", label=flagged)]
+    return []
+
+
+def problems_of_machine(node: NodeStatus, problems: Iterable[Problem]) -> list[Problem]:
+    subject = (SubjectKind.MACHINE, node.node)
+    return [problem for problem in problems if (problem.subject.kind, problem.subject.id) == subject]
+
+
+def machine_notices(node: NodeStatus, problems: Iterable[Problem]) -> list[Notice]:
+    """A node of an earlier release reports a machine's trouble only in the fields of its status."""
+    if own := problems_of_machine(node, problems):
+        return list(map(notice_of, own))
+    notices = [Notice(f"{ban}.", "red", label="banned") for ban in node.distrusted]
+    if node.key_trouble:
+        notices.append(Notice(f"{node.key_trouble}.", "yellow", label="keys"))
+    if node.preparing == NO_DISK_SPACE:
+        notices.append(Notice(f"{node.name} has {NO_DISK_SPACE}.", "yellow", label="disk full"))
+    return notices
+
+
+def problems_without_row(nodes: Iterable[NodeStatus], problems: Iterable[Problem]) -> list[Problem]:
+    """Those of the farm, its sites, drives and watched folders, and of machines that are not listed."""
+    rows = {(SubjectKind.MACHINE.value, node.node) for node in nodes}
+    return [problem for problem in problems if (problem.subject.kind, problem.subject.id) not in rows]
+
+
+def scene_warnings(job: JobStatus) -> list[str]:
+    """For the sake of older programs, `warnings` also has the message of each stalled frame."""
+    repeated = {problem.message for problem in job.problems}
+    return [warning for warning in job.warnings if warning not in repeated]
