@@ -12,7 +12,7 @@ from mesh.api.convert import to_json
 from mesh.api.errors import RefusedByNode
 from mesh.cli.following.delivering import remembered
 from mesh.cli.jobs.patterns import UNFINISHED, matching
-from mesh.cli.shared.common import connect, json_option, print_facts, print_json, print_table
+from mesh.cli.shared.common import connect, json_option, print_facts, print_json, print_notices, print_table
 from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand
 from mesh.config.paths import Paths
@@ -31,6 +31,7 @@ from mesh.ui.job_rows import (
     share_table,
     shared_frames_note,
 )
+from mesh.ui.problems import notice_of, scene_warnings
 
 
 @click.command(cls=MeshCommand)
@@ -113,6 +114,9 @@ def _print_job(
     job = as_shown(detail.status)
     facts = job_facts(detail, nodes, delivery, disk)
     print_facts(job.name, job.short, facts, 9, job.verdicts)
+    if notices := [notice_of(problem, "") for problem in job.problems]:
+        click.echo()
+        print_notices(notices, "  ")
     if job.sample_rows:
         click.echo()
         print_table(SAMPLE_COLUMNS, job.sample_rows, right=SAMPLE_COLUMNS[1:])
@@ -122,9 +126,9 @@ def _print_job(
         print_table(titles, rows, right=titles[1:])
         if note := shared_frames_note(job):
             click.echo(note)
-    if job.warnings:
+    if warnings := scene_warnings(job):
         click.echo()
-        for warning in job.warnings:
+        for warning in warnings:
             click.echo(f"  Warning from {warning}")
     if detail.failures:
         click.echo()
