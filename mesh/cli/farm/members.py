@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 import click
 
-from mesh.cli.shared.common import connect, json_option, print_facts, print_json, print_table
+from mesh.cli.shared.common import connect, json_option, print_facts, print_json, print_notices, print_table
 from mesh.cli.shared.completers import complete_nodes
 from mesh.cli.shared.misuse import MeshCommand
+from mesh.model.problems.problem import Problem, SubjectKind
 from mesh.model.status import NodeStatus
 from mesh.model.words import percent
 from mesh.ui.node_facts import node_doing, node_facts
+from mesh.ui.problems import machine_notices, notice_of, problems_without_row
+
+_ABOUT_MACHINES = (SubjectKind.MACHINE, SubjectKind.SITE, SubjectKind.FARM)
 
 
 @click.command(cls=MeshCommand)
@@ -41,9 +47,10 @@ def nodes(node: str | None, as_json: bool) -> None:
     with connect() as client:
         if node is not None:
             one = client.node(node)
-            print_json(one) if as_json else _print_node(one)
+            print_json(one) if as_json else _print_node(one, client.farm_status().problems)
             return
         everyone = client.nodes()
+        problems = () if as_json else client.farm_status().problems
     if as_json:
         print_json(everyone)
         return
@@ -92,14 +99,11 @@ def nodes(node: str | None, as_json: bool) -> None:
         right=("threads", "load", "frames"),
         spare=("frames", "role", "id", "load", "offers", "threads", "release", *cards_column),
     )
-    for member in everyone:
-        for verdict in member.distrusted:
-            click.secho(f"{verdict}.", fg="red")
-        if member.key_trouble:
-            click.secho(f"{member.key_trouble}.", fg="yellow")
+    print_notices(notice for member in everyone for notice in machine_notices(member, problems))
+    others = problems_without_row(everyone, problems)
+    print_notices(notice_of(problem) for problem in others if problem.subject.kind in _ABOUT_MACHINES)
 
 
-def _print_node(node: NodeStatus) -> None:
-    print_facts(node.name, node.short, node_facts(node), 10, node.distrusted)
-    if node.key_trouble:
-        click.secho(f"  {node.key_trouble}.", fg="yellow")
+def _print_node(node: NodeStatus, problems: Sequence[Problem]) -> None:
+    print_facts(node.name, node.short, node_facts(node), 10, ())
+    print_notices(machine_notices(node, problems), "  ")
