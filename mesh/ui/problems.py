@@ -101,8 +101,9 @@ def few_names(names: Sequence[str]) -> str:
     return listed([*names[:_MAX_NAMED], *more])
 
 
-def job_notices(job: JobStatus, name: str) -> list[Notice]:
-    return [*failure_notices(job, name), *(notice_of(problem, name) for problem in job.problems)]
+def problems_beside_row(job: JobStatus) -> list[Problem]:
+    """For a table that shows a job's place in its queue, which is then not repeated."""
+    return [problem for problem in job.problems if not (job.is_queued and problem.topic == Topic.WAITING)]
 
 
 def failure_notices(job: JobStatus, name: str) -> list[Notice]:

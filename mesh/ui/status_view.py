@@ -5,12 +5,13 @@ The view with keys is in `mesh/ui/status`.
 
 from __future__ import annotations
 
-import textwrap
 from collections.abc import Sequence
 from dataclasses import replace
 
-from rich.console import Console, Group, RenderableType
+from rich.console import Console, ConsoleOptions, Group, RenderableType, RenderResult
 from rich.padding import Padding
+from rich.segment import Segment
+from rich.style import Style
 from rich.table import Table
 from rich.text import Text
 
@@ -49,6 +50,15 @@ from mesh.ui.pieces import (
     widened,
     write_trimmed,
 )
+from mesh.ui.problems import (
+    Notice,
+    failure_notices,
+    machine_notices,
+    notice_of,
+    problems_beside_row,
+    problems_without_row,
+    shared_notices,
+)
 
 WIDE = 120
 """From this width, the view also shows sites, engines and other details."""
@@ -65,27 +75,28 @@ _PRINTED_EVENTS = 10
 NO_JOBS = "No jobs yet. Submit one: mesh submit shot.blend"
 
 
-def render_status(status: MeshStatus, width: int, *, with_reasons: bool = True) -> RenderableType:
-    """Draw every node and job for a terminal of `width` columns."""
+def render_status(status: MeshStatus, width: int) -> RenderableType:
+    """Draw every node, job and problem for a terminal of `width` columns. Print it without cropping."""
     nodes, jobs = _by_interest(status.nodes), _listed_jobs(status)
+    of_farm = [
+        *(notice for node in nodes for notice in machine_notices(node, status.problems)),
+        *map(notice_of, problems_without_row(nodes, status.problems)),
+    ]
     parts: list[RenderableType] = [
         farm_header(status, width),
         *_sites(status.nodes, width),
         Text(),
         nodes_table(nodes, width),
-        *(Text(f" {verdict}.", "red") for node in nodes for verdict in node.distrusted),
-        *(Text(f" {node.key_trouble}.", "yellow") for node in nodes if node.key_trouble),
-        *(Text(f" {line}", "yellow") for line in textwrap.wrap(status.alone, width - 1)),
+        *map(WholeLines, of_farm),
         Text(),
         *live_lines(status.live, None),
     ]
     if jobs:
         stills = list(filter(None, map(still_note, jobs)))[:_STILLS]
-        reasons = _reasons(jobs, width) if with_reasons else []
         parts += [
             jobs_table(jobs, width),
             *(Text(f" {line}", no_wrap=True, overflow="ellipsis") for line in stills),
-            *(Text(f" {line}", "yellow", no_wrap=True, overflow="ellipsis") for line in reasons),
+            *map(WholeLines, _job_notices(jobs)),
             Text(),
         ]
     else:
@@ -93,6 +104,19 @@ def render_status(status: MeshStatus, width: int, *, with_reasons: bool = True) 
     if events := status.events[-_PRINTED_EVENTS:]:
         parts.append(Padding(Group(*map(event_line, events)), (0, 1)))
     return Group(*parts)
+
+
+class WholeLines:
+    """A notice whose lines are left to the terminal, which keeps them whole when they are copied."""
+
+    def __init__(self, notice: Notice) -> None:
+        self._notice = notice
+
+    def __rich_console__(self, console: Console, options: ConsoleOptions) -> RenderResult:
+        headline, *fixes = self._notice.lines
+        yield Segment(f" {headline}\n", Style.parse(self._notice.style or "none"))
+        for fix in fixes:
+            yield Segment(f" {fix}\n")
 
 
 def _listed_jobs(status: MeshStatus) -> list[JobStatus]:
@@ -110,19 +134,17 @@ def still_note(job: JobStatus) -> str:
     return f"{job.name}: {still.summary}; by {still.shares_text()}"
 
 
-def _reasons(jobs: Sequence[JobStatus], width: int) -> list[str]:
-    waiting_first = sorted(jobs, key=lambda job: not (job.waiting or job.delivery_waiting))
-    return [line for job in waiting_first for line in textwrap.wrap(job_reason(job), width - 1)]
+def _job_notices(jobs: Sequence[JobStatus]) -> list[Notice]:
+    named = [(job.name, problem) for job in jobs for problem in problems_beside_row(job)]
+    return [
+        *(notice for job in jobs for notice in failure_notices(job, job.name)),
+        *shared_notices(sorted(named, key=lambda pair: pair[1].is_routine)),
+        *map(Notice, filter(None, map(job_note, jobs))),
+    ]
 
 
-def job_reason(job: JobStatus) -> str:
-    """Why a job waits or is outdated, or else what there is to add to its row."""
-    if job.waiting and not job.is_queued:
-        return ". ".join(filter(None, (f"{job.name} is waiting: {job.waiting}", machines_note(job))))
-    if job.delivery_waiting:
-        return f"{job.name} is not delivered yet: {job.delivery_waiting}"
-    if problem_of(job, Topic.OUTDATED):
-        return f"{job.name} is outdated: {job.outdated}"
+def job_note(job: JobStatus) -> str:
+    """What there is to add to a job's row, apart from its problems."""
     notes = ". ".join(filter(None, (job.sending, job.reuse_summary, machines_note(job))))
     return f"{job.name}: {notes}" if notes else queue_note(job)
 
@@ -317,16 +339,12 @@ def cards_cell(node: NodeStatus) -> str:
 
 def print_once(console: Console, status: MeshStatus) -> None:
     """Print the status. If the output is not a terminal, trailing spaces are removed, and each
-    reason and event is printed on one unwrapped line."""
+    event is printed on one unwrapped line."""
     if console.is_terminal:
-        console.print(render_status(status, console.width))
+        console.print(render_status(status, console.width), crop=False)
         return
     with console.capture() as shown:
-        console.print(render_status(replace(status, events=()), console.width, with_reasons=False))
-        for job in _listed_jobs(status):
-            if reason := job_reason(job):
-                console.print(Text(f" {reason}", "yellow"), soft_wrap=True)
-        console.print()
+        console.print(render_status(replace(status, events=()), console.width), crop=False)
         for event in status.events[-_PRINTED_EVENTS:]:
             console.print(Text.assemble(" ", event_line(event)), soft_wrap=True)
     write_trimmed(console, shown.get())

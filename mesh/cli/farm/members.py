@@ -6,9 +6,10 @@ from collections.abc import Sequence
 
 import click
 
-from mesh.cli.shared.common import connect, json_option, print_facts, print_json, print_notices, print_table
+from mesh.cli.shared.common import connect, json_option, print_facts, print_json, print_table
 from mesh.cli.shared.completers import complete_nodes
 from mesh.cli.shared.misuse import MeshCommand
+from mesh.cli.shared.notices import print_notices
 from mesh.model.problems.problem import Problem, SubjectKind
 from mesh.model.status import NodeStatus
 from mesh.model.words import percent

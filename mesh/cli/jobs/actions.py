@@ -12,9 +12,10 @@ from mesh.api.convert import to_json
 from mesh.api.errors import RefusedByNode
 from mesh.cli.following.delivering import remembered
 from mesh.cli.jobs.patterns import UNFINISHED, matching
-from mesh.cli.shared.common import connect, json_option, print_facts, print_json, print_notices, print_table
+from mesh.cli.shared.common import connect, json_option, print_facts, print_json, print_table
 from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand
+from mesh.cli.shared.notices import print_notices
 from mesh.config.paths import Paths
 from mesh.control.client import Client
 from mesh.errors import Mistakes

@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from mesh.api.choosing import JobChoice, this_user
-from mesh.cli.shared.common import connect, json_option, print_json, print_notices, print_table
+from mesh.cli.shared.common import connect, json_option, print_json, print_table
 from mesh.cli.shared.misuse import MeshCommand, slips
+from mesh.cli.shared.notices import print_notices
 from mesh.cli.shared.numbers import Whole
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.kinds import RULES
-from mesh.model.problems.problem import Topic
 from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.model.verdict import Verdict
 from mesh.model.words import duration, listed, percent, plural
@@ -34,7 +34,7 @@ from mesh.ui.job_rows import (
     state_word,
     verdict_age,
 )
-from mesh.ui.problems import failure_notices, few_names, shared_notices
+from mesh.ui.problems import failure_notices, few_names, problems_beside_row, shared_notices
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -229,8 +229,7 @@ def _print_problems(shown: Sequence[JobStatus], *, shows_places: bool) -> None:
     named = [
         (_names([job]), problem)
         for job in shown
-        for problem in job.problems
-        if not (shows_places and job.is_queued and problem.topic == Topic.WAITING)
+        for problem in (problems_beside_row(job) if shows_places else job.problems)
     ]
     print_notices(notice for job in shown for notice in failure_notices(job, _names([job])))
     print_notices(shared_notices(sorted(named, key=lambda pair: pair[1].is_routine)))

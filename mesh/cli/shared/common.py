@@ -103,15 +103,6 @@ def print_facts(name: str, short: str, facts: Mapping[str, str], width: int, ver
         click.secho(f"  {verdict}.", fg="red")
 
 
-def print_notices(notices: Iterable[Notice], indent: str = "") -> None:
-    """Long lines are left to the terminal, which keeps them whole when they are copied."""
-    for notice in notices:
-        headline, *fixes = notice.lines
-        click.secho(indent + headline, fg=notice.style or None)
-        for fix in fixes:
-            click.echo(indent + fix)
-
-
 def print_table(
     titles: Sequence[str], rows: Sequence[Sequence[str]], right: Sequence[str] = (), spare: Sequence[str] = ()
 ) -> None:

@@ -8,7 +8,7 @@ actions       the requests that keys send
 state         the stack of screens, and the open question or prompt
 screens       one module for each screen
 farm          the machines and jobs in the order of the lists, kept current from the feed
-trouble       which of them need attention, and why
+notes         what is said below their rows, and the order that follows from it
 frame_map     the state of each frame of a job, as a grid
 table, lines  text that fits a terminal
 names         shortens names so that they stay distinct

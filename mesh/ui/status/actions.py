@@ -8,10 +8,14 @@ from mesh.api.bodies.core import JobAction
 from mesh.api.bodies.machines import MachineRequest, OrderResult
 from mesh.api.terms import JobChange
 from mesh.control.client import Client
+from mesh.control.fixes import post_fix
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.problems.fix import Fix
+from mesh.model.problems.problem import Problem
 from mesh.model.status import ENDED, JobState, JobStatus, NodeStatus
+from mesh.model.status_problems import ref_of
 from mesh.ui.job_outcomes import action_outcome
-from mesh.ui.status.trouble import Explanation, Urgency
+from mesh.ui.status.notes import Explanation, Urgency
 
 SendOrder = Callable[[Client, MachineRequest], Sequence[OrderResult]]
 
@@ -40,10 +44,12 @@ def can_resume(job: JobStatus) -> bool:
 
 
 def can_retry(job: JobStatus) -> bool:
-    """A refused request has no frames to retry. A job that waits for offline machines proposes the command."""
+    """A refused request has no frames to retry. Other jobs can be retried if a problem proposes it."""
     if job.request_state is not None or job.state in (JobState.PAUSED, JobState.CANCELLED):
         return False
-    return job.state is JobState.FAILED or job.frames_failed > 0 or f"mesh retry {job.short}" in job.waiting
+    retry = ref_of(job).retry().arguments
+    is_proposed = any(fix.arguments == retry for problem in job.problems for fix in problem.fixes)
+    return job.state is JobState.FAILED or job.frames_failed > 0 or is_proposed
 
 
 def can_move_to_front(job: JobStatus) -> bool:
@@ -58,6 +64,23 @@ def act_on(job: JobStatus, action: JobAction) -> KeyAction:
         return Explanation(action_outcome(action, job))
 
     return KeyAction(job.job, perform, f"Cancel {job.name}?" if action is JobAction.CANCEL else "")
+
+
+def runnable_fixes(problems: Sequence[Problem]) -> list[Fix]:
+    return list(dict.fromkeys(fix for problem in problems for fix in problem.fixes if fix.request))
+
+
+def run_fix(target: str, fix: Fix) -> KeyAction:
+    """It always asks, because the problem may have changed since the user read it."""
+    request = fix.request
+    assert request is not None
+
+    def perform(client: Client) -> Explanation:
+        if failures := post_fix(client, request):
+            return Explanation(" ".join(failures), Urgency.ERROR)
+        return Explanation(f"Done: {fix.command or fix.label}")
+
+    return KeyAction(target, perform, f"Run `{fix.command or fix.label}`? {request.confirm}".strip())
 
 
 def move_to_front(job: JobStatus) -> KeyAction:

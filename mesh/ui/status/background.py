@@ -14,9 +14,9 @@ from mesh.control.client import Client
 from mesh.errors import MeshError
 from mesh.ui.status.actions import KeyAction
 from mesh.ui.status.farm import FarmMirror, FarmSnapshot, snapshot_of
+from mesh.ui.status.notes import Explanation, Urgency
 from mesh.ui.status.screens.base import Poll
 from mesh.ui.status.state import ViewState
-from mesh.ui.status.trouble import Explanation, Urgency
 
 _RETRY_SECONDS = 1.0
 _MAX_POLLS = 8

@@ -13,11 +13,13 @@ from typing import Generic, TypeVar
 
 from mesh.api.bodies.machines import MachineEntry
 from mesh.api.convert import Json, from_json, patched, to_json
+from mesh.api.older_nodes import job_with_problems, with_problems
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.live_status import LiveStatus
+from mesh.model.problems.problem import Problem
 from mesh.model.status import ActivityStatus, EventStatus, JobStatus, MeshStatus, NodeState, NodeStatus
 from mesh.ui.job_rows import as_shown
-from mesh.ui.status.trouble import (
+from mesh.ui.status.notes import (
     Explanation,
     Urgency,
     explain_job,
@@ -165,31 +167,31 @@ class FarmMirror:
 
     def __init__(self) -> None:
         self._jobs, self._job_rows = _Records(JobStatus, "jobs", "job"), _SortedRows(_job_row)
-        self._nodes, self._node_rows = _Records(NodeStatus, "nodes", "node"), _SortedRows(_node_row)
+        self._nodes = _Records(NodeStatus, "nodes", "node")
+        self._node_rows: _SortedRows[NodeStatus] = _SortedRows(self._node_row)
         self._entries = _Records(MachineEntry, "machines", "node")
         self._events: deque[EventStatus] = deque(maxlen=_MAX_EVENTS)
+        self._problems: tuple[Problem, ...] = ()
 
     def apply(self, message: Json, now: float) -> FarmSnapshot:
         """`message` is a `FeedMessage` as JSON, and `now` is a Unix time."""
-        self._job_rows.update(self._jobs.apply(message), now)
-        self._node_rows.update(self._nodes.apply(message), now)
+        summary = message["farm"]
+        jobs, nodes = self._jobs.apply(message), self._nodes.apply(message)
+        if "problems" in summary:
+            problems = tuple(from_json(Problem, problem) for problem in summary["problems"])
+        else:  # a node of 0.5.0
+            jobs = {key: job and job_with_problems(job) for key, job in jobs.items()}
+            problems = with_problems(_summary_status(summary, self._nodes.by_id.values())).problems
+        for problem in set(problems) ^ set(self._problems):
+            if node := self._nodes.by_id.get(problem.subject.id):
+                nodes[node.node] = node
+        self._problems = problems
+        self._job_rows.update(jobs, now)
+        self._node_rows.update(nodes, now)
         self._entries.apply(message)
         self._events.extend(from_json(EventStatus, event) for event in message["events"])
-        summary = message["farm"]
-        status = MeshStatus(
-            mesh="",
-            name=summary["name"],
-            me="",
-            revision=0,
-            nodes=tuple(row.record for row in self._node_rows.listed),
-            jobs=(),
-            events=tuple(self._events),
-            cache_bytes=summary.get("cache_bytes", 0),
-            cache_limit_bytes=summary.get("cache_limit_bytes", 0),
-            frames_a_minute=summary["frames_a_minute"],
-            alone=summary["alone"],
-            live=tuple(from_json(LiveStatus, session) for session in summary.get("live", ())),
-        )
+        status = _summary_status(summary, (row.record for row in self._node_rows.listed))
+        status = replace(status, events=tuple(self._events), problems=problems)
         return FarmSnapshot(
             status=status,
             machine_list=self._node_rows.listed,
@@ -200,6 +202,28 @@ class FarmMirror:
             is_complete=message["complete"],
             received=now,
         )
+
+    def _node_row(self, node: NodeStatus, now: float) -> NodeRow:
+        """The feed does not update `seen_seconds`, so a row that is made again for a new problem keeps its age."""
+        before = self._node_rows.by_id.get(node.node)
+        return _node_row(node, before.received if before and before.record is node else now, self._problems)
+
+
+def _summary_status(summary: Json, nodes: Iterable[NodeStatus]) -> MeshStatus:
+    return MeshStatus(
+        mesh="",
+        name=summary["name"],
+        me="",
+        revision=0,
+        nodes=tuple(nodes),
+        jobs=(),
+        events=(),
+        cache_bytes=summary.get("cache_bytes", 0),
+        cache_limit_bytes=summary.get("cache_limit_bytes", 0),
+        frames_a_minute=summary["frames_a_minute"],
+        alone=summary["alone"],
+        live=tuple(from_json(LiveStatus, session) for session in summary.get("live", ())),
+    )
 
 
 def snapshot_of(status: MeshStatus, now: float) -> FarmSnapshot:
@@ -236,8 +260,9 @@ def _job_row(status: JobStatus, now: float) -> JobRow:
     )
 
 
-def _node_row(node: NodeStatus, now: float) -> NodeRow:
-    urgency, explanations = machine_urgency(node), explain_machine(node)
+def _node_row(node: NodeStatus, now: float, problems: Sequence[Problem]) -> NodeRow:
+    explanations = explain_machine(node, problems)
+    urgency = machine_urgency(node, explanations)
     keywords = (
         *(node.name, node.short, node.state, node.site, node.system, node.hold, *node.tags, *node.cards),
         *(work.job_name for work in node.activities),

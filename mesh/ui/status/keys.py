@@ -11,6 +11,7 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.status import JobStatus, NodeState, NodeStatus
 from mesh.ui.status import actions
 from mesh.ui.status.actions import KeyAction
+from mesh.ui.status.notes import Explanation, Urgency
 from mesh.ui.status.screens.base import ALL_ROWS
 from mesh.ui.status.screens.events import EventsScreen
 from mesh.ui.status.screens.help import HelpScreen
@@ -18,10 +19,10 @@ from mesh.ui.status.screens.job import JobScreen
 from mesh.ui.status.screens.log import LogScreen
 from mesh.ui.status.screens.machine import MachineScreen
 from mesh.ui.status.screens.overview import OverviewScreen
+from mesh.ui.status.screens.problems import ProblemsScreen
 from mesh.ui.status.screens.sites import SitesScreen
 from mesh.ui.status.screens.viewed_job import ViewedJob
 from mesh.ui.status.state import TextPrompt, ViewState
-from mesh.ui.status.trouble import Explanation, Urgency
 
 Effect = Callable[[], object]
 Offer = Callable[[ViewState], Effect | None]
@@ -202,6 +203,27 @@ def _order(send: actions.SendOrder, *, if_alive: bool | None = None, ask: str = 
     return offer
 
 
+def _fix(state: ViewState) -> Effect | None:
+    problems = state.screen.problems(state.farm)
+    fixes = actions.runnable_fixes(problems)
+    if not fixes:
+        return None
+    choices = {
+        str(number): actions.run_fix(problems[0].subject.id, fix) for number, fix in enumerate(fixes, 1)
+    }
+    if len(choices) == 1:
+        return partial(state.request, choices["1"])
+
+    def choose(text: str) -> None:
+        if text in choices:
+            state.request(choices[text])
+        elif text:
+            state.message = Explanation(f"There is no fix {text}.", Urgency.ERROR)
+
+    menu = ", ".join(f"{number} {fix.label}" for number, fix in enumerate(fixes, 1))
+    return partial(setattr, state, "prompt", TextPrompt(f"Fix ({menu})", on_enter=choose))
+
+
 def _help(state: ViewState) -> None:
     if isinstance(state.screen, HelpScreen):
         state.screens.pop()
@@ -233,6 +255,10 @@ BINDINGS: dict[str, tuple[KeyBinding, ...]] = {
         KeyBinding(("right",), "frame", "Select the next frame.", _frames(lambda _state, job: job.step(1)), "←→"),
         KeyBinding(("n",), "next problem", "Select the next frame that failed or looks wrong.", _next_problem),
         KeyBinding(("#",), "", "Select a frame by its number.", _frames(_ask_for_frame)),
+    ),
+    "Problems": (
+        KeyBinding(("x",), "fix", "Run a fix of the selected job, machine or problem, after you confirm.", _fix),
+        KeyBinding(("P",), "", "Show all problems with their fixes.", _always(lambda state: state.open(ProblemsScreen()))),
     ),
     "The selected job": (
         KeyBinding(("p",), "pause", "Pause it.", _act(actions.can_pause, JobAction.PAUSE)),

@@ -10,6 +10,7 @@ from typing import Generic, Protocol, TypeVar
 from rich.cells import cell_len, chop_cells
 from rich.text import Text
 
+from mesh.model.problems.fix import Fix
 from mesh.model.status import EventStatus
 from mesh.model.words import clock
 from mesh.ui.pieces import QUIET, event_style
@@ -68,6 +69,23 @@ def paragraph(text: str, width: int, style: str = "", label: str = "") -> list[T
         Text.assemble((f" {indent if number else label}", QUIET), (line, style))
         for number, line in enumerate(wrap(text, width - 1 - len(label)))
     ]
+
+
+def note_lines(text: str, style: str, fixes: Sequence[Fix], width: int) -> list[Text]:
+    """A problem with its fixes, for a screen on which no line may be longer than `width`."""
+    return [*paragraph(text, width, style, "• "), *(line for fix in fixes for line in _fix_lines(fix, width))]
+
+
+def _fix_lines(fix: Fix, width: int) -> list[Text]:
+    """A part of a command could do something else than the whole, so a command is never wrapped or cut."""
+    indent = "    "
+    if not fix.command or cell_len(f" {indent}{fix.proposal}") <= width:
+        return paragraph(fix.proposal, width, label=indent)
+    purpose = f"{fix.text} on {fix.where}" if fix.where else fix.text
+    if cell_len(fix.command) < width:
+        margin = " " * min(len(indent) + 3, width - cell_len(fix.command))
+        return [*paragraph(f"{purpose} with:", width, label=indent), Text(margin + one_line(fix.command))]
+    return paragraph(f"{purpose}: `mesh status --once` prints the command", width, label=indent)
 
 
 def shortened(lines: list[Text], count: int, width: int) -> list[Text]:

@@ -12,9 +12,9 @@ from mesh.model.machines import Hold, hold_name
 from mesh.model.status import JobStatus, NodeStatus
 from mesh.ui.status.actions import KeyAction
 from mesh.ui.status.farm import FarmSnapshot
+from mesh.ui.status.notes import Explanation
 from mesh.ui.status.screens.base import StatusScreen
 from mesh.ui.status.screens.overview import OverviewScreen
-from mesh.ui.status.trouble import Explanation
 
 RESTART_SECONDS = 60.0
 """A node that is not back after this long needs the user's help."""

@@ -20,10 +20,10 @@ from mesh.ui.status.background import BackgroundWork
 from mesh.ui.status.drawing import draw
 from mesh.ui.status.farm import FarmMirror
 from mesh.ui.status.keys import press
+from mesh.ui.status.notes import Explanation
 from mesh.ui.status.screens import columns
 from mesh.ui.status.state import RESTART_SECONDS
 from mesh.ui.status.terminal import ScreenPainter
-from mesh.ui.status.trouble import Explanation
 from tests.journeys.computers import wait_until
 from tests.support.real_nodes import PATIENCE
 from tests.support.statuses import mesh_status, node_status

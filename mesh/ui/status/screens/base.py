@@ -9,8 +9,10 @@ from typing import Any, Generic, TypeVar
 from rich.text import Text
 
 from mesh.control.client import Client
+from mesh.model.problems.problem import Problem
 from mesh.model.status import JobStatus, NodeStatus
 from mesh.ui.pieces import QUIET
+from mesh.ui.problems import problems_of_machine
 from mesh.ui.status.farm import FarmSnapshot
 from mesh.ui.status.lines import LineBlock, paragraph, position, rule, visible_lines
 
@@ -57,6 +59,13 @@ class StatusScreen(ABC):
     def subject(self, farm: FarmSnapshot) -> JobStatus | NodeStatus | None:
         """Return the job or machine that keys act on."""
         return None
+
+    def problems(self, farm: FarmSnapshot) -> Sequence[Problem]:
+        """Return the problems whose fixes a key runs."""
+        subject = self.subject(farm)
+        if isinstance(subject, NodeStatus):
+            return problems_of_machine(subject, farm.status.problems)
+        return subject.problems if subject else ()
 
     def polls(self, farm: FarmSnapshot) -> Sequence[Poll[Any]]:
         return ()

@@ -13,9 +13,10 @@ from mesh.model.words import duration, percent, size
 from mesh.ui.delivered import delivered_cell, delivered_style
 from mesh.ui.job_rows import differences, frames_cell, machines_cell, name_cells, state_cell
 from mesh.ui.pieces import QUIET, activity_cells, bar, node_dot
+from mesh.ui.problems import notice_of, problems_beside_row
 from mesh.ui.status.farm import FarmSnapshot, JobRow
+from mesh.ui.status.notes import Explanation, is_answering
 from mesh.ui.status.table import TableColumn, table_lines
-from mesh.ui.status.trouble import Explanation, failed_label, is_answering
 from mesh.ui.status_view import WIDE, cards_cell, job_style
 
 
@@ -43,7 +44,7 @@ def machine_lines(farm: FarmSnapshot, nodes: Sequence[NodeStatus], width: int) -
         TableColumn("load", _load, right=True, spare=3),
         TableColumn("frames", lambda node: str(node.frames_done), right=True, spare=4),
         TableColumn("progress", lambda node: work[node.node][1], spare=1),
-        TableColumn("problem", lambda node: _label(farm.nodes[node.node].explanations)),
+        TableColumn("problem", lambda node: _label(farm.nodes[node.node].explanations), cut_to=16),
         TableColumn(
             "rendering", lambda node: work[node.node][0], cut_to=44 if is_wide else 34, name=_job_name
         ),
@@ -95,7 +96,7 @@ def job_lines(farm: FarmSnapshot, rows: Sequence[JobRow], width: int, *, with_no
         TableColumn("", lambda job: bar(job.fraction, 16 if is_wide else 6, job_style(job)), spare=6),
         TableColumn("done", lambda job: percent(job.fraction), right=True),
         TableColumn("rendered", frames_cell, right=True, spare=3),
-        TableColumn("problem", lambda job: _problem(farm.jobs[job.job])),
+        TableColumn("problem", lambda job: _problem(farm.jobs[job.job]), cut_to=16),
         TableColumn("delivered", _delivered, spare=5),
         TableColumn("left", _time_left, right=True, spare=4),
     ]
@@ -127,7 +128,8 @@ def _distinct_names(farm: FarmSnapshot, jobs: Sequence[JobStatus]) -> dict[str, 
 
 def _problem(row: JobRow) -> Text:
     """Failed frames are still counted when they no longer need attention. The state is not repeated."""
-    label = _label(row.explanations) or Text(failed_label(row.record), "red")
+    failed = row.record.frames_failed
+    label = _label(row.explanations) or Text(f"{failed} failed" if failed else "", "red")
     return Text() if label and label.plain == state_cell(row.record) else label
 
 
@@ -140,7 +142,7 @@ def _delivered(job: JobStatus) -> Text:
 
 
 def _note(row: JobRow) -> Text:
-    if not row.explanations:
-        return Text()
-    first = row.explanations[0]
-    return Text(first.text.removeprefix(row.record.name).lstrip(": "), first.style or QUIET)
+    """The start of the job's first problem, which may be cut and so has no commands, or else its other note."""
+    if problems := problems_beside_row(row.record):
+        return Text(problems[0].sentence, notice_of(problems[0]).style or QUIET)
+    return Text(row.explanations[0].text if row.explanations else "", QUIET)

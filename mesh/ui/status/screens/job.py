@@ -11,12 +11,14 @@ from rich.text import Text
 
 from mesh.model.delivery import DeliveryState
 from mesh.model.status import ActivityStatus, JobStatus, NodeStatus
+from mesh.model.verdict import Verdict
 from mesh.model.words import duration, listed, percent
 from mesh.ui.delivered import delivered_cell, delivered_style
 from mesh.ui.job_rows import frames_cell, share_table, state_cell
 from mesh.ui.pieces import QUIET, activity_cells, bar, node_dot
+from mesh.ui.problems import Notice, notice_of, scene_warnings
 from mesh.ui.status.farm import FarmSnapshot
-from mesh.ui.status.lines import LazyLines, LineBlock, fact_lines, paragraph, rule
+from mesh.ui.status.lines import LazyLines, LineBlock, fact_lines, note_lines, paragraph, rule
 from mesh.ui.status.names import name_cell
 from mesh.ui.status.screens.base import PageScreen, Poll
 from mesh.ui.status.screens.viewed_job import JobReport, ViewedJob
@@ -26,7 +28,7 @@ _FIRST_FAILURES = 2
 """These come before the map. The others are at the end."""
 _MAX_FAILURES = 100
 _MAX_NAME = 24
-_SHOWN_ABOVE = ("state", "rendered", "waiting", "outdated")
+_SHOWN_ABOVE = ("state", "rendered")
 """The facts that the top of the screen has already."""
 
 
@@ -107,17 +109,15 @@ def _summary(job: JobStatus, width: int) -> Text:
 
 
 def _reasons(job: JobStatus, width: int) -> list[Text]:
-    reasons = [
-        *((failure, "red") for failure in job.failures[:_FIRST_FAILURES]),
-        *((f"{ban}.", "red") for ban in job.verdicts),
-        (job.waiting and f"It is waiting: {job.waiting}.", "yellow"),
-        (job.delivery_waiting and f"It is not delivered yet: {job.delivery_waiting}", "yellow"),
-        (job.outdated and f"It is outdated: {job.outdated}", "yellow"),
-        *((f"Warning from {warning}", "yellow") for warning in job.warnings),
+    notices = [
+        *(notice_of(problem, "") for problem in job.problems),
+        *(Notice(failure, "red") for failure in job.failures[:_FIRST_FAILURES]),
+        *(Notice(f"{ban}.", "red") for ban in job.verdicts),
+        *(Notice(f"Warning from {warning}", "yellow") for warning in scene_warnings(job)),
     ]
-    if job.verdict_reason not in (job.outdated, job.delivery_waiting):
-        reasons.append((job.verdict_reason and f"It is {job.verdict}: {job.verdict_reason}.", ""))
-    return [line for text, style in reasons if text for line in paragraph(text, width, style, "• ")]
+    if job.verdict_reason and job.verdict not in (Verdict.OUTDATED, Verdict.HELD):  # those have a problem
+        notices.append(Notice(f"It is {job.verdict}: {job.verdict_reason}."))
+    return [line for notice in notices for line in note_lines(notice.text, notice.style, notice.fixes, width)]
 
 
 def _rendering(activities: Sequence[tuple[NodeStatus, ActivityStatus]], width: int) -> list[LineBlock]:

@@ -12,9 +12,9 @@ from mesh.model.status import NodeState, NodeStatus
 from mesh.ui.node_facts import machine_hours, machine_notes, node_facts
 from mesh.ui.pieces import QUIET, is_problem
 from mesh.ui.status.farm import FarmSnapshot
-from mesh.ui.status.lines import LineBlock, event_lines, fact_lines, paragraph, rule
+from mesh.ui.status.lines import LineBlock, event_lines, fact_lines, note_lines, paragraph, rule
+from mesh.ui.status.notes import is_answering
 from mesh.ui.status.screens.base import PageScreen, Poll
-from mesh.ui.status.trouble import is_answering
 
 _DISK_SECONDS = 30.0
 _MAX_ERRORS = 10
@@ -56,7 +56,11 @@ class MachineScreen(PageScreen):
 
         problems = farm.nodes[self._node].explanations
         return [
-            [line for problem in problems for line in paragraph(problem.text, width, problem.style, "• ")],
+            [
+                line
+                for problem in problems
+                for line in note_lines(problem.text, problem.style, problem.fixes, width)
+            ],
             take("state", "rendering", "notes", "cards", "threads", "memory"),
             self._disk_lines(node, width),
             [rule("Route", width), *take("site", "address", "reached", "ping")],

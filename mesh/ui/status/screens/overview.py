@@ -14,15 +14,16 @@ from rich.text import Text
 from mesh.model.status import JobStatus, NodeStatus
 from mesh.ui.live_lines import live_lines
 from mesh.ui.pieces import QUIET
+from mesh.ui.problems import notice_of, problems_without_row
 from mesh.ui.status.farm import FarmRow, FarmSnapshot, filtered, matches
-from mesh.ui.status.lines import event_lines, highlighted, paragraph, position, rule, shortened
+from mesh.ui.status.lines import event_lines, highlighted, note_lines, paragraph, position, rule, shortened
+from mesh.ui.status.notes import Explanation, Urgency
 from mesh.ui.status.screens.base import ListWindow, Poll, RowSelection, StatusScreen
 from mesh.ui.status.screens.columns import job_lines, machine_lines
-from mesh.ui.status.trouble import Explanation, Urgency
 from mesh.ui.status_view import NO_JOBS
 
-_ALONE_LINES = 3
-"""For the warning that no other node answers. The screen of sites has the full text."""
+_FARM_LINES = 6
+"""For the problems that have no row, such as those of drives. The screen of problems has them all."""
 _LIVE_LINES = 3
 _MIN_JOB_ROWS = 3
 _HEIGHT_FOR_TITLES = 12
@@ -96,12 +97,9 @@ class OverviewScreen(StatusScreen):
 
     def draw(self, farm: FarmSnapshot, width: int, height: int) -> list[Text]:
         machines, jobs = self._lists(farm)
-        alone = shortened(
-            paragraph(farm.status.alone, width, "yellow"), min(_ALONE_LINES, height // 6), width
-        )
-        alone = alone if farm.status.alone else []
+        of_farm = _farm_lines(farm, width, min(_FARM_LINES, height // 5))
         titles = int(height >= _HEIGHT_FOR_TITLES)
-        room = height - len(alone) - 2 * (1 + titles)
+        room = height - len(of_farm) - 2 * (1 + titles)
         machine_rows, job_rows = _share(room, max(1, len(machines)), _unfinished_rows(jobs))
         room -= machine_rows + job_rows
 
@@ -120,7 +118,7 @@ class OverviewScreen(StatusScreen):
         shown = self._windows[0].show(_ids(machines), self._selection.id, machine_rows)
         nodes = [node for place in shown if (node := farm.node(machines[place].id))]
         table = machine_lines(farm, nodes, width)
-        lines = [*alone, *self._list("Machines", machines, shown, table[1 - titles :], width, "")]
+        lines = [*of_farm, *self._list("Machines", machines, shown, table[1 - titles :], width, "")]
         shown = self._windows[1].show(_ids(jobs), self._selection.id, job_rows)
         table = job_lines(farm, jobs[shown.start : shown.stop], width, with_notes=not has_all_notes)
         lines += self._list(
@@ -162,6 +160,17 @@ class OverviewScreen(StatusScreen):
         return sorted(found, key=lambda explanation: not explanation.urgency.is_trouble)
 
 
+def _farm_lines(farm: FarmSnapshot, width: int, room: int) -> list[Text]:
+    notices = list(map(notice_of, problems_without_row(farm.status.nodes, farm.status.problems)))
+    lines = [
+        line for notice in notices for line in note_lines(notice.text, notice.style, notice.fixes, width)
+    ]
+    if len(lines) <= room:
+        return lines
+    texts = [line for notice in notices for line in paragraph(notice.text, width, notice.style, "• ")]
+    return [*shortened(texts, room - 1, width), Text("   Press P to read all problems.", QUIET)][:room]
+
+
 def _ids(rows: _Rows) -> list[str]:
     return [row.id for row in rows]
 
@@ -184,13 +193,15 @@ def _notes(explanations: Sequence[Explanation], width: int, room: int) -> tuple[
         return [], not explanations
     lines, count = list[Text](), 0
     for explanation in explanations:
-        wrapped = paragraph(explanation.text, width, explanation.style, "• ")
+        wrapped = note_lines(explanation.text, explanation.style, explanation.fixes, width)
         if len(lines) + len(wrapped) >= room:
-            lines = lines or shortened(wrapped, room - 1, width)
+            lines = lines or shortened(
+                paragraph(explanation.text, width, explanation.style, "• "), room - 1, width
+            )
             break
         lines, count = lines + wrapped, count + 1
     has_all = count == len(explanations)
-    remark = f"{len(explanations) - count} did not fit. Open a job or machine to read its notes."
+    remark = f"{len(explanations) - count} did not fit. Press P to read all problems."
     return [rule("Notes", width, Text("" if has_all else remark, QUIET)), *lines], has_all
 
 

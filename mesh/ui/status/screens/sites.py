@@ -11,16 +11,19 @@ from rich.cells import cell_len
 from rich.text import Text
 
 from mesh.control.client import Client
+from mesh.model.problems.problem import SubjectKind
 from mesh.model.site_status import GroupStatus, Office, SiteNode, SitesStatus, SiteStatus
 from mesh.model.status import NodeState, NodeStatus
 from mesh.model.words import plural, size
 from mesh.ui import sites_view
 from mesh.ui.pieces import QUIET, activity_cells, node_dot
+from mesh.ui.problems import notice_of
 from mesh.ui.status.farm import FarmSnapshot, matches
-from mesh.ui.status.lines import highlighted, paragraph, position, rule, shortened
+from mesh.ui.status.lines import highlighted, note_lines, position, rule, shortened
 from mesh.ui.status.names import name_cell
 from mesh.ui.status.screens.base import ListWindow, Poll, RowSelection, StatusScreen
 
+_NETWORK = (SubjectKind.FARM, SubjectKind.SITE)
 _SITES_SECONDS = 5.0
 _OTHER_NODES = 4
 """How many of a site's machines are listed besides its relays and those that do not answer."""
@@ -63,8 +66,9 @@ class SitesScreen(StatusScreen):
             )
 
     def draw(self, farm: FarmSnapshot, width: int, height: int) -> list[Text]:
-        alone = paragraph(farm.status.alone, width, "yellow") if farm.status.alone else []
-        remarks = shortened([*self._sites.remark(width), *alone], height * 2 // 3, width)
+        notices = (notice_of(problem) for problem in farm.status.problems if problem.subject.kind in _NETWORK)
+        problems = [line for note in notices for line in note_lines(note.text, note.style, note.fixes, width)]
+        remarks = shortened([*self._sites.remark(width), *problems], height * 2 // 3, width)
         lines, self.page_rows = self._lines(farm), max(1, height - 1 - len(remarks))
         shown = self._window.show([name for name, _ in lines], self._selection.id, self.page_rows)
         body = [
