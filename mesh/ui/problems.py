@@ -15,7 +15,7 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.problems.fix import Fix
 from mesh.model.problems.problem import Outlook, Problem, SubjectKind, Topic
 from mesh.model.requests import RequestState
-from mesh.model.status import NO_DISK_SPACE, JobState, JobStatus, NodeStatus
+from mesh.model.status import ENDED, NO_DISK_SPACE, JobState, JobStatus, NodeStatus
 from mesh.model.verdict import Verdict
 from mesh.model.words import harmless, listed, plural
 
@@ -104,6 +104,11 @@ def few_names(names: Sequence[str]) -> str:
 def problems_beside_row(job: JobStatus) -> list[Problem]:
     """For a table that shows a job's place in its queue, which is then not repeated."""
     return [problem for problem in job.problems if not (job.is_queued and problem.topic == Topic.WAITING)]
+
+
+def problems_while_following(job: JobStatus) -> list[Problem]:
+    """For a command that waits for the job. Once that has ended, its summary has the problems of the frames."""
+    return [problem for problem in job.problems if problem.topic != Topic.FRAMES or job.state not in ENDED]
 
 
 def failure_notices(job: JobStatus, name: str) -> list[Notice]:

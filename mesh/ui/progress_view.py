@@ -12,8 +12,10 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
+from mesh.model.problems.problem import Topic
 from mesh.model.progressive import SAMPLE_COLUMNS
 from mesh.model.status import ActivityStatus, EventStatus, JobStatus, MeshStatus, NodeState, NodeStatus
+from mesh.model.status_problems import problem_of
 from mesh.model.words import duration, percent, picture, plural
 from mesh.ui.delivered import is_one_movie, written_words
 from mesh.ui.job_rows import share_table
@@ -25,6 +27,8 @@ from mesh.ui.pieces import (
     event_line,
     node_dot,
 )
+from mesh.ui.problems import notice_of, problems_while_following
+from mesh.ui.status.lines import note_lines
 
 _MAX_NODES = 12
 """Nodes shown at once."""
@@ -58,8 +62,10 @@ def render_progress(
         parts.append(Text(job.progressive.summary))
     if job.sending:
         parts.append(Text(job.sending))
-    if job.waiting or held_up:
-        parts.append(Text(f"waiting: {job.waiting or held_up}", "yellow"))
+    for notice in (notice_of(problem, "") for problem in problems_while_following(job)):
+        parts += note_lines(notice.text, notice.style, notice.fixes, width - 2)
+    if held_up and not problem_of(job, Topic.DELIVERY):
+        parts.append(Text(f"waiting: {held_up}", "yellow"))
     parts += [Text(), _workers(job, mesh, width)]
     if events:
         parts += [Text(), *(event_line(event) for event in events)]

@@ -13,8 +13,12 @@ from mesh.control.client import Client
 from mesh.errors import ExitCode
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId, short
+from mesh.model.problems.fix import command_line
+from mesh.model.problems.problem import Topic
 from mesh.model.status import JobState, JobStatus, MeshStatus
+from mesh.model.status_problems import problem_of
 from mesh.model.words import listed
+from mesh.ui.job_commands import job_command
 
 _LINE_SECONDS = 2.0
 """The least time between two lines for people about a running job."""
@@ -56,7 +60,7 @@ def wait_for_bake(client: Client, jobs: Sequence[JobId], report: BakeReport) -> 
             mesh = client.wait_status(mesh.revision, 1.0)
     except KeyboardInterrupt:
         client.close()  # discard any response that is still in flight
-        cancel = f"mesh cancel {' '.join(map(short, jobs))}"
+        cancel = command_line(("cancel", *map(short, jobs)))
         report.say("detached", f"Repeat this command to get the result, or stop the bake with: {cancel}")
         return ExitCode.INTERRUPTED
 
@@ -65,10 +69,11 @@ def _progress(job: JobStatus, mesh: MeshStatus) -> str:
     text = f"{job.name}: {job.frames_done} of {job.frames_total} frames baked"
     if nodes := [node.name for node in mesh.nodes if any(one.job == job.job for one in node.activities)]:
         return text if job.state is JobState.DONE else f"{text}, on {listed(nodes)}"
-    return f"{text}; waiting: {job.waiting}" if job.waiting else text
+    waiting = problem_of(job, Topic.WAITING)
+    return f"{text}; waiting: {waiting.message}" if waiting else text
 
 
 def _failure(job: JobStatus) -> str:
     if job.state is JobState.CANCELLED:
         return f"{job.name} was cancelled."
-    return f"{job.name} failed. {' '.join(job.failures[:1])} Try again with: {job.command('retry')}"
+    return f"{job.name} failed. {' '.join(job.failures[:1])} Try again with: {job_command(job, 'retry')}"

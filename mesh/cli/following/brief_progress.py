@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from typing import NamedTuple
 
 import click
 
-from mesh.cli.following.report import some_names, without_numbers
+from mesh.cli.shared.notices import print_notices
+from mesh.model.problems.problem import Problem, Topic
 from mesh.model.words import harmless
+from mesh.ui.problems import NewProblems, identity, notice_of, shared_notices
 
 _EVERY = 10.0
 """The minimum number of seconds between two lines of progress."""
@@ -19,29 +21,30 @@ _SHOWN = 4
 class JobProgress(NamedTuple):
     name: str
     stage: str
-    waiting: str
-    awaits_turn: bool
-    """Whether it waits only because other jobs go first."""
+    problems: Sequence[Problem] = ()
+    awaits_shot: bool = False
+    """It is a movie or a package whose frames are not rendered yet, so it has nothing to report."""
 
 
 class BriefProgress:
     def __init__(self, now: Callable[[], float] = time.monotonic) -> None:
         self._now = now
         self._printed_at = now()
-        self._last = ""
-        self._reasons: set[tuple[str, str]] = set()
+        self._last: Hashable = None
+        self._problems = NewProblems()
 
     def update(self, jobs: Sequence[JobProgress], finished: int) -> None:
         """`jobs` are the unfinished ones."""
-        self._print_obstacles([job for job in jobs if job.waiting and not job.awaits_turn])
+        self._print_obstacles(jobs)
         if self._now() - self._printed_at < _EVERY:
             return
-        if active := [f"{job.name}: {job.stage}" for job in jobs if not job.waiting]:
+        key: Hashable
+        routine = [problem for job in jobs for problem in job.problems if not _is_obstacle(problem)]
+        if active := [f"{job.name}: {job.stage}" for job in jobs if _is_active(job)]:
             more = f" and {len(active) - _SHOWN} more" if len(active) > _SHOWN else ""
             line = key = "; ".join(active[:_SHOWN]) + more
-        elif first := next((job for job in jobs if job.awaits_turn), None):
-            line = f"{first.name}: waiting: {first.waiting}"
-            key = without_numbers(line)
+        elif routine:
+            line, key = notice_of(routine[0]).text, identity(routine[0])
         else:
             return
         if key != self._last:
@@ -50,10 +53,15 @@ class BriefProgress:
             click.echo(harmless(f"{line} ({finished} of {total} jobs finished)" if total > 1 else line))
 
     def _print_obstacles(self, jobs: Sequence[JobProgress]) -> None:
-        new: dict[str, list[str]] = {}
-        for job in jobs:
-            if (key := (job.name, without_numbers(job.waiting))) not in self._reasons:
-                self._reasons.add(key)
-                new.setdefault(job.waiting, []).append(job.name)
-        for reason, names in new.items():
-            click.echo(harmless(f"{some_names(names)}: waiting: {reason}"))
+        obstacles = [problem for job in jobs for problem in job.problems if _is_obstacle(problem)]
+        print_notices(shared_notices((new.subject.name, new) for new in self._problems.among(obstacles)))
+
+
+def _is_obstacle(problem: Problem) -> bool:
+    """A pause is routine, but the command would wait for it for ever."""
+    return problem.needs_person or not problem.is_routine
+
+
+def _is_active(job: JobProgress) -> bool:
+    is_held_up = any(problem.topic in (Topic.WAITING, Topic.DELIVERY) for problem in job.problems)
+    return not (is_held_up or job.awaits_shot)

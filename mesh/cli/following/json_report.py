@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 
 import click
 
@@ -11,11 +12,14 @@ from mesh.cli.following.report import (
     Closing,
     EventFilter,
     QuietReport,
-    without_numbers,
 )
 from mesh.jobs.results.collection import FrameWritten, Update, Writing
 from mesh.model.ids import JobId, short
 from mesh.model.status import JobStatus
+from mesh.ui.problems import identity
+
+_REWORDED_SECONDS = 10.0
+"""How often progress is printed if only a message has changed, which may be counting seconds."""
 
 
 class JsonReport(QuietReport):
@@ -25,6 +29,8 @@ class JsonReport(QuietReport):
         self._events = events or EventFilter()
         self._job = ""
         self._last: tuple[object, ...] = ()
+        self._texts = ("", "", "")
+        self._printed_at = 0.0
 
     def submitted(self, job: JobId, durable_on: tuple[str, ...], **more: object) -> None:
         self._print("submitted", job=job.hex(), short=short(job), durable_on=durable_on, **more)
@@ -58,12 +64,14 @@ class JsonReport(QuietReport):
             update.written,
             int(job.fraction * 100),
             job.progressive and (job.progressive.stage, job.progressive.version),
-            without_numbers(job.waiting),
-            without_numbers(job.sending),
-            without_numbers(update.held_up),
+            tuple(map(identity, job.problems)),
+            bool(job.sending),
+            update.held_up_cause,
         )
-        if now != self._last:
-            self._last = now
+        texts = job.waiting, job.sending, update.held_up
+        is_reworded = texts != self._texts and time.monotonic() - self._printed_at >= _REWORDED_SECONDS
+        if now != self._last or is_reworded:
+            self._last, self._texts, self._printed_at = now, texts, time.monotonic()
             self._print("progress", written=update.written, held_up=update.held_up, job=to_json(job))
 
     def close(self, closing: Closing) -> None:
@@ -115,4 +123,5 @@ def _named(job: JobStatus) -> dict[str, object]:
         "reuse_summary": job.reuse_summary,
         "failures": job.failures,
         "warnings": job.warnings,
+        "problems": to_json(job.problems),
     }

@@ -12,18 +12,22 @@ from mesh.cli.following.report import (
     EventFilter,
     QuietReport,
     also_stored,
-    without_numbers,
     writing_words,
 )
 from mesh.cli.following.summary import closing_line, print_closing
 from mesh.jobs.results.collection import FrameWritten, Looked, Update, Writing
 from mesh.model.ids import JobId, short
+from mesh.model.problems.problem import Topic
 from mesh.model.status import ENDED, EventStatus, JobState, JobStatus
+from mesh.model.status_problems import problem_of
 from mesh.model.words import clock, duration, harmless, listed, percent, plural
 from mesh.ui.delivered import is_one_movie
+from mesh.ui.job_commands import job_command
+from mesh.ui.problems import NewProblems, notice_of, problems_while_following, scene_warnings
 
 _EVERY = 10.0
 """After this many seconds without output, a progress line is printed."""
+_BELOW_TEXT = " " * len("00:00:00  ")
 _IN_CLOSING_LINE = ("job-finished", "job-delivered")
 
 
@@ -50,8 +54,8 @@ class LineReport(QuietReport):
         self._written = 0
         self._said_ms = 0
         self._has_picture = False
-        self._reason = ""
-        """The reason for waiting that was last printed."""
+        self._problems = NewProblems()
+        self._held_up_cause = ""
 
     def submitted(self, job: JobId, durable_on: tuple[str, ...]) -> None:
         self._say(f"submitted as {short(job)}{also_stored(durable_on)}; frames go to {self._output}")
@@ -81,18 +85,23 @@ class LineReport(QuietReport):
         self._say(event.text, event.unix_ms)
 
     def _look(self, update: Looked) -> None:
-        self._tell_reason(update.job.waiting or update.held_up)
+        self._report_problems(update.job)
+        if update.held_up_cause not in ("", self._held_up_cause):
+            self._held_up_cause = update.held_up_cause
+            self._say(f"waiting: {update.held_up}")
         still = update.job.progressive
         if still and still.samples and not self._has_picture and update.job.state not in ENDED:
             self._has_picture = True
-            self._say(f"first picture: {still.summary}; stop with: {update.job.command('finish')}")
+            self._say(f"first picture: {still.summary}; stop with: {job_command(update.job, 'finish')}")
         if self._now() - self._spoke >= _EVERY:
             self._say(_progress_line(update, self._frames))
 
-    def _tell_reason(self, reason: str) -> None:
-        if without_numbers(reason) not in ("", self._reason):
-            self._reason = without_numbers(reason)
-            self._say(f"waiting: {reason}")
+    def _report_problems(self, job: JobStatus) -> None:
+        for problem in self._problems.among(problems_while_following(job)):
+            headline, *fixes = notice_of(problem, "").lines
+            self._say(headline)
+            for fix in fixes:
+                click.echo(f"{_BELOW_TEXT}{fix}")
 
     def close(self, closing: Closing) -> None:
         from rich.console import Console
@@ -123,10 +132,10 @@ class BriefLineReport(LineReport):
         self._shared.jobs.add(job.job)
         if job.queue and job.is_queued and job.queue.first in self._shared.jobs:
             return
-        if not job.waiting or self is self._shared.unfinished[0]:
+        if not problem_of(job, Topic.WAITING) or self is self._shared.unfinished[0]:
             super()._look(update)
         elif not job.is_queued:
-            self._tell_reason(job.waiting)
+            self._report_problems(job)
 
     def close(self, closing: Closing) -> None:
         job = closing.job
@@ -135,9 +144,9 @@ class BriefLineReport(LineReport):
         for fact in filter(None, (job.reuse_summary, *(f"Blender {build}" for build in job.builds))):
             self._say(fact)
         if (still := job.progressive) and still.samples:
-            more = f"; add more with: {job.command('continue')}" if still.can_continue else ""
+            more = f"; add more with: {job_command(job, 'continue')}" if still.can_continue else ""
             self._say(f"it has {still.summary}{more}")
-        for warning in job.warnings:
+        for warning in scene_warnings(job):
             if warning not in self._shared.warnings:
                 self._shared.warnings.add(warning)
                 self._say(f"warning from {warning}")
@@ -156,10 +165,11 @@ class SharedLines:
 def _progress_line(look: Looked, frames: int) -> str:
     """The job's progress and active nodes, or why it is waiting. Some of the `frames` may be rendered but not yet written."""
     job = look.job
+    waiting = problem_of(job, Topic.WAITING)
     done = f"{percent(job.fraction).strip()} done"
     if job.fraction >= 1.0 or job.state in ENDED:
         written = f"{look.written} of {plural(frames, 'frame')} written"
-        reason = job.waiting or look.held_up
+        reason = waiting.sentence if waiting else look.held_up
         return f"{written}, waiting: {reason}" if reason else f"{written}; writing the rest"
     if job.progressive and job.progressive.samples:
         done += f" ({job.progressive.summary}; by {job.progressive.shares_text()})"
@@ -171,8 +181,8 @@ def _progress_line(look: Looked, frames: int) -> str:
     ]
     if job.sending:
         busy.insert(0, job.sending)
-    if not busy and job.waiting:
-        return f"{done}, waiting: {job.waiting}"
+    if not busy and waiting:
+        return f"{done}, waiting: {waiting.sentence}"
     busy = busy or [f"{node.name} is {node.preparing}" for node in look.mesh.nodes if node.preparing]
     doing = "; ".join(busy[:4]) + (f" and {len(busy) - 4} more" if len(busy) > 4 else "")
     left = "" if job.eta_seconds is None else f", {duration(job.eta_seconds)} left"

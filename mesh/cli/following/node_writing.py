@@ -16,10 +16,14 @@ from mesh.control.client import Client
 from mesh.errors import ExitCode
 from mesh.model.delivery import DeliveryState
 from mesh.model.kinds import Kind
+from mesh.model.problems.problem import Problem, Topic
 from mesh.model.status import ENDED, JobState, JobStatus
+from mesh.model.status_problems import problem_of
 from mesh.model.verdict import Verdict
 from mesh.model.words import harmless, plural
 from mesh.ui.delivered import written_words
+from mesh.ui.job_commands import open_command
+from mesh.ui.problems import notice_of, problems_while_following, scene_warnings
 
 _PAUSE_FOR_A_JOB, _MAX_PAUSE = 0.03, 3.0
 """Seconds. A job's status costs the node about a millisecond."""
@@ -98,32 +102,34 @@ class NodeWriting:
                 state, f"{job.name} was not made." if state == "failed" and self._brief else text, job
             )
             return None
-        stage, waiting = self._stage(job)
-        text = f"{job.name}: {stage}{f'; waiting: {waiting}' * bool(waiting)}"
-        if text != self._told[awaited] and not self._brief:
+        if not self._brief:
+            self._report_progress(awaited, job)
+        return job
+
+    def _report_progress(self, awaited: str, job: JobStatus) -> None:
+        stage, problems = self._stage(job)
+        notices = [notice_of(problem, "") for problem in problems]
+        lines = [f"{job.name}: {stage}", *(f"  {line}" for notice in notices for line in notice.lines)]
+        if self._as_json:  # its text is one line
+            lines = ["; waiting: ".join((lines[0], *(problem.message for problem in problems)))]
+        if (text := "\n".join(lines)) != self._told[awaited]:
             self._told[awaited] = text
             self._report("encoding", text, job)
-        return job
 
     def _brief_progress(self, jobs: Sequence[JobStatus]) -> list[JobProgress]:
         """A movie or a package has nothing to report until its shot is rendered."""
         rendering = {job.job for job in jobs if job.state not in ENDED}
         progress = []
         for job in sorted(jobs, key=lambda job: (not _is_render(job), job.queue.place if job.queue else 0)):
-            stage, waiting = self._stage(job)
-            if not rendering.isdisjoint(_shots_of(job)) and not _is_render(job):
-                progress.append(
-                    JobProgress(job.name, stage, "its frames are not rendered yet", awaits_turn=True)
-                )
-            else:
-                awaits_turn = (self._segments(job) or job).awaits_turn and not job.delivery_waiting
-                progress.append(JobProgress(job.name, stage, waiting, awaits_turn))
+            stage, problems = self._stage(job)
+            awaits_shot = not rendering.isdisjoint(_shots_of(job)) and not _is_render(job)
+            progress.append(JobProgress(job.name, stage, () if awaits_shot else problems, awaits_shot))
         return progress
 
     def _frames_outcome(self, job: JobStatus) -> tuple[str, str] | None:
         if not (has_stopped_writing(job) or stopped_by(self._client, job) or is_held(self._client, job)):
             return None
-        for warning in job.warnings:
+        for warning in scene_warnings(job):
             if warning not in self._warnings:
                 self._warnings.add(warning)
                 click.echo(harmless(f"Warning from {warning}"), err=True)
@@ -136,10 +142,10 @@ class NodeWriting:
         text = f"{job.name} ({job.short}): {written} to {job.destination}{failed}."
         if self._brief:
             return "written", text
-        problem = f"It is {job.verdict}: {job.verdict_reason}" if job.verdict is Verdict.OUTDATED else ""
-        if job.verdict is Verdict.HELD:
-            problem = f"It is held: {job.delivery_waiting}"
-        return "written", f"{text} {problem or why_stopped(self._client, job)}".strip()
+        problem = problem_of(job, Topic.OUTDATED) or problem_of(job, Topic.DELIVERY)
+        if problem and job.verdict in (Verdict.OUTDATED, Verdict.HELD):
+            return "written", f"{text} It is {job.verdict}: {problem.message}"
+        return "written", f"{text} {why_stopped(self._client, job)}".strip()
 
     def _part_outcome(self, job: JobStatus) -> tuple[str, str] | None:
         is_old = job.delivery is DeliveryState.DELIVERED and job.outdated
@@ -156,7 +162,8 @@ class NodeWriting:
             reason = f"The {job.kind} was not written: {job.delivery_waiting}"
         elif job.delivery is DeliveryState.REPLACED:
             reason = f"The {job.kind} was not written, because another job took over {job.destination}."
-            reason += f" Fetch it with: mesh collect {job.short} -o FOLDER" * bool(job.movie)
+            if job.movie:
+                reason += f" Fetch it with: {open_command(job, 'collect', '-o', 'FOLDER')}"
         else:
             encoding = self._segments(job) or job
             sources = () if encoding.state is JobState.DONE else _shots_of(job) & self._sources
@@ -166,16 +173,17 @@ class NodeWriting:
             reason = f"The {job.kind} was not made: {reason}"
         return "failed", reason
 
-    def _stage(self, job: JobStatus) -> tuple[str, str]:
-        """Return how far the job is, and why it waits."""
+    def _stage(self, job: JobStatus) -> tuple[str, list[Problem]]:
+        """Return how far the job is, and its problems. Those of a movie cover its segments."""
         segments = self._segments(job)
         tenths = f"{int(10 * job.fraction) * 10}% {'rendered' if _is_render(job) else 'encoded'}"
         stage = "writing" if job.state is JobState.DONE else tenths
         if segments is not None:
             stage = f"{segments.frames_done} of {plural(segments.frames_total, 'segment')} encoded"
         is_progress = job.kind is Kind.PACKAGE and job.delivery is not DeliveryState.HELD
-        waiting = ("" if is_progress else job.delivery_waiting) or (segments or job).waiting
-        return stage, waiting
+        problems = problems_while_following(job)
+        skipped = (Topic.OUTDATED, Topic.DELIVERY) if is_progress else (Topic.OUTDATED,)
+        return stage, [problem for problem in problems if problem.topic not in skipped]
 
     def _segments(self, movie: JobStatus) -> JobStatus | None:
         if movie.movie is None:

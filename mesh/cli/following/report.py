@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from types import TracebackType
 from typing import Protocol
@@ -121,11 +120,6 @@ def _concerns(event: EventStatus, job: JobStatus) -> bool:
 
 def writing_words(update: Writing) -> str:
     return f"frame {update.frame} is rendered; fetching and writing its {size(update.size)} of pixels"
-
-
-def without_numbers(reason: str) -> str:
-    """Mask the numbers in a reason, so that a running count of seconds does not make it a new reason."""
-    return re.sub(r"\d[\d:]*", "#", reason)
 
 
 def some_names(names: Sequence[str]) -> str:

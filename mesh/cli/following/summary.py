@@ -7,11 +7,14 @@ from typing import TYPE_CHECKING
 from mesh.cli.following.report import (
     Closing,
 )
+from mesh.model.problems.problem import Topic
 from mesh.model.status import JobState
 from mesh.model.verdict import Verdict
 from mesh.model.words import duration
 from mesh.ui.delivered import written_words
+from mesh.ui.job_commands import job_command
 from mesh.ui.job_rows import shared_frames_note
+from mesh.ui.problems import notice_of, scene_warnings
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -39,25 +42,21 @@ def print_closing(console: Console, closing: Closing) -> None:
         console.print(f"  {job.reuse_summary}", highlight=False, markup=False, soft_wrap=True)
     for build in job.builds:
         console.print(f"  Blender {build}", highlight=False, markup=False, soft_wrap=True)
-    for warning in job.warnings:
+    for warning in scene_warnings(job):
         console.print(
             f"  Warning from {warning}", style="yellow", highlight=False, markup=False, soft_wrap=True
         )
     for failure in job.failures:
         console.print(f"  {failure}", style="red", highlight=False, markup=False, soft_wrap=True)
     if (still := job.progressive) and still.samples:
-        more = f" Add more with: {job.command('continue')}" if still.can_continue else ""
+        more = f" Add more with: {job_command(job, 'continue')}" if still.can_continue else ""
         console.print(f"It has {still.summary}.{more}", highlight=False, markup=False, soft_wrap=True)
         console.print(samples_table(job))
     elif job.shares:
         console.print(shares_table(job))
         if note := shared_frames_note(job):
             console.print(note, highlight=False)
-    if job.frames_failed:
-        console.print(
-            f"See the failed attempts with: mesh logs {job.short}. Retry the failed frames with: {job.command('retry')}; "
-            "if the scene is at fault, fix it and submit it again.",
-            highlight=False,
-            markup=False,
-            soft_wrap=True,
-        )
+    for problem in job.problems:
+        if problem.topic == Topic.FRAMES:
+            notice = notice_of(problem, job.name)
+            console.print("\n".join(notice.lines), highlight=False, markup=False, soft_wrap=True)

@@ -14,19 +14,19 @@ from mesh.cli.following.delivering import remembered
 from mesh.cli.following.node_writing import NodeWriting
 from mesh.cli.following.report import some_names
 from mesh.cli.following.stuck import held_before, why_stopped
+from mesh.cli.shared.notices import print_notices
 from mesh.cli.submitting.outcomes import PARTS_MISSING, UpdatedShot
 from mesh.control.client import Client
 from mesh.errors import ExitCode
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.model.frames import frames_in_words, parse_frames
 from mesh.model.kinds import Kind
-from mesh.model.requests import BlockerKind
 from mesh.model.status import JobState, JobStatus
 from mesh.model.verdict import Verdict
 from mesh.model.words import harmless
+from mesh.ui.problems import NewProblems, notice_of
 
 _LOST = (Verdict.OUTDATED, Verdict.REPLACED)
-_WORTH_A_NOTE = (BlockerKind.DISK_SPACE, BlockerKind.ERROR)
 
 
 def report_shots(shots: Iterable[ShotPlan], *, as_json: bool, has_summary: bool = False) -> ExitCode:
@@ -58,7 +58,7 @@ class AwaitedFilm:
         self._writing = NodeWriting(client, as_json=as_json, has_summary=not as_json)
         self._plans: dict[PlannedJob, list[ShotPlan]] = {job: [] for job in shots}
         self._deferred: dict[str, PlannedJob] = {}
-        self._told: dict[str, str] = {}
+        self._problems: dict[str, NewProblems] = {}
         self._code = ExitCode.DONE
         self._lacks: dict[PlannedJob, str] = {}
         for job, shot in shots.items():
@@ -105,9 +105,10 @@ class AwaitedFilm:
                 del self._deferred[update]
                 self._code = ExitCode.FRAMES_FAILED
                 self._tell_script(f"{job.name} is not updated yet: {reason}")
-            elif status.blocker in _WORTH_A_NOTE and self._told.get(update) != status.waiting:
-                self._told[update] = status.waiting
-                click.echo(harmless(f"Note: {job.name}: {status.waiting}"), err=True)
+            else:
+                trouble = [problem for problem in status.problems if not problem.is_routine]
+                new = self._problems.setdefault(update, NewProblems()).among(trouble)
+                print_notices((notice_of(problem, job.name) for problem in new), err=True)
         return bool(self._deferred)
 
     def _why_stuck(self, update: JobStatus) -> str:

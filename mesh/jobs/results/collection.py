@@ -93,6 +93,7 @@ class Looked:
     written: int
     held_up: str = ""
     """Which frames are rendered and cannot be written yet, why, and for how long that is tried; empty where there is none."""
+    held_up_cause: str = ""
 
 
 Update = FrameWritten | Writing | Looked
@@ -199,7 +200,13 @@ class Collector:
             page = self.poll()
             ended = page.status.state in ENDED or self.is_stuck(page.status)
             left = self.patience - (time.monotonic() - fruitful) if ended else None
-            yield Looked(page.status, poller.snapshot, self.written, self.outstanding.words(left))
+            yield Looked(
+                page.status,
+                poller.snapshot,
+                self.written,
+                self.outstanding.words(left),
+                self.outstanding.cause,
+            )
             written = self.written
             yield from self._write_ready()
             if self.written > written or self.outstanding.expected:
