@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import fields, is_dataclass, replace
 from typing import Any, TypeVar, cast
 
@@ -16,6 +17,8 @@ T = TypeVar("T")
 
 _ROUTINE_BLOCKERS = (None, BlockerKind.JOBS, BlockerKind.EARLIER_REQUEST, BlockerKind.NODE)
 _ROUTINE_STARTS = ("it starts at ", "it starts when ")
+_SHORT_ID = re.compile(r"([0-9a-f]{4}-[0-9a-f]{4})\)?$")
+"""Ends each entry of `JobStatus.after`."""
 
 
 def with_problems(answer: T) -> T:
@@ -41,6 +44,8 @@ def farm_problems(alone: str) -> tuple[Problem, ...]:
 
 def job_with_problems(job: JobStatus) -> JobStatus:
     """Make a problem of each message that has none. The released fields stay as they are."""
+    if job.after and not job.after_ids:
+        job = replace(job, after_ids=tuple(found[1] for found in map(_SHORT_ID.search, job.after) if found))
     adapted = job
     for topic, message, make in (
         (Topic.WAITING, (job.movie or job).waiting, _waiting),

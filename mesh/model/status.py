@@ -402,6 +402,8 @@ class JobStatus:
     """The mount point that holds `destination`. A request has none yet."""
     problems: tuple[Problem, ...] = ()
     """Why it does not progress, and what else is wrong with it. The worst comes first. Those of a movie cover its segments."""
+    after_ids: tuple[str, ...] = ()
+    """The IDs of the jobs in `after`."""
 
     DERIVED_FIELDS = ("verdict", "verdict_reason", "folded", "subject")
 

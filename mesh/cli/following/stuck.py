@@ -2,24 +2,22 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 
 from mesh.api.errors import RefusedByNode
 from mesh.cli.following.delivering import remembered
 from mesh.control.client import Client
 from mesh.model.delivery import UNDER_WAY, DeliveryState
+from mesh.model.problems.problem import Topic
 from mesh.model.status import ENDED, JobState, JobStatus
-
-_SHORT_ID = re.compile(r"([0-9a-f]{4}-[0-9a-f]{4})\)?$")
-"""Ends each entry of `JobStatus.after`."""
+from mesh.model.status_problems import problem_of, ref_of
 
 
 def jobs_before(client: Client, job: JobStatus) -> Iterator[JobStatus]:
     """Yield the jobs that must be done before `job` starts, whether or not they are."""
-    for found in filter(None, map(_SHORT_ID.search, job.after)):
+    for before in job.after_ids:
         try:
-            yield client.job(found[1]).status
+            yield client.job(before).status
         except RefusedByNode:  # it may not have reached this node yet
             continue
 
@@ -49,11 +47,11 @@ def _awaited_jobs(client: Client, job: JobStatus) -> Iterator[JobStatus]:
     waiting = [job]
     seen: set[str] = set()
     while waiting:
-        one = waiting.pop()
-        if one.state in ENDED or not one.waiting or one.job in seen:
+        later = waiting.pop()
+        if later.state in ENDED or later.job in seen or not problem_of(later, Topic.WAITING):
             continue
-        seen.add(one.job)
-        for before in jobs_before(client, one):
+        seen.add(later.job)
+        for before in jobs_before(client, later):
             yield before
             waiting.append(before)
 
@@ -75,7 +73,11 @@ def newest(client: Client, job: str) -> JobStatus:
 def why_stopped(client: Client, shot: JobStatus | None, *parts: JobStatus) -> str:
     """Describe the first job that has failed or was cancelled, among a shot, what it waits for, and `parts`."""
     for job in (*([stopped_by(client, shot) or shot] if shot else ()), *parts):
-        if job.state in (JobState.FAILED, JobState.CANCELLED):
-            retry = f" Try again with: {job.command('retry')}" * (job.state is JobState.FAILED)
-            return f"{job.name} {'has failed' if retry else 'is cancelled'}. {' '.join(job.failures[:1])}{retry}".strip()
+        if job.state is JobState.CANCELLED:
+            return " ".join((f"{job.name} is cancelled.", *job.failures[:1]))
+        if job.state is JobState.FAILED:
+            problem = problem_of(job, Topic.FRAMES)
+            fix = problem.fixes[0] if problem and problem.fixes else ref_of(job).retry().offer("Try again")
+            proposal = fix.proposal[:1].upper() + fix.proposal[1:]
+            return " ".join((f"{job.name} has failed.", *job.failures[:1], proposal))
     return ""

@@ -12,7 +12,7 @@ from mesh.api.bodies.plans import ShotPlan, UpdateAction
 from mesh.api.errors import NodeGone, RefusedByNode
 from mesh.cli.following.delivering import remembered
 from mesh.cli.following.ended_jobs import EndedJobs
-from mesh.cli.following.stuck import jobs_before, stopped_by
+from mesh.cli.following.stuck import stopped_by
 from mesh.cli.following.waiting import Awaited
 from mesh.cli.shared.printed import collect_command
 from mesh.control.client import Client
@@ -20,10 +20,13 @@ from mesh.engines.protocol import Existing
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.ids import short
 from mesh.model.kinds import Kind
-from mesh.model.requests import BlockerKind
+from mesh.model.problems.fix import Fix, command_line
+from mesh.model.problems.problem import Problem, Topic
 from mesh.model.status import ENDED, JobState, JobStatus
+from mesh.model.status_problems import problem_of, ref_of
 from mesh.model.verdict import Verdict
 from mesh.ui.job_rows import as_shown
+from mesh.ui.problems import notice_of
 
 
 class ShotResult(StrEnum):
@@ -47,7 +50,10 @@ class NextStep(NamedTuple):
 
     purpose: str
     command: str
+    """Empty for advice."""
     job: str = ""
+    where: str = ""
+    """The machines that may run the command, if this one may not."""
 
 
 class ShotOutcome(NamedTuple):
@@ -69,9 +75,10 @@ class UpdatedShot(NamedTuple):
 
 FOLLOW = NextStep("To see the progress", "mesh jobs")
 CANCEL = "To cancel what is unfinished"
-SEE_LOG = "To see the log of a failed shot"
+SEE_LOG = "To see why"
 PARTS_MISSING = "its movie or package was not written"
-_RESOLVES_ITSELF = (None, BlockerKind.JOBS, BlockerKind.EARLIER_REQUEST, BlockerKind.NODE)
+_FOR_MANY_JOBS = ("resume", "retry", "cancel")
+"""The commands that take several jobs."""
 _NO_ANSWER = "this machine's node does not answer"
 
 
@@ -210,15 +217,25 @@ class ShotOutcomes:
         if job.state is JobState.FAILED and job.is_request:
             return ShotOutcome(ShotResult.FAILED, (f"refused: {' '.join(job.failures)}",), again)
         if job.state is JobState.FAILED:
-            logs = NextStep(SEE_LOG, f"mesh logs {job.short}")
-            return ShotOutcome(ShotResult.FAILED, (_failure(job),), (logs, self._revive(job)))
+            return self._failed(job)
         if job.state is JobState.CANCELLED:
             return ShotOutcome(ShotResult.CANCELLED, ("cancelled",), (self._revive(job),))
         if job.verdict is Verdict.OUTDATED:
-            return ShotOutcome(ShotResult.STALE, (f"outdated: {job.outdated}",), again)
+            outdated = _explained(ShotResult.STALE, problem_of(job, Topic.OUTDATED))
+            return outdated._replace(steps=again) if self._is_updated(job) or not outdated.steps else outdated
         if job.verdict is Verdict.HELD:
-            return ShotOutcome(ShotResult.WAITING, (job.delivery_waiting,), (FOLLOW,))
+            return _explained(ShotResult.WAITING, problem_of(job, Topic.DELIVERY), FOLLOW)
         return ShotOutcome(ShotResult.UNDER_WAY, steps=(FOLLOW,)) if job.verdict is Verdict.WRITING else None
+
+    def _failed(self, job: JobStatus) -> ShotOutcome:
+        """An update retries failed frames itself, and also notices a changed scene."""
+        problem = problem_of(job, Topic.FRAMES)
+        fixes = problem.fixes if problem else (ref_of(job).logs().offer("See why"),)
+        steps = [_step(fix) for fix in fixes if fix.action != "retry"]
+        if not problem or len(steps) < len(fixes):
+            steps.append(self._revive(job))
+        what = problem.sentence if problem and _is_render(job) else "it failed"
+        return ShotOutcome(ShotResult.FAILED, (": ".join((what, *job.failures[:1])),), tuple(steps))
 
     def _unfinished(self, job: JobStatus) -> ShotOutcome:
         assert self._client is not None
@@ -227,31 +244,20 @@ class ShotOutcomes:
             return ShotOutcome(
                 ShotResult.WAITING, (f"waiting for {before.name}, which {ended}",), (self._revive(before),)
             )
-        cancel = (NextStep(CANCEL, "mesh cancel", job.short),) if self._is_interrupted else ()
-        if job.state is JobState.PAUSED:
-            review = f" for review: {job.scouting.summary}" if job.scouting and job.scouting.finished else ""
-            return ShotOutcome(
-                ShotResult.WAITING,
-                (f"paused{review}",),
-                (NextStep("To resume", "mesh resume", job.short), *cancel),
-            )
-        if job.waiting and not self._waits_for_its_turn(job):
-            return ShotOutcome(ShotResult.WAITING, (job.waiting,), (FOLLOW, *cancel))
-        return ShotOutcome(ShotResult.UNDER_WAY, steps=(FOLLOW, *cancel))
-
-    def _waits_for_its_turn(self, job: JobStatus) -> bool:
-        assert self._client is not None
-        if job.is_request:
-            return job.blocker in _RESOLVES_ITSELF
-        return job.awaits_turn or any(before.state not in ENDED for before in jobs_before(self._client, job))
+        cancel = (NextStep(CANCEL, "mesh cancel", job.short, job.steered_on),) if self._is_interrupted else ()
+        waiting = problem_of(job, Topic.WAITING)
+        if waiting and (waiting.needs_person or not waiting.is_routine):
+            watch = () if any(fix.command for fix in waiting.fixes) else (FOLLOW,)
+            return _explained(ShotResult.WAITING, waiting, *watch, *cancel)
+        return _explained(ShotResult.UNDER_WAY, problem_of(job, Topic.FRAMES), FOLLOW, *cancel)
 
     def _revive(self, job: JobStatus) -> NextStep:
         """The step for a failed or cancelled job. An update retries it, or replaces it if its scene has changed."""
         if self._is_updated(job) or job.is_request:
             return self._update_again
         if job.state is JobState.FAILED:
-            return NextStep("To try the failed frames again", "mesh retry", job.short)
-        return NextStep(f"To render {job.name} again", job.command("resubmit"))
+            return _step(ref_of(job).retry().offer("Try the failed frames again"))
+        return _step(ref_of(job).resubmit().offer(f"Render {job.name} again"))
 
     def _is_updated(self, job: JobStatus) -> bool:
         if _is_render(job):
@@ -264,10 +270,20 @@ def _is_render(job: JobStatus) -> bool:
     return job.kind not in (Kind.MOVIE, Kind.PACKAGE)
 
 
-def _failure(job: JobStatus) -> str:
-    has_frames = _is_render(job) and job.frames_total > 1
-    what = f"{job.frames_failed} of {job.frames_total} frames" if has_frames else "it"
-    return ": ".join((f"{what} failed", *job.failures[:1]))
+def _explained(result: ShotResult, problem: Problem | None, *more: NextStep) -> ShotOutcome:
+    if problem is None:
+        return ShotOutcome(result, (), more)
+    return ShotOutcome(result, (notice_of(problem, "").text,), (*map(_step, problem.fixes), *more))
+
+
+def _step(fix: Fix) -> NextStep:
+    if not fix.command:
+        return NextStep(fix.text, "")
+    text = fix.text.removeprefix("Or ")
+    purpose = f"To {text[:1].lower()}{text[1:]}"
+    if len(fix.arguments) == 2 and fix.arguments[0] in _FOR_MANY_JOBS:
+        return NextStep(purpose, command_line(fix.arguments[:1]), fix.arguments[1], fix.where)
+    return NextStep(purpose, fix.command, where=fix.where)
 
 
 def _worst(outcomes: Sequence[ShotOutcome]) -> ShotOutcome:

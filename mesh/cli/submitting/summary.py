@@ -28,7 +28,7 @@ def summary_lines(
         yield f"  {some_names(list(names))}: {reason}"
     steps = [step for _, outcome in shots for step in outcome.steps]
     # `mesh submit` starts a node by itself.
-    if needs_node and any(not step.command.startswith("mesh submit ") for step in steps):
+    if needs_node and any(step.command and not step.command.startswith("mesh submit ") for step in steps):
         steps.insert(0, _JOIN)
     yield from _command_lines(steps)
 
@@ -36,9 +36,11 @@ def summary_lines(
 def _command_lines(steps: Sequence[NextStep]) -> Iterator[str]:
     """Watching and cancelling come last, and one log stands for all."""
     first_log = next((step for step in steps if step.purpose == SEE_LOG), None)
-    jobs: dict[tuple[str, str], list[str]] = {}
+    jobs: dict[NextStep, list[str]] = {}
     for step in sorted(dict.fromkeys(steps), key=lambda step: (step.purpose == CANCEL, step == FOLLOW)):
         if step.purpose != SEE_LOG or step == first_log:
-            jobs.setdefault((step.purpose, step.command), []).append(step.job)
-    for (purpose, command), ids in jobs.items():
-        yield f"{purpose}, run: {' '.join(filter(None, (command, *ids)))}"
+            jobs.setdefault(step._replace(job=""), []).append(step.job)
+    for step, ids in jobs.items():
+        command = " ".join(filter(None, (step.command, *ids)))
+        place = f" on {step.where}" if step.where else ""
+        yield f"{step.purpose}, run{place}: {command}" if command else f"{step.purpose}."

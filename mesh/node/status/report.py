@@ -360,6 +360,7 @@ def job_status(
         site=view.policy.site,
         memory_bytes=view.policy.memory_bytes,
         after=tuple(_job(node, job) for job in view.after),
+        after_ids=tuple(job.hex() for job in view.after),
         waiting=message_of(waiting),
         steered_on=told.steered_on(view.submitter),
         files=picture.files,
