@@ -7,7 +7,9 @@ import time
 from mesh.api.bodies.core import JobAction
 from mesh.model.controls import start_in_words
 from mesh.model.status import JobState, JobStatus
+from mesh.model.status_problems import ref_of
 from mesh.model.words import plural
+from mesh.ui.job_commands import job_command, open_command
 
 
 def action_outcome(action: JobAction, job: JobStatus) -> str:
@@ -22,7 +24,7 @@ def action_outcome(action: JobAction, job: JobStatus) -> str:
 
 
 def _paused(job: JobStatus) -> str:
-    return f"is paused. Resume it with: mesh resume {job.short}"
+    return f"is paused. Resume it with: {job_command(job, 'resume')}"
 
 
 def _again(job: JobStatus) -> str:
@@ -40,13 +42,11 @@ def _resumed(job: JobStatus) -> str:
     if job.start_ms > time.time() * 1000:
         text = f"has resumed, and starts at {start_in_words(job.start_ms)}."
     if job.scouting and not job.scouting.finished:
-        text += (
-            f" It will pause after its scout frames. Skip that pause with: mesh edit {job.short} --scout none"
-        )
+        text += f" It will pause after its scout frames. Skip that pause with: {ref_of(job).lift('scout').placed_command}"
     return text
 
 
 def _cancelled(job: JobStatus) -> str:
     if not job.frames_done:
         return "is cancelled."
-    return f"is cancelled. Frames already rendered can still be collected: mesh collect {job.short}"
+    return f"is cancelled. Frames already rendered can still be collected: {open_command(job, 'collect')}"

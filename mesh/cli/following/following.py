@@ -23,6 +23,7 @@ from mesh.model.delivery import Destination
 from mesh.model.frames import frames_in_words
 from mesh.model.ids import short
 from mesh.model.look import Look
+from mesh.model.problems.fix import command_line
 
 
 class LeftBehind(MeshError):
@@ -148,7 +149,7 @@ def frames_kept(following: Following, reason: MeshError) -> FramesKept:
 
 
 def stays_submitted(name: str, job: str, command: str) -> str:
-    return f"{name} stays submitted. Stop it with `mesh cancel {job}`, or fetch its frames with: {command}"
+    return f"{name} stays submitted. Stop it with `{command_line(('cancel', job))}`, or fetch its frames with: {command}"
 
 
 def how_to_collect(following: Following, name: str) -> str:

@@ -30,6 +30,7 @@ from mesh.model.look import Look
 from mesh.model.status import JobStatus
 from mesh.model.verdict import Verdict
 from mesh.node.storage.folder_lock import using
+from mesh.ui.job_commands import open_command
 
 
 class ReplacedAndLost(MeshError):
@@ -199,7 +200,7 @@ def _note_lost_destination(job: JobStatus, pattern: OutputPattern, *, deliver: b
     )
     click.echo(
         f"Note: this machine no longer knows the output folder of {job.name}, so {result}. "
-        f"To choose the folder, run: mesh collect {job.short} --deliver -o FOLDER",
+        f"To choose the folder, run: {open_command(job, 'collect', '--deliver', '-o', 'FOLDER')}",
         err=True,
     )
 
@@ -207,7 +208,7 @@ def _note_lost_destination(job: JobStatus, pattern: OutputPattern, *, deliver: b
 def _name_destination(job: JobStatus, pattern: OutputPattern, frames: str) -> None:
     """Without -o the frames go to the default folder, even if the job has a destination. Tell the user about that one."""
     if job.destination and job.destination != str(replace(pattern, folder=pattern.folder.absolute())):
-        command = f"mesh collect {job.short} --deliver{f' --frames {frames}' if frames else ''}"
+        command = open_command(job, "collect", "--deliver", *(("--frames", frames) if frames else ()))
         click.echo(
             f"Note: the destination of {job.name} is {job.destination}, and this command writes to {pattern}. "
             f"To write missing frames to the destination instead, run: {command}",
@@ -271,7 +272,7 @@ def _what_it_holds(job: JobStatus, frames: set[int]) -> str:
     what = job.name if _is_one_file(job) else frames_in_words(frames)
     return (
         f"This machine's node still holds {what}, because {job.destination} may have a newer job's work. "
-        f"For the commands that replace or keep it, run: mesh show {job.short}"
+        f"For the commands that replace or keep it, run: {open_command(job, 'show')}"
     )
 
 

@@ -14,7 +14,7 @@ from mesh.cli.shared.named_paths import HomePath
 from mesh.config.paths import with_home
 from mesh.model.status import JobStatus
 from mesh.model.words import listed
-from mesh.system import commands
+from mesh.ui.job_commands import job_command, open_command
 
 _REASONS = {
     MissingState.CHECKING: "This machine is checking whether the scene needs it, and uploads it if so.",
@@ -90,10 +90,9 @@ def _show(job: JobStatus, missing: tuple[MissingFile, ...], as_json: bool) -> No
         click.echo(
             f"{file.path}\n  Frames {file.frames}, reported by {listed(file.nodes)}. {_REASONS[file.state]}"
         )
-        command, path = f"mesh files {job.short}", commands.quote(file.path)
-        outside = " --allow-outside" if file.state in (MissingState.OUTSIDE, MissingState.ELSEWHERE) else ""
+        outside = ("--allow-outside",) if file.state in (MissingState.OUTSIDE, MissingState.ELSEWHERE) else ()
         if not job.steered_on:
-            click.echo(f"  Upload it:         {command} --upload {path}{outside}")
-            click.echo(f"  Render without it: {command} --without {path}")
+            click.echo(f"  Upload it:         {job_command(job, 'files', '--upload', file.path, *outside)}")
+            click.echo(f"  Render without it: {job_command(job, 'files', '--without', file.path)}")
     if missing and job.steered_on:
-        click.echo(f"To decide, run `mesh files {job.short}` on {job.steered_on}.")
+        click.echo(f"To decide, run `{open_command(job, 'files')}` on {job.steered_on}.")

@@ -17,9 +17,11 @@ from mesh.cli.shared.pipes import ending_with_reader
 from mesh.control.client import Client
 from mesh.errors import MeshError
 from mesh.model.frames import MIN_FRAME, frames_in_words
-from mesh.model.ids import JobId, short
+from mesh.model.ids import short
+from mesh.model.problems.fix import command_line
 from mesh.model.status import JobStatus
 from mesh.model.words import duration, harmless, percent, plural
+from mesh.ui.job_commands import job_command
 
 _LOG_SECONDS = 10.0
 """How long to wait for a log that is stored on another node."""
@@ -104,7 +106,7 @@ def logs(job: str, frame: int | None, lines: int, follow: bool, full: bool, as_j
                 click.echo(f"    {line}")
         failed = sum(one.failure is not None for one in tried)
         if frame is None:
-            again = f". Retry the failed frames with: {status.command('retry')}"
+            again = f". Retry the failed frames with: {job_command(status, 'retry')}"
             hint = again if status.frames_failed else ""
             click.echo(f"\n{plural(failed, 'failed attempt')}{hint or '; no frame has failed permanently.'}")
 
@@ -136,7 +138,7 @@ def _print_attempts(
     if note:
         click.echo(f"{note} This is its stored end:")
     elif not full and not lines and attempt.log_id and _may_be_cut(text):
-        command = f"mesh logs {short(JobId(bytes.fromhex(job)))} {attempt.frame} --full"
+        command = command_line(("logs", short(bytes.fromhex(job)), str(attempt.frame), "--full"))
         click.echo(f"    ... this is the end of the log. For all of it, run: {command}")
     if shown := last_lines(text, lines):
         click.echo("\n".join(f"    {line}" for line in shown))

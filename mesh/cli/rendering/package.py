@@ -33,6 +33,7 @@ from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.package_options import SECTIONS, read_request
 from mesh.jobs.spec.parts import check_look, look_of
 from mesh.model import words
+from mesh.model.problems.fix import command_line
 from mesh.system import processes
 
 _OPTIONS = {title: [KeyOption(key) for key in keys] for title, keys in SECTIONS.items()}
@@ -150,7 +151,7 @@ class _Printer:
     def interrupted(self, *, is_temporary: bool) -> None:
         text = "Interrupted. Run the same command again to continue."
         if self._job and not is_temporary:
-            text += f" The nodes keep encoding until you run: mesh cancel {self._job[:8]}"
+            text += f" The nodes keep encoding until you run: {command_line(('cancel', self._job[:8]))}"
         self._print("interrupted", text)
 
     def failed(self, error: MeshError) -> None:
