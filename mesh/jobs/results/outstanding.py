@@ -73,6 +73,17 @@ class Outstanding:
         for frames in (self.coming, self.off_hours, self.held, self.lost, self._put_off):
             frames.pop(frame, None)
 
+    @property
+    def cause(self) -> str:
+        """Changes when `words` reports something else, but not when its figures change."""
+        if self.lost:
+            return "lost"
+        if self.held:
+            return f"held {min(self.held)}"
+        if self.coming:
+            return "coming"
+        return "off-hours" if self.off_hours else ""
+
     def words(self, left: float | None) -> str:
         """What is waited for, and from whom; empty where nothing is. `left`: seconds after which it is given up."""
         if self.lost:
