@@ -224,12 +224,21 @@ def activities_in(core: Core, job: Job) -> list[ActivityView]:
             size,
             run.fraction,
             stalled_for(core, job, run),
+            0.0 if run.queued else core.now - run.began,
         )
         for run in job.work.runs.values()
         if run.start < run.stop
     ]
     claimed = [
-        ActivityView(job.id, node, activity.unit, size, activity.fraction, activity.stalled_for)
+        ActivityView(
+            job.id,
+            node,
+            activity.unit,
+            size,
+            activity.fraction,
+            activity.stalled_for,
+            activity.age + core.now - claim.at,
+        )
         for node, claim in job.replica.claims.items()
         for activity in claim.activities
     ]

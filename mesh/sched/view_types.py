@@ -44,6 +44,8 @@ class ActivityView:
     fraction: float
     stalled_for: float = 0.0
     """As in `Activity`."""
+    age: float = 0.0
+    """The seconds since it was started."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -49,7 +49,7 @@ from mesh.node.status.pools import pool_name
 from mesh.node.status.relations import with_relations
 from mesh.node.status.stalls import stalled_frames
 from mesh.node.status.stills import still_status
-from mesh.node.status.time_left import fraction_done, running_work, time_left
+from mesh.node.status.time_left import fraction_done, queue_of, running_work, time_left
 from mesh.node.status.turns import TURN_KINDS
 from mesh.node.status.wait_reasons import WaitReasons, missing_paths
 from mesh.sched.trust.bans import evidence_of
@@ -386,7 +386,7 @@ def job_status(
         reuse_saved_seconds=view.reuse.seconds_saved if view.reuse else 0.0,
         reuse_summary=view.reuse.text(len(manifest.frames)) if view.reuse else "",
         verdict_ms=_last_report_ms(node, view),
-        queue=view.queue,
+        queue=queue_of(view),
         queued_with=view.queued_with,
         awaits_turn=waiting is not None and waiting.kind in TURN_KINDS,
         problems=worst_first((*problems, *stalls)),
