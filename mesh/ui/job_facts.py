@@ -82,7 +82,7 @@ def job_facts(
         facts["shows"] = ", ".join(job.subject)
     if job.source:
         facts["source"] = str(job.source)
-    if detail.flagged and not any(problem.topic == Topic.FRAMES for problem in job.problems):
+    if detail.flagged and not problem_of(job, Topic.FRAMES):
         facts["flagged"] = f"{detail.flagged} (black, magenta, or unlike both neighbours)"
     if job.destination:
         facts["output"] = job.destination

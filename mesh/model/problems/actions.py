@@ -85,9 +85,15 @@ class JobRef:
         action = self._button("Include", ("include", *map(short, nodes)), "change", {"include": ids})
         return replace(action, nodes=tuple(ids))
 
-    def rerender(self, frames: str) -> Action:
+    def rerender(self, frames: str, without: NodeId | None = None) -> Action:
+        """The machine `without` is kept off the job from then on."""
         options, confirm = ("rerender", "--frames", frames), "The frames that were rendered are replaced."
-        return self._button("Render Again", options, "rerender", {"frames": frames}, confirm)
+        if without is None:
+            return self._button("Render Again", options, "rerender", {"frames": frames}, confirm)
+        body = {"frames": frames, "exclude": [without.hex()]}
+        return self._button(
+            "Render Elsewhere", (*options, "--exclude", short(without)), "rerender", body, confirm
+        )
 
     def resubmit(self) -> Action:
         return self._button("Start Again", ("resubmit",), "resubmit", confirm=_REPLACES_JOB)

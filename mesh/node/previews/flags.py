@@ -36,7 +36,7 @@ def flags_around(frames: Statistics, changed: Iterable[int]) -> dict[int, FrameF
     for index in {one + step for one in changed for step in range(-_REACH, _REACH + 1)}:
         if index in flags:
             continue
-        colour = _colour(frames.get(index))
+        colour = colour_flag(frames.get(index))
         if colour is None:
             flags[index] = FrameFlag.OUTLIER if _is_outlier(frames, index) else None
             continue
@@ -45,7 +45,7 @@ def flags_around(frames: Statistics, changed: Iterable[int]) -> dict[int, FrameF
     return flags
 
 
-def _colour(frame: ImageStatistics | None) -> FrameFlag | None:
+def colour_flag(frame: ImageStatistics | None) -> FrameFlag | None:
     if frame is None:
         return None
     if frame.peak <= BLACK_PEAK:
@@ -55,9 +55,9 @@ def _colour(frame: ImageStatistics | None) -> FrameFlag | None:
 
 def _run(frames: Statistics, index: int, colour: FrameFlag) -> range:
     start, stop = index, index + 1
-    while _colour(frames.get(start - 1)) is colour:
+    while colour_flag(frames.get(start - 1)) is colour:
         start -= 1
-    while _colour(frames.get(stop)) is colour:
+    while colour_flag(frames.get(stop)) is colour:
         stop += 1
     return range(start, stop)
 

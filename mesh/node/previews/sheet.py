@@ -9,14 +9,14 @@ from __future__ import annotations
 
 import re
 import secrets
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.frames import FrameSet, format_frames
 from mesh.model.ids import NodeId
 from mesh.model.job_machines import BuildFrames
 from mesh.model.previews import FrameFlag, FrameTile, ImageStatistics, TileState
-from mesh.node.previews.flags import flags_around
+from mesh.node.previews.flags import colour_flag, flags_around
 from mesh.sched.frame_ledger import FinishedFrame, FrameLedger
 from mesh.wire.ledger import ThumbnailFact
 
@@ -59,6 +59,11 @@ class Sheet:
         """The flagged frames."""
         self._update()
         return self._flags
+
+    def plain_frames(self) -> Iterator[int]:
+        """Yield the frames that were measured, and are neither black nor magenta."""
+        self._update()
+        return (frame for frame, (_, fact) in self._thumbnails.items() if not colour_flag(fact.statistics))
 
     def latest(self) -> tuple[int, str] | None:
         """Return the number and version of the frame that was finished last."""

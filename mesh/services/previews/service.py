@@ -14,9 +14,11 @@ from mesh.errors import MeshError
 from mesh.jobs.results.collection import select_frames
 from mesh.model.features import SUPPORTED
 from mesh.model.frames import format_frames
-from mesh.model.ids import JobId, short
+from mesh.model.ids import JobId
 from mesh.model.manifest import Manifest
 from mesh.model.previews import PHASES, RenderingFrame
+from mesh.model.problems.actions import JobRef
+from mesh.model.status import JobStatus
 from mesh.node.errors import UnknownFrame
 from mesh.node.previews.errors import NoFrameImage
 from mesh.node.previews.images import THUMBNAIL
@@ -31,6 +33,7 @@ from mesh.services.file_chunks import file_chunks
 from mesh.services.frame_files import FrameNotRendered
 from mesh.services.movies.service import playable_movie
 from mesh.services.previews.downloads import FileStart, FrameFiles, only_bytes, zipped
+from mesh.services.previews.evidence import FrameEvidence
 from mesh.services.previews.interface import FrameDownload, FramePicture
 from mesh.services.previews.logs import frame_log, whole_log
 from mesh.wire.previews import ImageOptions
@@ -51,7 +54,7 @@ class NothingToDownload(MeshError):
 
 
 class ResultsNotHere(MeshError):
-    """The farm does not have all frames of {name} at the moment. Run `mesh collect {job}`, which waits for them or has them
+    """The farm does not have all frames of {name} at the moment. Run `{command}`, which waits for them or has them
     rendered again."""
 
     kind = "ResultsNotHere"
@@ -70,7 +73,11 @@ class NodePreviews:
         self._rendering: dict[JobId, tuple[float, str, tuple[RenderingFrame, ...]]] = {}
         self.images = self._previews.images
         self.decoder = self._previews.decoder
-        self.run, self.describe = self._previews.run, self._previews.describe
+        self.run = self._previews.run
+        self._evidence = FrameEvidence(node, self._previews.sheet)
+
+    def describe(self, status: JobStatus) -> JobStatus:
+        return self._evidence.describe(self._previews.describe(status))
 
     def flagged(self, job: JobId) -> str:
         """Return the flagged frames as a frame set."""
@@ -172,7 +179,9 @@ class NodePreviews:
         ledger = self._previews.sheet(job).ledger
         await self._wait_for_ledger(job, lambda: ledger.frames_done >= view.frames_done)
         if ledger.frames_done < view.frames_done and not all(map(ledger.is_done, chosen)):
-            raise ResultsNotHere(name=manifest.name, job=short(job))
+            raise ResultsNotHere(
+                name=manifest.name, command=JobRef(job, manifest.name).collect().placed_command
+            )
         stream = files.of(filter(None, map(ledger.finished, chosen)))
         first = await anext(stream, None)
         if first is None:

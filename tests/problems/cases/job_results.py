@@ -1,11 +1,25 @@
-"""Frames that have failed, have stalled or are outdated."""
+"""Frames that have failed, look wrong, have stalled or are outdated."""
 
 from __future__ import annotations
 
+import re
+from collections.abc import Callable
+from unittest.mock import patch
+
+import trio
+
+from mesh.model.previews import CELL_BYTES, ImageStatistics
 from mesh.model.problems.kinds import job_results as kinds
-from mesh.model.status import JobState
+from mesh.model.status import ENDED, JobState
+from mesh.node.previews.background import ThumbnailQueue
+from mesh.sched.events import ReportThumbnail
+from mesh.sched.notifications import ResultKnown
+from mesh.wire.ledger import ThumbnailFact
 from tests.problems.lab import Lab, until
 from tests.problems.registry import Situation, case
+from tests.week.model import RACK
+from tools.harness.ports import free_port
+from tools.harness.processes import LOOPBACK, start_node, wait_for_members
 
 WITHOUT_CASE = {
     "job-frame-stalled",
@@ -18,6 +32,89 @@ def a_frame_fails(lab: Lab) -> Situation:
     job = lab.submit()
     lab.wait_for_state(job, JobState.FAILED)
     return Situation(job, prepare=lab.break_frames)
+
+
+FAULTY = "faulty"
+_GOOD = ImageStatistics(bytes([128]) * CELL_BYTES, 200, 0)
+_BLACK = ImageStatistics(bytes(CELL_BYTES), 0, 0)
+
+
+def _add_renderer(lab: Lab) -> None:
+    """Start `FAULTY`, with the settings of `RACK`."""
+    lab.is_spent = True
+    home, rack = lab.farm.root / FAULTY, lab.farm.nodes[RACK]
+    home.mkdir()
+    settings = re.sub(r'listen = "\d+"', f'listen = "{free_port()}"', (rack.home / "mesh.toml").read_text())
+    (home / "mesh.toml").write_text(settings)
+    code = lab.client(RACK).invite(1, 1.0)
+    node = lab.farm.nodes[FAULTY] = start_node(
+        FAULTY, home, *LOOPBACK, code=code, environment=rack.environment
+    )
+    lab._stack.callback(node.end)
+    lab.farm.clients[FAULTY] = node.connect()
+    wait_for_members(node, len(lab.farm.nodes))
+    lab.farm.wait_for_renderer()
+
+
+def _two_frames_on_each_renderer(lab: Lab, meanwhile: Callable[[], object] = lambda: None) -> str:
+    """`RACK` renders frames 1 and 2, and after `meanwhile`, `FAULTY` renders 3 and 4."""
+    _add_renderer(lab)
+    lab.mesh("machine", "drain", RACK, FAULTY, on=RACK)
+    job = lab.submit(frames="1-4")
+    lab.mesh("edit", job, "--frames", "1-2")
+    lab.mesh("machine", "resume", RACK, on=RACK)
+    until(lambda: lab.client().job(job).status.frames_done == 2, lab.client().jobs)
+    lab.mesh("machine", "drain", RACK, on=RACK)
+    meanwhile()
+    lab.mesh("machine", "resume", FAULTY, on=RACK)
+    lab.mesh("edit", job, "--frames", "all")
+    until(lambda: lab.client().job(job).status.state in ENDED, lab.client().jobs)
+    lab.mesh("machine", "resume", RACK, on=RACK)
+    return job
+
+
+@case(kinds.frames_failed_on_machine)
+def frames_fail_on_one_machine(lab: Lab) -> Situation:
+    job = _two_frames_on_each_renderer(lab, lambda: lab.break_frames(3, 4))
+    return Situation(job, prepare=lab.break_frames)
+
+
+@case(kinds.frames_failed_everywhere)
+def a_frame_fails_on_two_machines(lab: Lab) -> Situation:
+    _add_renderer(lab)
+    lab.break_frames(2)
+    job = lab.submit("--attempts", "2")
+    lab.wait_for_state(job, JobState.FAILED)
+    return Situation(job, prepare=lab.break_frames)
+
+
+def _measure_frames(lab: Lab, is_black: Callable[[str, int], bool]) -> None:
+    """Stand in for the decoder, which is a process. `is_black` gets the name of the machine and the frame."""
+    lab.is_spent = True
+
+    def hear(queue: ThumbnailQueue, news: ResultKnown) -> None:
+        node, number = queue._node, news.result.unit.frame
+        if news.result.renderer == node.me and (frame := node.jobs.frame_ledger(news.job).finished(number)):
+            statistics = _BLACK if is_black(node.directory.node_name(node.me), number) else _GOOD
+            fact = ThumbnailFact(number, frame.epoch, frame.version, news.result.pixels, statistics)
+            trio.lowlevel.current_trio_token().run_sync_soon(node.feed, ReportThumbnail(news.job, fact))
+
+    lab._stack.enter_context(patch.object(ThumbnailQueue, "hear", hear))
+
+
+@case(kinds.frames_flagged)
+def the_only_machine_renders_a_black_frame(lab: Lab) -> Situation:
+    black = {2}
+    _measure_frames(lab, lambda _machine, frame: frame in black)
+    job = lab.submit()
+    lab.wait_for_state(job, JobState.DONE)
+    return Situation(job, prepare=black.clear)
+
+
+@case(kinds.frames_flagged_on_machine)
+def one_machine_renders_black_frames(lab: Lab) -> Situation:
+    _measure_frames(lab, lambda machine, _frame: machine == FAULTY)
+    return Situation(_two_frames_on_each_renderer(lab))
 
 
 def _rendered_chain(lab: Lab, length: int) -> list[str]:

@@ -1,18 +1,21 @@
-"""Frames that have failed, have stalled or are outdated."""
+"""Frames that have failed, look wrong, have stalled or are outdated."""
 
 # The subject and the facts go into the problem, even if the words do not use them.
 # ruff: noqa: ARG001
 
 from __future__ import annotations
 
+from mesh.model.ids import NodeId
+from mesh.model.previews import FrameFlag
 from mesh.model.problems.actions import JobRef
 from mesh.model.problems.fix import Fix, advice
 from mesh.model.problems.kind import Words, kind
 from mesh.model.problems.problem import Outlook, Topic
 from mesh.model.stalls import NOTICE_SECONDS
-from mesh.model.words import plural
+from mesh.model.words import listed, plural
 
 _PROPOSED_HOURS = 12
+_MAX_NAMED = 3
 
 
 @kind("job-frames-failed", Outlook.NEEDS_PERSON, Topic.FRAMES)
@@ -21,6 +24,61 @@ def frames_failed(job: JobRef, *, count: int) -> Words:
     frames = plural(count, "frame")
     fixes = (job.retry().offer("Try again"), job.logs().offer("See why"))
     return Words(f"{frames} failed", f"{frames} failed", fixes)
+
+
+@kind("job-frames-failed-on-machine", Outlook.NEEDS_PERSON, Topic.FRAMES)
+def frames_failed_on_machine(job: JobRef, node: NodeId, *, count: int, frames: str, machine: str) -> Words:
+    """All failed frames were tried on one machine only, and other machines have rendered frames of the job."""
+    failed = f"{plural(count, 'frame')} failed"
+    sentence = f"{failed}, only on {machine}, while other machines rendered theirs"
+    elsewhere = job.rerender(frames, node).offer(f"Render {_them(count)} without {machine}")
+    return Words(f"{failed} on {machine}", sentence, (elsewhere, job.logs().offer("See why")))
+
+
+@kind("job-frames-failed-everywhere", Outlook.NEEDS_PERSON, Topic.FRAMES)
+def frames_failed_everywhere(job: JobRef, *, count: int, machines: tuple[str, ...]) -> Words:
+    """Each failed frame has failed on several machines, so the scene is the likely cause."""
+    failed = f"{plural(count, 'frame')} failed"
+    tried_on = listed(machines) if len(machines) <= _MAX_NAMED else plural(len(machines), "machine")
+    fixes = (
+        job.logs().offer("See why"),
+        advice("If the scene is at fault, fix it and submit it again"),
+        job.retry().offer("Try again"),
+    )
+    return Words(
+        f"{failed} on several machines", f"{failed} on {tried_on}, so the scene is the likely cause", fixes
+    )
+
+
+@kind("job-frames-flagged", Outlook.NEEDS_PERSON, Topic.FRAMES)
+def frames_flagged(job: JobRef, *, count: int, frames: str, flags: tuple[str, ...]) -> Words:
+    """Frames are black, magenta or unlike their neighbours, and nothing points to one machine."""
+    fixes = (
+        advice(f"Look at {_them(count)}. If the scene is at fault, fix it and submit it again"),
+        job.rerender(frames).offer(f"Render {_them(count)} again"),
+    )
+    return Words(f"{plural(count, 'frame')} flagged", _flagged(count, flags), fixes)
+
+
+@kind("job-frames-flagged-on-machine", Outlook.NEEDS_PERSON, Topic.FRAMES)
+def frames_flagged_on_machine(
+    job: JobRef, node: NodeId, *, count: int, frames: str, flags: tuple[str, ...], machine: str
+) -> Words:
+    """One machine has rendered all flagged frames, and other machines have rendered good ones."""
+    sentence = (
+        f"{_flagged(count, flags)}; {machine} rendered {_them(count)}, and other machines' frames look right"
+    )
+    elsewhere = job.rerender(frames, node).offer(f"Render {_them(count)} without {machine}")
+    return Words(f"{plural(count, 'frame')} flagged from {machine}", sentence, (elsewhere,))
+
+
+def _flagged(count: int, flags: tuple[str, ...]) -> str:
+    looks = " or ".join("unlike both neighbours" if flag == FrameFlag.OUTLIER else flag for flag in flags)
+    return f"{plural(count, 'frame')} {'is' if count == 1 else 'are'} flagged as {looks}"
+
+
+def _them(count: int) -> str:
+    return "it" if count == 1 else "them"
 
 
 @kind("job-frame-stalled", Outlook.NEEDS_PERSON, Topic.FRAMES)
