@@ -115,11 +115,10 @@ def failure_notices(job: JobStatus, name: str) -> list[Notice]:
     """A failure or flagged frames that a node has reported without a problem, as those of earlier releases do."""
     if job.verdict in _OBSOLETE or any(not problem.is_routine for problem in job.problems):
         return []
-    name = name or "It"
     if job.request_state is RequestState.FAILED:
         return [Notice(f"{name} was refused: {' '.join(job.failures)}", "red", label="refused")]
-    if job.state is JobState.FAILED:
-        return [Notice("; ".join((f"{name} has failed", *job.failures[:1])), "red", label="failed")]
+    if job.state is JobState.FAILED and job.failures:
+        return [Notice(f"{name} has failed: {job.failures[0]}", "red", label="failed")]
     if job.frames_flagged:
         flagged = plural(job.frames_flagged, "flagged frame")
         return [Notice(f"{name} has {flagged}.", "yellow", label=flagged)]

@@ -15,6 +15,7 @@ from mesh.ui.job_rows import as_shown, state_word
 from tests.support.real_nodes import PATIENCE
 from tests.week.film import FOLDER_MOVIE, RETOUCHED, Film, Shot
 from tests.week.model import DESK
+from tests.week.problem_rules import views_show_the_problems
 from tests.week.studio import Violation
 
 
@@ -105,6 +106,7 @@ def settle(film: Film, *, is_foreign: bool = False) -> list[JobStatus]:
         if not violations:
             film.note_writes(is_foreign=is_foreign)
             violations = [*views_agree(views), *verdicts_are_true(film, jobs)]
+            violations = violations or list(views_show_the_problems(film.farm.clients))
         if not violations:
             return jobs
         if time.monotonic() > deadline:

@@ -17,6 +17,7 @@ from mesh.ui.delivered import delivered_cell
 from tests.support.real_nodes import PATIENCE
 from tests.week.film_rules import views_agree
 from tests.week.model import DESK, SKIP, Job, Model
+from tests.week.problem_rules import views_show_the_problems
 from tests.week.routes import watched_status
 from tests.week.studio import Studio, Violation
 
@@ -227,6 +228,7 @@ def check(studio: Studio) -> None:
         if false := list(successes_are_true(studio, seen, only=studio.actor)):
             raise Violation("\n".join(f"successes_are_true: {text}" for text in false))
         violations = [f"{rule.__name__}: {text}" for rule in RULES for text in rule(studio, seen)]
+        violations = violations or list(views_show_the_problems(studio.farm.clients))
         if not violations:
             break
         if time.monotonic() > deadline:

@@ -59,6 +59,8 @@ def explain_job(job: JobStatus, now: float) -> tuple[Explanation, ...]:
         return ()
     problems = problems_beside_row(job)
     notices = [*failure_notices(job, job.name), *(notice_of(problem, job.name) for problem in problems)]
+    if job.state is JobState.FAILED and not job.successor and not notices:
+        notices.append(Notice(f"{job.name} has failed.", "red", label="failed"))
     about_frames = next((place for place, found in enumerate(problems) if found.topic == Topic.FRAMES), None)
     if about_frames is not None and job.frames_failed and job.failures:
         notice = notices[about_frames]

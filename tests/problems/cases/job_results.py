@@ -17,7 +17,7 @@ from mesh.sched.notifications import ResultKnown
 from mesh.wire.ledger import ThumbnailFact
 from tests.problems.lab import Lab, until
 from tests.problems.registry import Situation, case
-from tests.week.model import RACK
+from tests.week.model import DESK, RACK
 from tools.harness.ports import free_port
 from tools.harness.processes import LOOPBACK, start_node, wait_for_members
 
@@ -81,9 +81,14 @@ def frames_fail_on_one_machine(lab: Lab) -> Situation:
 
 @case(kinds.frames_failed_everywhere)
 def a_frame_fails_on_two_machines(lab: Lab) -> Situation:
+    for machine in (RACK, DESK):
+        settings = lab.farm.nodes[machine].home / "mesh.toml"
+        settings.write_text(settings.read_text().replace("attempts = 1", "attempts = 2"))
+        lab.stop(machine)
+        lab.start(machine)
     _add_renderer(lab)
     lab.break_frames(2)
-    job = lab.submit("--attempts", "2")
+    job = lab.submit()
     lab.wait_for_state(job, JobState.FAILED)
     return Situation(job, prepare=lab.break_frames)
 

@@ -1,0 +1,62 @@
+"""The view with keys, as it follows the node's feed, on a terminal of 80 columns. Its button is the key `x`."""
+
+import time
+from contextlib import closing
+
+from mesh.api.client.feed import feed_messages
+from mesh.ui.problems import OUTLOOKS
+from mesh.ui.status import keys
+from mesh.ui.status.actions import runnable_fixes
+from mesh.ui.status.drawing import draw
+from mesh.ui.status.farm import FarmMirror
+from mesh.ui.status.state import ViewState
+from tests.problems.matching import without_amounts
+
+_WIDTH, _HEIGHT = 80, 50
+
+
+def _opened(lab, machine, problem):
+    """Open the list of problems, and filter it."""
+    mirror = FarmMirror()
+    with lab.farm.nodes[machine].connect() as client, closing(feed_messages(client.paths)) as messages:
+        farm = next(farm for message in messages if (farm := mirror.apply(message, time.time())).is_complete)
+    state = ViewState(farm)
+    for key in f"P/{problem.kind} {problem.subject.name}\n":
+        keys.press(state, key)
+    return state
+
+
+def _lines(state):
+    return [line.plain for line in draw(state, _WIDTH, _HEIGHT)]
+
+
+def _has_sentence(state, problem):
+    """Spaces are left out, because a long word is wrapped anywhere."""
+    text = without_amounts(" ".join(" ".join(_lines(state)).split())).replace(" ", "")
+    return without_amounts(problem.sentence).replace(" ", "") in text
+
+
+def shows(lab, machine, problem):
+    state = _opened(lab, machine, problem)
+    lines = _lines(state)
+    assert _has_sentence(state, problem), lines
+    assert any(OUTLOOKS[problem.outlook] in line for line in lines), lines
+    for fix in problem.fixes:
+        if len(fix.command) < _WIDTH - 1:
+            assert any(fix.command in line for line in lines), lines
+
+
+def lacks(lab, machine, problem):
+    state = _opened(lab, machine, problem)
+    selected = state.screen.problems(state.farm)
+    assert (problem.kind, problem.subject) not in [(found.kind, found.subject) for found in selected]
+
+
+def press(lab, machine, problem, fix):
+    state = _opened(lab, machine, problem)
+    fixes = runnable_fixes(state.screen.problems(state.farm))
+    for key in "xy" if len(fixes) == 1 else f"x{fixes.index(fix) + 1}\ny":
+        keys.press(state, key)
+    (action,) = state.outbox
+    outcome = action.perform(lab.client(machine))
+    assert not outcome.urgency.is_trouble, outcome.text
