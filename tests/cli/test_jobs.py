@@ -105,18 +105,21 @@ def test_a_terminal_is_shown_what_goes_on_before_what_has_ended(
 
 def test_the_reason_of_several_waiting_jobs_is_about_each(mesh: Mesh, node: FakeService) -> None:
     node.shown = mesh_status(jobs=tuple(job_status(name, waiting="it is paused") for name in "ab"))
-    assert mesh("jobs").out.endswith(" are waiting: each is paused.\n")
+    assert mesh("jobs").out.endswith("each of a (ca97-8112) and b (3e23-e816) is waiting: it is paused\n")
 
 
 def test_jobs_that_wait_for_the_same_are_told_together(mesh: Mesh, node: FakeService) -> None:
-    waiting = [job_status(f"shot{number}", waiting="no node has 64.0 GB of memory") for number in range(20)]
-    alone = job_status("comp", waiting="it is paused")
+    waiting = [
+        job_status(f"shot{number}", submitter_node="aa", waiting="no node has 64.0 GB of memory")
+        for number in range(20)
+    ]
+    alone = job_status("comp", submitter_node="aa", waiting="it is paused")
     node.shown = mesh_status(jobs=(*waiting, alone))
     told = mesh("jobs").out.splitlines()[22:]
     first = ", ".join(f"{job.name} ({job.short})" for job in waiting[:3])
     assert told == [
-        f"{first} and 17 more are waiting: no node has 64.0 GB of memory.",
-        f"comp ({alone.short}) is waiting: it is paused.",
+        f"[needs you] each of {first} and 17 more is waiting: no node has 64.0 GB of memory",
+        f"[needs you] comp ({alone.short}) is waiting: it is paused",
     ]
 
 

@@ -9,6 +9,8 @@ from mesh.cli.following.report import Closing
 from mesh.cli.submitting.outcomes import FOLLOW, NextStep, ShotOutcome, ShotResult
 from mesh.cli.submitting.summary import summary_lines
 from mesh.cli.submitting.updating import report_shots
+from mesh.model.problems.kinds import reported
+from mesh.model.status_problems import ref_of
 from tests.support.statuses import job_status
 
 
@@ -66,6 +68,10 @@ def test_with_json_each_shot_gets_its_own_note_for_the_add_on(capsys):
     assert capsys.readouterr().err == "Note: a: it is kept\nNote: b: it is kept\n"
 
 
+def waiting(name, kind, message):
+    return JobProgress(name, "0% rendered", (kind(ref_of(job_status(name)), message=message),))
+
+
 def printed(capsys, *rounds):
     """Each round has a time and the unfinished jobs."""
     now = [0.0]
@@ -76,25 +82,24 @@ def printed(capsys, *rounds):
 
 
 def test_progress_is_printed_now_and_then_and_only_if_it_has_changed(capsys):
-    queued = JobProgress("b", "0% rendered", "it is queued, 2nd", awaits_turn=True)
+    queued = waiting("b", reported.wait, "it is queued, 2nd")
     steps = ((1, 10), (11, 20), (12, 30), (30, 30), (60, 30))
-    rounds = [
-        (at, JobProgress("a", f"{done}% rendered", "", awaits_turn=False), queued) for at, done in steps
-    ]
+    rounds = [(at, JobProgress("a", f"{done}% rendered"), queued) for at, done in steps]
     assert printed(capsys, *rounds) == [f"a: {done}% rendered (0 of 2 jobs finished)" for done in (20, 30)]
 
 
 def test_an_obstacle_is_printed_at_once_and_once_for_all_jobs(capsys):
     rounds = [
-        (at, *(JobProgress(name, "", f"ada is away for {at} s", awaits_turn=False) for name in "ab"))
+        (at, *(waiting(name, reported.delivery_obstacle, f"ada is away for {at} s") for name in "ab"))
         for at in (1, 20)
     ]
-    assert printed(capsys, *rounds) == ["a and b: waiting: ada is away for 1 s"]
+    assert printed(capsys, *rounds) == [
+        "[needs you] each of a and b is not delivered yet: ada is away for 1 s"
+    ]
 
 
 def test_a_request_behind_other_jobs_says_so_once(capsys):
-    rounds = [
-        (at, JobProgress("a", "", f"ada is working on x, {at} % done", awaits_turn=True))
-        for at in (1, 20, 40)
+    rounds = [(at, waiting("a", reported.wait, f"ada is working on x, {at} % done")) for at in (1, 20, 40)]
+    assert printed(capsys, *rounds) == [
+        "[passes by itself] a is waiting: ada is working on x, 20 % done (1 of 2 jobs finished)"
     ]
-    assert printed(capsys, *rounds) == ["a: waiting: ada is working on x, 20 % done (1 of 2 jobs finished)"]

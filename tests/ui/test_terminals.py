@@ -13,7 +13,10 @@ from rich.console import Console
 
 from mesh.cli.shared.common import print_table
 from mesh.config.paths import Paths
+from mesh.model.problems.kinds.job_controls import paused
+from mesh.model.problems.problem import Topic
 from mesh.model.status import JobState, NodeState
+from mesh.model.status_problems import ref_of, with_problem
 from mesh.model.words import engine_words
 from mesh.ui.status_view import print_once, render_status
 from tests.support.fake_service import FakeService, serving
@@ -59,9 +62,11 @@ def test_jobs_that_go_on_come_before_those_that_have_ended() -> None:
 
 
 def test_a_job_that_waits_says_why() -> None:
-    film = job_status("film", state=JobState.PAUSED, waiting="it is paused; resume it with: mesh resume film")
+    film = job_status("film", state=JobState.PAUSED)
+    film = with_problem(film, Topic.WAITING, paused(ref_of(film)))
     lines = text(render_status(mesh_status(jobs=(film,)), 80), 80)
-    assert " film is waiting: it is paused; resume it with: mesh resume film" in lines
+    assert " [needs you] film is waiting: it is paused" in lines
+    assert f"   resume it with: mesh resume {film.short}" in lines
 
 
 def test_the_dead_are_counted() -> None:

@@ -69,13 +69,6 @@ def busy_mesh(nodes: int = 0, jobs: int = 0, events: int = 0) -> MeshStatus:
     )
 
 
-def test_why_a_job_waits_is_told_to_its_end_where_there_is_room() -> None:
-    reason = "no online node can render it: 2 lack the tag gpu; start one that can, or: mesh edit 87b8-ca4d --tags ''"
-    film = job_status("film", state=JobState.WAITING, waiting=reason)
-    shown = " ".join(" ".join(text(render_status(mesh_status(jobs=(film,)), 80), 80)).split())
-    assert f"film is waiting: {reason}" in shown
-
-
 def test_the_status_on_a_small_terminal() -> None:
     assert text(render_status(busy_mesh(), 80), 80) == [
         " mesh  studio-mesh  ·  3 nodes  ·  1 dead  ·  6 threads  ·  8.2 frames/min",
@@ -91,6 +84,9 @@ def test_the_status_on_a_small_terminal() -> None:
         " 1bc4-a87f still-life              running ━━━━━╸──────  45 %        11/24 1:35",
         " 776c-b326 fox                     done    ━━━━━━━━━━━━ 100 %        48/48    –",
         " 1155-8486 helmet                  failed  ━━━━━━━╸────  62 % 5/8 3 failed 1:35",
+        " [needs you] helmet: 3 frames failed",
+        "   try again with: mesh retry 1155-8486",
+        "   see why with: mesh logs 1155-8486",
         "",
         " 22:13:21  render2 is here",
         " 22:14:20  render4 died: it stopped answering",

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from mesh.api.bodies.core import JobAction
+from mesh.api.older_nodes import job_with_problems
 from mesh.api.terms import JobChange
 from mesh.model.queues import QueueStatus
 from mesh.model.requests import RequestState
@@ -59,7 +60,7 @@ def test_a_key_gives_an_order_to_the_selected_machine(opened, typed, state, path
     ],
 )
 def test_a_key_manages_the_selected_job(opened, typed, changes, action, body):
-    view = view_of(film=replace(FILM, **changes)).press(TAB, opened, typed)
+    view = view_of(film=job_with_problems(replace(FILM, **changes))).press(TAB, opened, typed)
     assert view.sent == [(f"/v1/jobs/{FILM.job}/{action}", body)]
 
 

@@ -53,14 +53,16 @@ def test_a_small_farm_in_trouble():
         " ✗ relay     berlin              0                dead, last seen 2:20 ago",
         " ● ada here  paris    90 %      11  ━━━╸──  57 %  still-life · frame 12",
         "─ Jobs ─ 2 ─ 1 in trouble ".ljust(79, "─"),
-        " job        name        state             done  rendered  problem   left",
-        "›1155-8486  helmet      failed   ━━━━──   62 %       5/8  3 failed  1:35",
-        " 1bc4-a87f  still-life  running  ━━━───   45 %     11/24            1:35",
+        " job        name        state             done  rendered  problem          left",
+        "›1155-8486  helmet      failed   ━━━━──   62 %       5/8  3 frames failed  1:35",
+        " 1bc4-a87f  still-life  running  ━━━───   45 %     11/24                   1:35",
         "─ Notes ".ljust(79, "─"),
-        " • helmet: 3 frames failed; grace could not render frame 12: the renderer",
-        "   exited with status 1: Error: cannot open the texture wood.png",
-        *[""] * 3,
-        " Enter open  l log  r retry  / filter  S sites  E events  ? keys  q quit",
+        " • [needs you] helmet: 3 frames failed; grace could not render frame 12: the",
+        "   renderer exited with status 1: Error: cannot open the texture wood.png",
+        "     try again with: mesh retry 1155-8486",
+        "     see why with: mesh logs 1155-8486",
+        "",
+        " Enter open  l log  x fix  r retry  / filter  S sites  E events  ? keys  q quit",
     ]
 
 
@@ -79,7 +81,7 @@ def test_the_header_counts_the_machines_of_the_list_and_those_that_do_not_work()
 def test_the_notes_say_how_many_did_not_fit():
     view = View(jobs=tuple(job(f"shot{number}", waiting=CAUSE) for number in range(9)))
     hidden = 9 - view.text.count("is waiting")
-    assert f"Notes ─ {hidden} did not fit. Open a job or machine to read its notes. ─" in view.text
+    assert f"Notes ─ {hidden} did not fit. Press P to read all problems. ─" in view.text
 
 
 def test_rows_come_before_explanations_and_events():
@@ -92,7 +94,7 @@ def test_rows_come_before_explanations_and_events():
 def test_an_explanation_of_trouble_comes_before_finished_jobs_and_those_before_events():
     view = View(jobs=(*finished(50), FAILED), events=EVENTS)
     assert f"3 frames failed; {CAUSE}" in view.text
-    assert "old12" in view.text and "─ Events" not in view.text
+    assert "old10" in view.text and "─ Events" not in view.text
 
 
 def test_an_event_is_shown_to_its_end_or_not_at_all():
@@ -121,7 +123,7 @@ def test_a_machine_in_trouble_comes_first(changes):
     ("changes", "is_trouble"),
     [
         ({"frames_failed": 1}, True),
-        ({"frames_flagged": 1}, False),
+        ({"frames_flagged": 1}, True),
         ({"waiting": "no online node can render it"}, True),
         ({"delivery_waiting": "the disk is full"}, True),
         ({"outdated": "its input was replaced"}, True),
@@ -220,7 +222,7 @@ def test_entering_a_filter_selects_a_row_of_that_name_or_else_the_first(typed, e
 def test_a_wide_terminal_has_cards_and_reasons_instead_of_engines():
     nodes = tuple(replace(node, cards=("NVIDIA GeForce RTX 4090",)) for node in machines(60))
     view = View(200, 50, nodes=nodes, jobs=tuple(job(f"s{n}", waiting="it lacks a tag") for n in range(60)))
-    assert "RTX 4090" in view.lines[3] and "is waiting: it lacks a tag" in view.lines[-2]
+    assert "RTX 4090" in view.lines[3] and "it lacks a tag" in view.lines[-2]
     assert "builtin" not in view.text
 
 
@@ -232,7 +234,7 @@ def test_namesakes_are_told_apart_even_if_only_one_is_visible():
 
 def test_a_node_that_is_alone_or_gone_says_so_above_the_lists():
     view = View(nodes=machines(40), alone="no other node answers. " + "Tried 192.0.2.4:7401. " * 30)
-    assert view.lines[1].startswith(" no other node answers.") and "Machines" in view.lines[4]
+    assert view.lines[1].startswith(" • [needs you] no other node answers.") and "Machines" in view.lines[5]
     view.state.outage = NodeEnded()
     assert "Not updated since" in view.lines[1] and "Start it again with `mesh join`" in view.text
 
@@ -244,13 +246,13 @@ def row(view, name):
 @pytest.mark.parametrize(
     ("changes", "label"),
     [
-        ({"frames_failed": 2, "frames_flagged": 1}, "2 failed"),
+        ({"frames_failed": 2, "frames_flagged": 1}, "2 frames failed"),
         ({"state": JobState.FAILED}, "failed"),
         ({"state": JobState.FAILED, "request_state": RequestState.FAILED}, "refused"),
-        ({"waiting": "no online node can render it", "frames_flagged": 1}, "stuck"),
-        ({"state": JobState.DONE, "delivery_waiting": "the disk is full"}, "not delivered"),
-        ({"outdated": "its input was replaced"}, "outdated"),
-        ({"state": JobState.DONE, "outdated": "its input was replaced"}, "outdated"),
+        ({"waiting": "no online node can render it", "frames_flagged": 1}, "Cannot continue"),
+        ({"state": JobState.DONE, "delivery_waiting": "the disk is full"}, "Its frames cannot be"),
+        ({"outdated": "its input was replaced"}, "Outdated"),
+        ({"state": JobState.DONE, "outdated": "its input was replaced"}, "Outdated"),
     ],
 )
 def test_the_row_of_a_job_in_trouble_says_why(changes, label):
@@ -271,12 +273,10 @@ def test_the_row_of_a_machine_in_trouble_says_why(changes, label):
     assert label in row(View(nodes=(*machines(30), zeno)), "zeno")
 
 
-def test_finished_jobs_with_flagged_frames_are_marked_and_follow_the_unfinished_ones():
-    flagged = [job(f"flagged{number}", done=24, frames_flagged=3) for number in range(30)]
-    view = View(nodes=machines(30), jobs=(job("clean", done=24), *flagged, job("film", done=1)))
-    assert names(view, "film", "flagged0", "clean")[0] == "film" and "in trouble" not in view.text
-    assert "3 flagged" in row(view, "flagged") and "clean" not in view.text
-    assert sum("render-" in line for line in view.lines) == 15
+def test_flagged_frames_that_an_older_node_reports_are_marked():
+    view = View(jobs=(job("clean", done=24), job("dark", done=24, frames_flagged=3), job("film", done=1)))
+    assert names(view, "film", "dark", "clean") == ["dark", "film", "clean"]
+    assert "3 flagged frames" in row(view, "dark")
 
 
 @pytest.mark.parametrize(

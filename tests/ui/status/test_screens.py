@@ -88,11 +88,14 @@ def farm(width=80, height=24, *, name="film", text=LOG):
 
 def test_a_job_shows_its_verdict_its_reasons_its_frames_and_who_renders_what():
     view = farm().press(TAB, ENTER)
-    assert view.lines[2:11] == [
+    assert view.lines[2:14] == [
         " running  ━━━──────  33 %  rendered 4/12  failed 2  1:35 left",
+        " • [needs you] waiting: film",
+        " • [needs you] 2 frames failed",
+        "     try again with: mesh retry d060-7f7a",
+        "     see why with: mesh logs d060-7f7a",
         " • frame 5 on grace: the renderer exited with status 1 and printed: Error:",
         "   cannot open the texture wood.png",
-        " • It is waiting: film.",
         "─ Frames ─ frame 5: failed ".ljust(79, "─"),
         "  1  ■!■■✗·▸·✗· ··",
         "     ■ done  · waiting  ▸ rendering  ! flagged  ✗ failed",

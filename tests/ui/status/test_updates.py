@@ -13,6 +13,7 @@ from rich.console import Console
 from mesh.api.client.feed import FeedRefused
 from mesh.api.convert import to_json
 from mesh.api.errors import NodeEnded, NoNode
+from mesh.api.older_nodes import job_with_problems
 from mesh.model.status import JobState, NodeState
 from mesh.ui.status import background, farm
 from mesh.ui.status.actions import KeyAction
@@ -47,7 +48,7 @@ def test_patches_change_move_and_remove_rows_and_leave_earlier_snapshots_alone()
     before = mirror.apply(message((first, second)), 0.0)
     patch = {"job": second.job, "frames_failed": 1, "verdict": "running", "of_a_later_release": 1}
     assert [row.record for row in mirror.apply(message([patch]), 0.0).job_list] == [
-        replace(second, frames_failed=1),
+        job_with_problems(replace(second, frames_failed=1)),
         first,
     ]
     assert [row.record for row in mirror.apply(message(removed=[second.job]), 0.0).job_list] == [first]

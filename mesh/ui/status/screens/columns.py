@@ -96,7 +96,7 @@ def job_lines(farm: FarmSnapshot, rows: Sequence[JobRow], width: int, *, with_no
         TableColumn("", lambda job: bar(job.fraction, 16 if is_wide else 6, job_style(job)), spare=6),
         TableColumn("done", lambda job: percent(job.fraction), right=True),
         TableColumn("rendered", frames_cell, right=True, spare=3),
-        TableColumn("problem", lambda job: _problem(farm.jobs[job.job]), cut_to=16),
+        TableColumn("problem", lambda job: _problem(farm.jobs[job.job]), cut_to=22),
         TableColumn("delivered", _delivered, spare=5),
         TableColumn("left", _time_left, right=True, spare=4),
     ]
