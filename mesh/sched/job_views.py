@@ -224,7 +224,7 @@ def activities_in(core: Core, job: Job) -> list[ActivityView]:
             size,
             run.fraction,
             stalled_for(core, job, run),
-            0.0 if run.queued else core.now - run.began,
+            0.0 if run.queued else core.now - run.started_at,
         )
         for run in job.work.runs.values()
         if run.start < run.stop
