@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from mesh.api.bodies.core import PendingRequest
+from mesh.api.older_nodes import job_with_problems
 from mesh.cli.following.report import EventFilter
 from mesh.config.settings import NodeConfig
 from mesh.control.client import Client
@@ -39,7 +40,7 @@ OTHER = "ab" * 32
 
 def change(node, name: str, **changes: object) -> None:
     ((job, detail),) = [one for one in node.details.items() if one[1].status.name == name]
-    node.details[job] = replace(detail, status=replace(detail.status, **changes))
+    node.details[job] = replace(detail, status=job_with_problems(replace(detail.status, **changes)))
 
 
 @pytest.fixture
@@ -178,7 +179,7 @@ def test_a_later_job_is_written_while_an_earlier_one_waits_and_then_cannot_start
     outcome = mesh("submit", "triangle.gltf", "triangle.b.gltf", "--format", "png")
 
     assert (outcome.code, files()) == (ExitCode.FRAMES_FAILED, ["renders/triangle.b.0001.png"])
-    assert "triangle: waiting: it starts after layout" in outcome.out
+    assert "triangle: [needs you] waiting: it starts after layout" in outcome.out
     assert "triangle: waiting for layout, which has failed" in outcome.err
 
 

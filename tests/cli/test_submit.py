@@ -146,7 +146,7 @@ def test_a_job_that_will_not_start_says_so_when_it_is_left_to_the_mesh(mesh: Mes
     assert outcome.code == ExitCode.DONE
     assert outcome.err == "Note: no online node can render it.\n"
     assert "Fetch its frames with" in outcome.out
-    assert "is waiting: no online node can render it." in mesh("jobs").out
+    assert "is waiting: no online node can render it" in mesh("jobs").out
 
 
 def test_a_job_is_edited_while_it_runs(mesh: Mesh, node: FakeService) -> None:

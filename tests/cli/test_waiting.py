@@ -13,7 +13,11 @@ from mesh.cli.shared import common
 from mesh.cli.shared.common import telling
 from mesh.errors import ExitCode
 from mesh.jobs.results.collection import Collector, Looked
+from mesh.model.problems.kinds.job_controls import paused
+from mesh.model.problems.kinds.job_data import frames_offline
+from mesh.model.problems.problem import Topic
 from mesh.model.status import JobState
+from mesh.model.status_problems import ref_of, with_problem
 from mesh.ui.progress_view import render_progress
 from tests.support.clocks import collect_on_a_sleep_clock
 from tests.support.command_line import Mesh
@@ -56,10 +60,15 @@ def said_by(report: LineReport, looks: list[Looked], capsys: pytest.CaptureFixtu
 
 def test_a_reason_is_told_once_while_its_seconds_count_on(capsys: pytest.CaptureFixture[str]) -> None:
     clock = iter(range(100))
-    reasons = [f"a frame is on ada alone, away for {n} s" for n in range(8)] + ["it is paused"]
-    looks = [Looked(job_status("film", done=1, waiting=reason), mesh_status(), 0) for reason in reasons]
+    film = job_status("film", done=1)
+    away = partial(frames_offline, ref_of(film), count=1, machines="ada")
+    problems = [*(away(away_seconds=seconds) for seconds in range(5)), paused(ref_of(film))]
+    looks = [Looked(with_problem(film, Topic.WAITING, problem), mesh_status(), 0) for problem in problems]
     said = said_by(LineReport("out", 3, now=lambda: next(clock)), looks, capsys)
-    assert said == ["waiting: a frame is on ada alone, away for 0 s", "waiting: it is paused"]
+    assert [line for line in said if line.startswith("[")] == [
+        f"[needs you] waiting: {problems[0].sentence}",
+        "[needs you] waiting: it is paused",
+    ]
 
 
 def test_a_job_that_is_done_and_not_here_tells_how_much_is_written(

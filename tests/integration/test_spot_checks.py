@@ -35,7 +35,7 @@ def test_a_renderer_never_waits_for_an_answer_that_will_not_come(tmp_path):
             )
 
         assert submit("retried").returncode == 0
-        assert "Retry the failed frames" in submit("endless").stdout
+        assert "try again with: mesh retry" in submit("endless").stdout
 
 
 def test_delivered_frames_and_their_movie_are_corrected(tmp_path):

@@ -89,9 +89,9 @@ def test_a_second_submit_says_whose_job_has_the_machine_how_far_that_is_and_by_w
             assert f"together with beach ({submitted[1]})" in line_with(second, "no node is running here")
             waits = line_with(second, "waiting: ")
             assert re.search(rf" is working on beach \({submitted[1]}\) of \S+, \d+ % done", waits)
-            assert "; jobs of priority 4 get more turns than this one of priority 1: mesh edit " in waits
+            assert "; jobs of priority 4 get more turns than this one of priority 1" in waits
             # and what it proposes changes that
-            edited = mesh_command(home, *proposed(waits))
+            edited = mesh_command(home, *proposed(line_with(second, "give it the same priority with: ")))
             assert edited.returncode == 0, edited.stderr
             assert "jobs take turns, and a running frame is finished first" in edited.stderr
 
@@ -123,10 +123,8 @@ def test_collect_says_on_whom_it_waits_and_has_the_frames_once_they_are_back(tmp
             assert re.search(
                 r"waiting: \d frames of it are only on (ada and grace|grace and ada), away", away
             )
-            assert re.search(
-                r"; those frames will be rendered again in [\d:]+( s)?, or at once with: mesh retry \S+$",
-                away,
-            )
+            assert re.search(r"; those frames will be rendered again in [\d:]+( s)?$", away)
+            assert "render those frames again with: mesh retry " in next(output)
             # and has all of them when one is back
             back = start_node("ada", tmp_path / "ada", *LOOPBACK)
             try:

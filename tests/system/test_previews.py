@@ -155,7 +155,12 @@ def test_a_black_frame_is_flagged_without_a_viewer_and_show_proposes_to_render_i
 
     with farm.nodes["desk"].connect() as desk:
         wait_for(desk, lambda mesh: job_in(mesh, job).frames_flagged)
-    proposed = farm.mesh("show", job).partition("run: mesh ")[2].partition("\n")[0]
+    proposed = (
+        farm.mesh("show", job)
+        .partition("flagged as black")[2]
+        .partition(" with: mesh ")[2]
+        .partition("\n")[0]
+    )
     farm.mesh(*shlex.split(proposed))
 
     farm.wait(job, lambda status: status.latest.frame == 3 and status.latest.version != black.version)

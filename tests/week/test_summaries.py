@@ -94,7 +94,7 @@ def test_a_failed_update_gives_its_cause_once_and_one_command_finishes_it(film):
     code, output = submit(film, ["hall", "yard", "comp", "grade"], "--update")
     assert (code, summary(output)[0]) == (1, "4 shots: 2 waiting, 2 failed."), output
     assert output.count("this frame is broken") == 1
-    assert "  hall and yard: 1 of 2 frames failed: frame 2 on " in output
+    assert "  hall and yard: 1 frame failed: frame 2 on " in output
     assert "  comp and grade: waiting for hall, which has failed" in output
 
     film.farm.set_conditions(0, [])

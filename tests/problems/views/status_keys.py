@@ -1,14 +1,12 @@
-"""The view with keys, as it follows the node's feed, on a terminal of 80 columns. Its button is the key `x`."""
+"""The view with keys, on 80 columns. Its button is the key `x`. It gets a whole status, because the feed needs a real socket."""
 
 import time
-from contextlib import closing
 
-from mesh.api.client.feed import feed_messages
 from mesh.ui.problems import OUTLOOKS
 from mesh.ui.status import keys
 from mesh.ui.status.actions import runnable_fixes
 from mesh.ui.status.drawing import draw
-from mesh.ui.status.farm import FarmMirror
+from mesh.ui.status.farm import snapshot_of
 from mesh.ui.status.state import ViewState
 from tests.problems.matching import without_amounts
 
@@ -17,10 +15,7 @@ _WIDTH, _HEIGHT = 80, 50
 
 def _opened(lab, machine, problem):
     """Open the list of problems, and filter it."""
-    mirror = FarmMirror()
-    with lab.farm.nodes[machine].connect() as client, closing(feed_messages(client.paths)) as messages:
-        farm = next(farm for message in messages if (farm := mirror.apply(message, time.time())).is_complete)
-    state = ViewState(farm)
+    state = ViewState(snapshot_of(lab.client(machine).status(), time.time()))
     for key in f"P/{problem.kind} {problem.subject.name}\n":
         keys.press(state, key)
     return state

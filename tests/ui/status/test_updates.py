@@ -14,6 +14,7 @@ from mesh.api.client.feed import FeedRefused
 from mesh.api.convert import to_json
 from mesh.api.errors import NodeEnded, NoNode
 from mesh.api.older_nodes import job_with_problems
+from mesh.model.problems.problem import Outlook, Problem, ProblemSubject, SubjectKind
 from mesh.model.status import JobState, NodeState
 from mesh.ui.status import background, farm
 from mesh.ui.status.actions import KeyAction
@@ -41,6 +42,21 @@ def message(jobs=(), nodes=(), removed=()):
         "removed": {"jobs": removed, "nodes": [], "machines": []},
         "events": [],
     }
+
+
+def test_a_problem_of_the_feed_reaches_the_row_of_a_machine_that_has_not_changed():
+    mirror, zeno = FarmMirror(), node_status("zeno")
+    subject = ProblemSubject(SubjectKind.MACHINE, zeno.node, zeno.name)
+    problem = Problem("later", subject, Outlook.NEEDS_PERSON, "Broken", "it is broken", "it is broken")
+
+    def is_in_trouble(nodes, problems):
+        update = message(nodes=nodes)
+        update["farm"]["problems"] = to_json(problems)
+        return mirror.apply(update, 0.0).machine_list[0].urgency.is_trouble
+
+    assert not is_in_trouble((zeno,), ())
+    assert is_in_trouble((), (problem,))
+    assert not is_in_trouble((), ())
 
 
 def test_patches_change_move_and_remove_rows_and_leave_earlier_snapshots_alone():
