@@ -40,6 +40,7 @@ from mesh.model.requests import RequestKind
 from mesh.model.site_status import SitesCheck, SitesStatus
 from mesh.model.start_time import absolute_start
 from mesh.model.status import EventStatus, JobStatus, MeshStatus
+from mesh.model.status_problems import without_obsolete_problems
 from mesh.model.words import listed
 from mesh.node.errors import JobTooNew, MayNotSubmit, UnknownFrame, UnknownJob
 from mesh.node.loading import load_module
@@ -261,7 +262,8 @@ class NodeService:
         if request := self.requests.listed(job):
             return ResultPage(0, (), self.requests.status(request))
         self._node.feed(sched.Watch(job))
-        return result_page(self._node, self._understood(job), after)
+        page = result_page(self._node, self._understood(job), after)
+        return replace(page, status=without_obsolete_problems(self.previews.describe(page.status)))
 
     def attempts(self, job: JobId, frame: int | None) -> AttemptList:
         """All tries at one frame, failed ones first, or every failed try; and those under way. Raises UnknownFrame."""

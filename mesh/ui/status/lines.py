@@ -81,7 +81,8 @@ def _fix_lines(fix: Fix, width: int) -> list[Text]:
     indent = "    "
     if not fix.command or cell_len(f" {indent}{fix.proposal}") <= width:
         return paragraph(fix.proposal, width, label=indent)
-    purpose = f"{fix.text} on {fix.where}" if fix.where else fix.text
+    text = fix.text[:1].lower() + fix.text[1:]
+    purpose = f"{text} on {fix.where}" if fix.where else text
     if cell_len(fix.command) < width:
         margin = " " * min(len(indent) + 3, width - cell_len(fix.command))
         return [*paragraph(f"{purpose} with:", width, label=indent), Text(margin + one_line(fix.command))]
