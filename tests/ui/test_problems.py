@@ -78,7 +78,7 @@ def test_a_fix_that_this_machine_may_not_run_has_no_key_and_names_who_may():
     assert view.sent == [] and f"mesh retry {film.short} (on desk or an admin node)" in view.text
     outcome = ShotOutcome(ShotResult.FAILED, steps=(_step(film.problems[0].fixes[0]),))
     lines = list(summary_lines([("film", outcome)], is_interrupted=False, needs_node=False))
-    assert lines[-1] == f"To try again, run on desk or an admin node: mesh retry {film.short}"
+    assert lines[-1] == f"To retry, run on desk or an admin node: mesh retry {film.short}"
 
 
 def test_a_stalled_frame_is_reported_once_while_the_job_runs(capsys):

@@ -160,7 +160,7 @@ def test_jobs_that_are_left_on_the_farm_can_be_fetched(film):
     code, output = submit(film, ["hall", "van"], "--detach")
     assert (code, "queued" in output) == (0, False), output
     film.farm.set_rendering(True)
-    assert follow_advice(film, output) == ["collect", "collect"]
+    assert follow_advice(film, output) == ["machine", "collect", "collect"]
     assert frames_of(film, "hall", "van") == film.files().keys()
 
 
@@ -251,7 +251,9 @@ def test_an_interrupted_request_can_be_continued_or_cancelled(film, monkeypatch,
         assert {job.verdict for job in settle(film)} == {"cancelled"}
     else:
         film.farm.set_rendering(True)
-        assert follow_advice(film, output, leaving_out="cancel") == (["jobs"] if flags else ["collect"] * 2)
+        assert follow_advice(film, output, leaving_out="cancel") == (
+            ["jobs"] if flags else ["machine", "collect", "collect"]
+        )
         settle(film)
         assert frames_of(film, "hall", "van") == film.files().keys()
 

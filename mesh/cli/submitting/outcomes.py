@@ -21,6 +21,7 @@ from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.ids import short
 from mesh.model.kinds import Kind
 from mesh.model.problems.fix import Fix, command_line
+from mesh.model.problems.kinds.job_controls import paused
 from mesh.model.problems.problem import Problem, Topic
 from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.model.status_problems import problem_of, ref_of
@@ -246,6 +247,8 @@ class ShotOutcomes:
             )
         cancel = (NextStep(CANCEL, "mesh cancel", job.short, job.steered_on),) if self._is_interrupted else ()
         waiting = problem_of(job, Topic.WAITING)
+        if job.state is JobState.PAUSED and not (waiting and waiting.needs_person):
+            waiting = paused(ref_of(job))  # a paused request reports what it would wait for next
         if waiting and (waiting.needs_person or not waiting.is_routine):
             watch = () if any(fix.command for fix in waiting.fixes) else (FOLLOW,)
             return _explained(ShotResult.WAITING, waiting, *watch, *cancel)
@@ -256,7 +259,7 @@ class ShotOutcomes:
         if self._is_updated(job) or job.is_request:
             return self._update_again
         if job.state is JobState.FAILED:
-            return _step(ref_of(job).retry().offer("Try the failed frames again"))
+            return _step(ref_of(job).retry().offer("Try again"))
         return _step(ref_of(job).resubmit().offer(f"Render {job.name} again"))
 
     def _is_updated(self, job: JobStatus) -> bool:
@@ -279,11 +282,10 @@ def _explained(result: ShotResult, problem: Problem | None, *more: NextStep) -> 
 def _step(fix: Fix) -> NextStep:
     if not fix.command:
         return NextStep(fix.text, "")
+    if len(fix.arguments) == 2 and (name := fix.arguments[0]) in _FOR_MANY_JOBS:
+        return NextStep(f"To {name}", command_line((name,)), fix.arguments[1], fix.where)
     text = fix.text.removeprefix("Or ")
-    purpose = f"To {text[:1].lower()}{text[1:]}"
-    if len(fix.arguments) == 2 and fix.arguments[0] in _FOR_MANY_JOBS:
-        return NextStep(purpose, command_line(fix.arguments[:1]), fix.arguments[1], fix.where)
-    return NextStep(purpose, fix.command, where=fix.where)
+    return NextStep(f"To {text[:1].lower()}{text[1:]}", fix.command, where=fix.where)
 
 
 def _worst(outcomes: Sequence[ShotOutcome]) -> ShotOutcome:

@@ -67,6 +67,10 @@ def shows(lab, machine, problem):
 
 
 def lacks(lab, machine, problem):
+    """A job that replaces the subject has its name, and may have the same problem."""
+    words = problem.subject.name, problem.sentence
+    if any((other.subject.name, other.sentence) == words for other in lab.client(machine).problems()):
+        return
     for view, text in _views(lab, machine, problem):
         lines = [
             line for line in _headlines(text, problem) if problem.subject.name in line.partition(": ")[0]
