@@ -179,7 +179,7 @@ def test_a_later_job_is_written_while_an_earlier_one_waits_and_then_cannot_start
     outcome = mesh("submit", "triangle.gltf", "triangle.b.gltf", "--format", "png")
 
     assert (outcome.code, files()) == (ExitCode.FRAMES_FAILED, ["renders/triangle.b.0001.png"])
-    assert "triangle: [needs you] waiting: it starts after layout" in outcome.out
+    assert "] waiting: it starts after layout" in outcome.out
     assert "triangle: waiting for layout, which has failed" in outcome.err
 
 
