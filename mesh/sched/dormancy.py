@@ -35,8 +35,8 @@ class Dormancy:
         if is_dormant != job.replica.is_dormant:
             job.replica.set_dormant(core.now, is_dormant=is_dormant)
             core.notify(JobChanged(job.id))
-            if not is_dormant:
-                retry_first(core, (job,))
+            others = (other for other in core.awake.values() if other is not job)
+            retry_first(core, others if is_dormant else (job,))
         if is_dormant or (is_idle and job.ended):
             core.awake.pop(job.id, None)
         else:

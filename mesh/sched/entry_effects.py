@@ -99,7 +99,7 @@ class EntryEffects:
     def on_edits(self, job: Job, *, retry: bool) -> None:
         """React to new edits of the job. `retry` is set if a user has just asked for a retry."""
         reconsider_blocked(self._core, job)
-        retry_first(self._core, (job,))
+        retry_first(self._core, (job, *self._core.awake.values()))
         if retry:
             self._availability.stop_waiting(job)
         # The edit may report delivered frames, whose results need no online holder.

@@ -76,18 +76,45 @@ def test_postponed_scenes_are_reported_and_tried_again_in_their_order():
 
 
 @pytest.mark.parametrize(
-    ("edited", "register", "fetched"), [(THIRD, EditName.FIRST, THIRD), (FIRST, EditName.CANCELLED, SECOND)]
+    ("edited", "register", "number", "fetched"),
+    [
+        (THIRD, EditName.FIRST, 0, THIRD),
+        (FIRST, EditName.CANCELLED, 1, SECOND),
+        (FIRST, EditName.PAUSED, 1, SECOND),
+    ],
 )
-def test_a_postponed_scene_is_fetched_as_soon_as_it_is_next(edited, register, fetched):
+def test_a_postponed_scene_is_fetched_as_soon_as_it_is_next(edited, register, number, fetched):
     bench = worker()
     for shot in SHOTS:
         bench.tell(BlobFailed(shot.scene_root, "no room", is_postponed=True))
 
-    effects = bench.tell(
-        EditJobRegister(job_id(edited), register, number=int(register is EditName.CANCELLED))
-    )
+    effects = bench.tell(EditJobRegister(job_id(edited), register, number=number))
 
     assert [one.root for one in effects + bench.wait(0.1) if isinstance(one, Fetch)] == [fetched.scene_root]
+
+
+def test_a_postponed_scene_is_fetched_when_the_job_ahead_is_demoted():
+    bench = worker(last_priority=1)
+    for shot in SHOTS:
+        bench.tell(BlobFailed(shot.scene_root, "no room", is_postponed=True))
+
+    effects = bench.tell(EditJobRegister(job_id(THIRD), EditName.PRIORITY, number=JobPolicy().priority))
+
+    assert [fetch.root for fetch in effects + bench.wait(0.1) if isinstance(fetch, Fetch)] == [
+        FIRST.scene_root
+    ]
+
+
+def test_a_postponed_scene_is_fetched_when_the_job_ahead_begins_to_wait_for_another():
+    bench = worker()
+    for shot in SHOTS:
+        bench.tell(BlobFailed(shot.scene_root, "no room", is_postponed=True))
+
+    effects = bench.tell(EditJobRegister(job_id(FIRST), EditName.AFTER, words=(job_id(THIRD).hex(),)))
+
+    assert SECOND.scene_root in [
+        fetch.root for fetch in effects + bench.wait(0.1) if isinstance(fetch, Fetch)
+    ]
 
 
 def test_a_postponed_scene_is_fetched_when_its_job_stops_waiting_for_another():

@@ -33,7 +33,7 @@ def postpone(core: Core, job: Job, timer: SchedTimer) -> None:
 
 def retry_first(core: Core, jobs: Iterable[Job]) -> None:
     """Retry at once the postponed fetch of the job that starts first. Call this when a job has ended, was
-    edited or may start."""
+    edited, may start or has begun to wait."""
     timers: dict[SchedTimerKey, tuple[int, ...]] = {
         (timer, job.id): core.start_order(job)
         for job in jobs
