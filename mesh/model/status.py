@@ -400,6 +400,8 @@ class JobStatus:
     """What such a request waits for. `waiting` has the details."""
     destination_drive: str = ""
     """The mount point that holds `destination`. A request has none yet."""
+    submitted_elsewhere: bool = False
+    """Another machine has submitted it. Nodes of 0.5.0 and earlier do not report this."""
     problems: tuple[Problem, ...] = ()
     """Why it does not progress, and what else is wrong with it. The worst comes first. Those of a movie cover its segments."""
     after_ids: tuple[str, ...] = ()

@@ -12,8 +12,9 @@ from mesh.model.verdict import Verdict
 
 
 def ref_of(job: JobStatus) -> JobRef:
-    """The job as the subject of a problem. A status does not say whose it is, so it counts as this machine's."""
-    return JobRef(JobId(bytes.fromhex(job.job)), job.name, job.steered_on)
+    """The job as the subject of a problem. An older node shows only through `steered_on` that a job is not its own."""
+    is_own = not (job.submitted_elsewhere or job.steered_on)
+    return JobRef(JobId(bytes.fromhex(job.job)), job.name, job.steered_on, is_own)
 
 
 def problem_of(job: JobStatus, topic: Topic) -> Problem | None:

@@ -55,8 +55,10 @@ class Whereabouts:
     site: str
     adapters: tuple[Adapter, ...]
     engines: tuple[EngineBuild, ...] | None = None
-    """None keeps the last known renderers and graphics cards."""
+    """None keeps the last known renderers, graphics cards and memory."""
     cards: tuple[str, ...] = ()
+    memory: int = 0
+    """In MiB."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -77,7 +77,7 @@ class Orders:
         before = self.book.profile(self._me) or MachineProfile(site=config.site.path)
         self._where = ev.Whereabouts(before.site, before.adapters)
         self._refused, self._engines = before.refused, before.all_engines
-        self._cards = before.cards
+        self._cards, self._memory = before.cards, before.memory
         self._installs = InstallQueue(before.installs, self.local.applied)
         self._auto_install = ev.AutoInstallChanged(before.auto_install, before.processor)
         self._unix_ms: int | None = None
@@ -119,7 +119,7 @@ class Orders:
                 # Keep the last known cards, because the network goes down before a machine sleeps.
                 self._where = ev.Whereabouts(site, adapters or self._where.adapters)
                 if engines is not None:
-                    self._engines, self._cards = engines, event.cards
+                    self._engines, self._cards, self._memory = engines, event.cards, event.memory
                 self._publish(now)
             case InstallReport() | ev.AutoInstallChanged():
                 self._on_install(event, now)
@@ -272,6 +272,7 @@ class Orders:
             auto_install=self._auto_install.enabled,
             processor=self._auto_install.processor,
             cards=self._cards,
+            memory=self._memory,
         )
 
     def _save(self) -> None:

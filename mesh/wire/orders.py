@@ -122,6 +122,8 @@ class MachineProfile(Extensible):
     signature."""
     cards: Annotated[tuple[Annotated[str, AtMost(MAX_CARD_NAME)], ...], AtMost(MAX_CARD_NAMES)] = added(())
     """As in `NodeStatus`."""
+    memory: Annotated[int, Range(0, 2**63 - 1)] = added(0)
+    """Its memory for rendering in MiB, or 0 if it is unknown."""
 
     @property
     def all_engines(self) -> tuple[EngineBuild, ...]:

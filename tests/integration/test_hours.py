@@ -31,7 +31,7 @@ def test_a_job_says_that_it_waits_for_the_hours_of_a_link(tmp_path: Path) -> Non
 
         assert (
             status.waiting
-            == "the link to berlin is outside its transfer hours; `mesh sites` there shows when they begin"
+            == "the link to berlin is outside its transfer hours; see when they begin with: mesh sites (on a machine at berlin)"
         )
         assert hours in does(nodes["bob"], "sites")
 
@@ -40,7 +40,7 @@ def test_a_job_says_that_it_waits_for_the_hours_of_a_link(tmp_path: Path) -> Non
         status = job_once(nodes["bob"], job, lambda status: "hour" in status.waiting)
         assert (
             status.waiting
-            == "this site's link is outside its transfer hours; `mesh sites` shows when they begin"
+            == "this site's link is outside its transfer hours; see when they begin with: mesh sites"
         )
 
         # and who asks there for what lies elsewhere

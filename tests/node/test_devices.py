@@ -21,13 +21,14 @@ from mesh.model.traits import Traits
 from mesh.model.units import Grid, Unit
 from mesh.node.rendering.card_stills import fit_to_cards
 from mesh.node.rendering.devices import CardHistory, with_card
-from mesh.node.status.wait_reasons import WaitReasons
+from mesh.node.status.job_context import JobContext
 from mesh.sched.events import SetCapacity
 from mesh.services.jobs import successor
 from mesh.wire.ledger import Entry, FailureFact
 from tests.engines.test_blender import PIECES, looked  # noqa: F401 - a fixture
 from tests.node.test_job_machines import CUT, SHOT, blenders, farm_of, machines, peer
 from tests.support.statuses import mesh_status
+from tests.support.waits import wait_message
 
 ANY = Options(device=Device.ANY)
 STILL = replace(SHOT, frames=(1,), needs=("gpu",), picture=replace(CUT, device="gpu"))
@@ -236,9 +237,11 @@ def test_a_still_for_any_device_that_has_lost_its_cards_says_so_and_starts_if_it
     bench = farm_of(*peers)
     bench.tell(SetCapacity(0, ()))
     views, job = bench.machine.views, bench.submit(still)
-    reasons = WaitReasons(lambda node: node.decode().strip(), views.job)
+    reasons = JobContext(lambda node: node.decode().strip(), views.job)
 
-    assert reasons.why(views.job(job)).endswith(f"let it use other devices with: mesh resubmit {short(job)}")
+    assert f"let it use other devices with: mesh resubmit {short(job)}" in wait_message(
+        reasons, views.job(job)
+    )
     status = machines(*peers, job=still, policy=JobPolicy(on=tuple(one.node for one in peers)))
     assert f"no {card} card (the still was assigned to such cards" in status.text
     assert "no support" not in status.text

@@ -23,8 +23,8 @@ from mesh.model.traits import Picture, Traits
 from mesh.model.units import Unit
 from mesh.node.previews.sheet import Sheet
 from mesh.node.status.install_fixes import InstallAdvisor
+from mesh.node.status.job_context import JobContext
 from mesh.node.status.job_machines import job_machines, with_places
-from mesh.node.status.wait_reasons import WaitReasons
 from mesh.sched.events import EditJobRegister, PeerInfo, PeerUp, SetCapacity
 from mesh.sched.state.constraints import obstacle
 from mesh.wire.gossip import EngineBuild, Meta
@@ -70,7 +70,7 @@ def machines(*peers, job=SHOT, policy=None, is_admin=True, entries=None):
     job, views = bench.submit(job, policy), bench.machine.views
     for node, entry in (entries or {}).items():
         bench.hear(node, LedgerDelta(job, (log_run(node, Boot(1), 1, (entry,)),), ()))
-    reasons = WaitReasons(lambda node: node.decode().strip(), views.job)
+    reasons = JobContext(lambda node: node.decode().strip(), views.job)
     advisor = InstallAdvisor(
         ME,
         is_admin,

@@ -78,7 +78,7 @@ def test_an_order_outlasts_the_failure_of_an_automatic_download():
 def test_the_list_stays_small_enough_for_older_releases():
     desk = Desk()
     engines = (EngineBuild("blender", "4.5.4", (), ("x" * 92,) * 4),)
-    desk.tell(Whereabouts("", (), engines, ("x" * MAX_CARD_NAME,) * MAX_CARD_NAMES))
+    desk.tell(Whereabouts("", (), engines, ("x" * MAX_CARD_NAME,) * MAX_CARD_NAMES, memory=2**24))
     *_, last = (order(desk, f"4.5.{100 + patch}") for patch in range(MAX_INSTALLS + 1))
     assert desk.machine.book.receipt(last) is Receipt.REFUSED
     for one in installs(desk):

@@ -6,7 +6,7 @@ import pytest
 
 from mesh.model.ids import JobId, NodeId
 from mesh.model.policy import JobPolicy
-from mesh.node.status.wait_reasons import WaitReasons
+from mesh.node.status.job_context import JobContext
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import ContinueWithoutOffline, PeerDown, Restore, Start, Woke
 from mesh.wire.codec import job_id
@@ -14,6 +14,7 @@ from mesh.wire.effects import BlobReady, Render
 from mesh.wire.jobs import Edit, EditName, JobOffer, JobWanted
 from tests.support.sched_bench import ME, A, B, Bench, on_disk
 from tests.support.soak import scaled
+from tests.support.waits import wait_message
 from tools.sim.farm import manifest
 
 OF = manifest(frames=3, buckets=4)
@@ -48,7 +49,7 @@ def reborn(submitter: NodeId, *keepers: NodeId, others: bool = True) -> Bench:
 def reason(bench: Bench, job: JobId = JOB) -> str:
     view = bench.machine.views.job(job)
     assert view is not None
-    return WaitReasons(lambda node: node.hex()[:2], lambda _: None).why(view)
+    return wait_message(JobContext(lambda node: node.hex()[:2], lambda _: None), view)
 
 
 def test_its_own_jobs_go_on_at_once() -> None:

@@ -11,7 +11,7 @@ from mesh.model.ids import Boot, Digest, JobId, NodeId
 from mesh.model.policy import FrameOrder, JobPolicy
 from mesh.model.status import JobState
 from mesh.model.units import Unit
-from mesh.node.status.wait_reasons import WaitReasons
+from mesh.node.status.job_context import JobContext
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import PeerDown, PeerVanished, RetryJob, Woke
 from mesh.sched.ledger.facts import Facts
@@ -26,6 +26,7 @@ from mesh.wire.jobs import Edit, EditName, JobOffer, JobWanted
 from mesh.wire.ledger import AwayFact, Entry, HolderFact, LedgerDelta, LogRun, ResultFact
 from tests.support.sched_bench import ME, A, B, Bench, log_run, told
 from tests.support.soak import few
+from tests.support.waits import wait_message
 from tools.sim.farm import manifest
 from tools.sim.scenarios import play
 
@@ -251,7 +252,7 @@ def wait_and_retry(bench: Bench, job: JobId) -> None:
     """Nothing is rendered again by itself, and the way out is named and works."""
     bench.wait(3 * GRACE)
     assert state(bench, job) is JobState.RUNNING
-    sentence = WaitReasons(lambda node: node.hex()[:2], lambda _: None).why(view(bench, job))
+    sentence = wait_message(JobContext(lambda node: node.hex()[:2], lambda _: None), view(bench, job))
     assert sentence.startswith("a frame of it is only on 61 and 62, away for ")
     assert "mesh retry" in sentence
     before = len(renders(bench.effects))

@@ -10,7 +10,7 @@ import pytest
 from mesh.model.ids import Boot, Digest, JobId, NodeId, short
 from mesh.model.policy import JobPolicy
 from mesh.model.units import Unit
-from mesh.node.status.wait_reasons import WaitReasons
+from mesh.node.status.job_context import JobContext
 from mesh.sched.events import EditJobRegister, PeerChanged, PeerInfo, PeerUp, RetryJob, SetCapacity
 from mesh.sched.view_types import Obstacle
 from mesh.wire.copies import CopyPixels, CopyScene, PixelsCopied
@@ -19,6 +19,7 @@ from mesh.wire.jobs import EditName, Participation
 from mesh.wire.ledger import Entry, LedgerDelta, ResultFact
 from mesh.wire.stealing import StealGrant, StealRequest, Want
 from tests.support.sched_bench import ME, A, B, Bench, log_run, sent
+from tests.support.waits import wait_message
 from tools.sim.farm import ENGINE, manifest
 
 LATER = replace(ENGINE, build="later")
@@ -179,7 +180,7 @@ def sentence(bench: Bench, job: object) -> str:
     view = bench.machine.views.job(job)  # type: ignore[arg-type]
     assert view is not None
     names: dict[NodeId, str] = {ME: "me", A: "ada", B: "grace"}
-    return WaitReasons(names.__getitem__, bench.machine.views.job).why(view)
+    return wait_message(JobContext(names.__getitem__, bench.machine.views.job), view)
 
 
 def test_a_job_bound_to_a_node_that_renders_nothing_says_so() -> None:
@@ -187,10 +188,8 @@ def test_a_job_bound_to_a_node_that_renders_nothing_says_so() -> None:
     job = bench.submit(manifest(), JobPolicy(on=(A,)))
     view = bench.machine.views.job(job)
     assert view is not None
-    words = WaitReasons(lambda _: "desk", bench.machine.views.job, lambda node: node != A).why(view)
-    assert words.startswith(
-        "it may run only on desk, which renders nothing (mesh join --no-render); allow other nodes"
-    )
+    words = wait_message(JobContext(lambda _: "desk", bench.machine.views.job, lambda node: node != A), view)
+    assert words.startswith("it may run only on desk, which does not render; allow other machines")
 
 
 @pytest.mark.parametrize(
@@ -198,12 +197,15 @@ def test_a_job_bound_to_a_node_that_renders_nothing_says_so() -> None:
     [
         (JobPolicy(), ""),
         (JobPolicy(paused=True), "it is paused; resume it with: mesh resume"),
-        (JobPolicy(tags=("big",)), "no online node can render it: 1 lacks the tag big;"),
+        (JobPolicy(tags=("big",)), "no online machine can render it: 1 lacks the tag big;"),
         (
             JobPolicy(on=(B,)),
-            "1 is left out because the job is restricted to grace; start one that can, or: mesh edit",
+            "1 is left out because the job is restricted to grace; lift the restriction to named machines with: mesh edit",
         ),
-        (JobPolicy(memory_bytes=64_000_000_000), "1 has less than 64 GB of memory; start one that can"),
+        (
+            JobPolicy(memory_bytes=64_000_000_000),
+            "1 has less than 64 GB of memory; add a machine with more memory",
+        ),
         (JobPolicy(memory_bytes=16_000_000_000_000), "1 has less than 16000 GB of memory"),
     ],
 )
@@ -220,10 +222,10 @@ def test_a_job_for_a_mistyped_site_names_those_that_there_are() -> None:
     job = bench.submit(manifest(), JobPolicy(site="berlni"))
     view = bench.machine.views.job(job)
     assert view is not None
-    reasons = WaitReasons(str, bench.machine.views.job, sites=lambda: ["berlin", "paris"])
-    cancel = f"and cancel this job with: mesh cancel {short(job)}"
-    assert reasons.why(view).endswith(f"for an existing site (berlin, paris) {cancel}")
-    assert sentence(bench, job).endswith(f"submit it again without --site {cancel}")
+    reasons = JobContext(str, bench.machine.views.job, sites=lambda: ["berlin", "paris"])
+    cancel = f"; cancel this job with: mesh cancel {short(job)}; or start a machine that can render it"
+    assert wait_message(reasons, view).endswith(f"for an existing site (berlin, paris){cancel}")
+    assert sentence(bench, job).endswith(f"submit it again without --site{cancel}")
 
 
 def test_a_job_for_a_site_that_is_out_of_reach_is_not_to_be_sent_elsewhere() -> None:
@@ -231,8 +233,10 @@ def test_a_job_for_a_site_that_is_out_of_reach_is_not_to_be_sent_elsewhere() -> 
     bench.tell(PeerUp(FIT))
     view = bench.machine.views.job(bench.submit(manifest(), JobPolicy(site="berlin")))
     assert view is not None
-    reasons = WaitReasons(str, bench.machine.views.job, out_of_reach=lambda: ["berlin/lab", "rome"])
-    assert reasons.why(view) == "berlin/lab is unreachable; the job continues when that site is back"
+    reasons = JobContext(str, bench.machine.views.job, out_of_reach=lambda: ["berlin/lab", "rome"])
+    assert (
+        wait_message(reasons, view) == "berlin/lab is unreachable; the job continues when that site is back"
+    )
 
 
 def test_a_job_on_a_desk_alone_says_that_nobody_renders() -> None:
@@ -248,7 +252,7 @@ def test_a_job_whose_renderer_was_upgraded_says_how_it_is_rendered_anew() -> Non
     assert sentence(bench, job).endswith(f"render it again with: mesh resubmit {short(job)}")
     bench.tell(PeerUp(replace(FIT, node=B, engines=())))
     assert f"1 lacks {ENGINE.name} {ENGINE.build}" in sentence(bench, job)
-    assert sentence(bench, job).endswith(f"start one that can, or: mesh resubmit {short(job)}")
+    assert sentence(bench, job).endswith(f"mesh resubmit {short(job)}; or start a machine that can render it")
 
 
 def test_a_job_says_which_other_it_waits_for() -> None:
@@ -340,7 +344,7 @@ def test_a_reserved_node_takes_only_jobs_that_ask_for_it() -> None:
     common = bench.submit(manifest("common", frames=1))
     wanted = bench.submit(manifest("wanted", frames=1, submitted_ms=2), JobPolicy(tags=("gpu",)))
     assert bench.render().job == wanted
-    assert sentence(bench, common).startswith("no online node can render it: 1 is reserved for jobs")
+    assert sentence(bench, common).startswith("no online machine can render it: 1 is reserved for jobs")
 
 
 def test_a_job_of_one_site_leaves_neither_scene_nor_pixels_elsewhere() -> None:

@@ -11,7 +11,8 @@ from mesh.model.ids import Boot, Digest, JobId
 from mesh.model.policy import JobPolicy
 from mesh.model.status import JobState
 from mesh.model.units import Unit
-from mesh.node.status.wait_reasons import WaitReasons
+from mesh.node.status.job_context import JobContext
+from mesh.node.status.undelivered import delivery_problem
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import PeerDown, Removed, Start, WantFrames
 from mesh.sched.ledger.delivery import delivery_words
@@ -20,6 +21,7 @@ from mesh.wire.effects import BlobReady, Render
 from mesh.wire.jobs import Edit, EditName, JobEdits, JobOffer
 from mesh.wire.ledger import Entry, LedgerDelta, ResultFact
 from tests.support.sched_bench import ME, A, B, Bench, log_run, sent
+from tests.support.waits import wait_message
 from tools.sim.farm import manifest
 
 OF = manifest(frames=2, buckets=1, submitted_ms=0)
@@ -158,12 +160,11 @@ def test_nothing_waits_for_removed_nodes_and_advice_does_not_name_them() -> None
     bench.tell(Removed(frozenset({B})))
     bench.wait(5.0)
     view = bench.machine.views.job(JOB)
-    reasons = WaitReasons(
-        names.get, bench.machine.views.job, steers=lambda _: False, removed={B}.__contains__
-    )
-    assert "only on anna, away" in reasons.why(view)
-    assert "ben" not in reasons.why(view) + reasons.why_undelivered(view) + reasons.command(view, "retry")
-    assert "was removed; fetch them with: mesh collect" in reasons.why_undelivered(view)
+    reasons = JobContext(names.get, bench.machine.views.job, steers=lambda _: False, removed={B}.__contains__)
+    assert "only on anna, away" in wait_message(reasons, view)
+    undelivered = delivery_problem(reasons, view)
+    assert "ben" not in wait_message(reasons, view) + undelivered.message + reasons.ref(view).where
+    assert undelivered.kind == "delivery-submitter-removed"
 
     bench.tell(Removed(frozenset({A, B})))
     bench.wait(5.0)

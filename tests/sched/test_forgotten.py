@@ -7,7 +7,7 @@ import pytest
 from mesh.model.ids import Boot
 from mesh.model.policy import JobPolicy
 from mesh.model.status import JobState
-from mesh.node.status.wait_reasons import WaitReasons
+from mesh.node.status.job_context import JobContext
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import Restore, RetryJob, Start
 from mesh.sched.notifications import JobDropped
@@ -16,6 +16,7 @@ from mesh.wire.effects import BlobReady, Effect, Render
 from mesh.wire.jobs import Edit, EditName, JobForgotten, JobOffer, JobsKnown
 from mesh.wire.ledger import ClaimSet, LedgerDelta
 from tests.support.sched_bench import A, B, Bench, on_disk, sent, told
+from tests.support.waits import wait_message
 from tools.sim.farm import job_id, manifest
 
 DAY = 100.0
@@ -115,8 +116,8 @@ def test_a_job_that_others_have_forgotten_is_not_rendered_anew(back: Life) -> No
     assert not renders(back)
     # but waits for people, who are told
     assert view(back).state is JobState.WAITING
-    reason = WaitReasons(lambda node: node.hex(), lambda _: None).why(view(back))
-    assert "the other nodes have forgotten it" in reason and "mesh retry" in reason
+    reason = wait_message(JobContext(lambda node: node.hex(), lambda _: None), view(back))
+    assert "the others have forgotten it" in reason and "mesh retry" in reason
     # also after another start, until it has been kept for as long as any that is over
     again = Life(12, back)
     again.wait(60.0)

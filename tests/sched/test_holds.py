@@ -2,10 +2,11 @@
 
 import pytest
 
-from mesh.node.status.wait_reasons import WaitReasons
+from mesh.node.status.job_context import JobContext
 from mesh.sched.events import SetCapacity
 from mesh.wire.effects import Render, StopRender
 from tests.support.sched_bench import Bench
+from tests.support.waits import wait_message
 from tools.sim.farm import ENGINE, manifest
 
 
@@ -21,10 +22,10 @@ def test_a_hold_stops_the_current_frame_only_if_it_interrupts(interrupt):
     stops = effects_of(bench.tell(SetCapacity(1, (ENGINE,), held=True, interrupt=interrupt)), StopRender)
     assert [stop.attempt for stop in stops] == [render.attempt] * interrupt
     assert not effects_of(bench.finish(render), Render)
-    reasons = WaitReasons(
+    reasons = JobContext(
         lambda _node: "desk", bench.machine.views.job, hold=lambda _node: "busy until Mon 19:00"
     )
-    assert reasons.why(bench.machine.views.job(job)).startswith(
+    assert wait_message(reasons, bench.machine.views.job(job)).startswith(
         "desk is busy until Mon 19:00; the job continues"
     )
     assert effects_of(bench.tell(SetCapacity(1, (ENGINE,))), Render)

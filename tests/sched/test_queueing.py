@@ -9,13 +9,14 @@ from mesh.model.policy import JobPolicy
 from mesh.model.progressive import Progressive
 from mesh.model.traits import Traits
 from mesh.model.units import Unit
-from mesh.node.status.wait_reasons import WaitReasons
+from mesh.node.status.job_context import JobContext
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import PeerInfo, PeerUp
 from mesh.wire.effects import BlobReady, RenderProgress
 from mesh.wire.jobs import Edit, EditName, JobOffer
 from mesh.wire.ledger import Activity, ClaimSet, Entry, JobSummary, LedgerDelta, ResultFact
 from tests.support.sched_bench import ME, A, B, Bench, log_run
+from tests.support.waits import wait_message
 from tools.sim.farm import ENGINE, job_id, manifest
 
 NAMES: dict[NodeId, str] = {ME: "desk", A: "ada", B: "grace"}
@@ -25,7 +26,7 @@ TURNS = "jobs take turns, and a running frame is finished first"
 def reason(bench: Bench, job: JobId) -> str:
     view = bench.machine.views.job(job)
     assert view is not None
-    return WaitReasons(NAMES.__getitem__, bench.machine.views.job).why(view)
+    return wait_message(JobContext(NAMES.__getitem__, bench.machine.views.job), view)
 
 
 def behind_another(
@@ -60,7 +61,7 @@ def test_a_job_says_whose_job_has_the_node_how_far_that_is_and_that_it_will_have
 def test_a_job_of_less_priority_says_so_and_how_to_change_it() -> None:
     bench, _, second = behind_another(JobPolicy(priority=4))
     assert reason(bench, second).endswith(
-        f"; jobs of priority 4 get more turns than this one of priority 1: mesh edit {short(second)} --priority 4"
+        f"; jobs of priority 4 get more turns than this one of priority 1; give it the same priority with: mesh edit {short(second)} --priority 4"
     )
 
 
@@ -82,7 +83,7 @@ def test_idle_nodes_that_may_not_render_it_are_told_with_what_keeps_them_out() -
     at_work(bench, A, first)
     assert reason(bench, second).startswith(f"ada is working on beach ({short(first)})")
     assert reason(bench, second).endswith(
-        "; of the idle nodes, 1 is reserved for jobs with a matching --on or --tags"
+        "; of the idle machines, 1 is reserved for jobs that ask for it by name or tag"
     )
 
 
@@ -94,7 +95,7 @@ def test_a_job_whose_user_has_all_nodes_that_one_may_have_says_so() -> None:
     second = bench.submit(manifest("shore", frames=1, submitted_ms=2))
     for node in (A, B):
         at_work(bench, node, first)
-    assert "; its user has reached the limit on nodes per user (user_nodes in mesh.toml); " in reason(
+    assert "; its user has reached the limit on machines per user (user_nodes in mesh.toml); " in reason(
         bench, second
     )
 
@@ -126,7 +127,7 @@ def test_jobs_whose_nodes_are_not_heard_of_here_are_named_all_the_same() -> None
     bench.hear(A, JobSummary(job_id(of), 8, 0, complete=False, done_spans=()))
     # then one that nobody has begun is behind it
     second = bench.submit(manifest("shore", frames=1, submitted_ms=2))
-    assert reason(bench, second).startswith(f"the nodes are working on beach ({short(job_id(of))})")
+    assert reason(bench, second).startswith(f"the machines are working on beach ({short(job_id(of))})")
 
 
 def test_the_running_samples_of_a_progressive_still_do_not_count_as_buckets() -> None:

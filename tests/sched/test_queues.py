@@ -13,11 +13,12 @@ from mesh.model.inputs import Inputs
 from mesh.model.lineage import STATE_BYTES
 from mesh.model.policy import JobPolicy
 from mesh.model.traits import Picture, Traits
-from mesh.node.status.wait_reasons import WaitReasons
+from mesh.node.status.job_context import JobContext
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import EditJobRegister, FreeSpaceMeasured
 from mesh.sched.notifications import UnitStarted
 from mesh.wire.jobs import EditName
+from tests.support.waits import wait_message
 from tools.sim.farm import begin, farm, manifest
 from tools.sim.farm_queues import ends
 
@@ -71,7 +72,9 @@ class Night:
         return self.farm.scheduler(0).views.job(self.jobs[name])
 
     def why(self, name):
-        return WaitReasons(lambda _node: "desk", self.farm.scheduler(0).views.job).why(self.view(name))
+        return wait_message(
+            JobContext(lambda _node: "desk", self.farm.scheduler(0).views.job), self.view(name)
+        )
 
 
 @pytest.mark.parametrize("nodes", [1, 2, 4])

@@ -10,7 +10,7 @@ from mesh.model.extensible import features_of
 from mesh.model.features import SUPPORTED, Feature
 from mesh.model.ids import Boot, NodeId
 from mesh.model.policy import JobPolicy
-from mesh.node.status.wait_reasons import WaitReasons
+from mesh.node.status.job_context import JobContext
 from mesh.sched.events import PeerInfo, PeerUp, Restore, Start
 from mesh.sched.ledger.edits import Edits
 from mesh.wire.cbor import dumps
@@ -20,6 +20,7 @@ from mesh.wire.jobs import MAX_EDITS, Edit, EditName, JobBrief, JobEdits, JobOff
 from mesh.wire.messages import encode
 from mesh.wire.stealing import StealGrant, StealRequest
 from tests.support.sched_bench import ME, Bench, on_disk, request, sent
+from tests.support.waits import wait_message
 from tools.sim.farm import ENGINE, manifest
 
 OLD, SAME, NEW = (NodeId(bytes([letter]) * 32) for letter in b"osn")
@@ -82,8 +83,8 @@ def test_a_job_says_which_feature_no_node_has_and_no_such_node_keeps_its_ledger(
     bench.peer(NodeId(bytes(32)))
     bench.wait(30)
     views = bench.machine.views
-    why = WaitReasons(lambda _node: "desk", views.job).why(views.job(job))
-    assert "needs the feature feature-60, which no render node has" in why
+    why = wait_message(JobContext(lambda _node: "desk", views.job), views.job(job))
+    assert "needs the feature feature-60, which no render machine has" in why
     assert "desk" in why
     assert not views.is_keeper(job)
 
@@ -101,7 +102,7 @@ def test_a_job_names_only_the_features_that_the_older_nodes_lack(online, named):
     job = bench.offered(needing(Feature.EXTENSIBLE_RECORDS | Feature.BATCHES | 1 << 60), by=NEW)
     bench.wait(30)
     views = bench.machine.views
-    assert named in WaitReasons(str, views.job, feature_sets=lambda: online).why(views.job(job))
+    assert named in wait_message(JobContext(str, views.job, feature_sets=lambda: online), views.job(job))
 
 
 def test_a_policy_with_an_unknown_field_hides_the_job_from_0_1_0_only():

@@ -9,7 +9,7 @@ import pytest
 from mesh.model.ids import Boot, JobId, NodeId, short
 from mesh.model.status import JobState
 from mesh.model.units import Unit
-from mesh.node.status.wait_reasons import WaitReasons
+from mesh.node.status.job_context import JobContext
 from mesh.sched.events import PeerInfo, PeerUp, RetryJob, SetCapacity
 from mesh.sched.notifications import UnitFailed
 from mesh.sched.view_types import JobView
@@ -19,6 +19,7 @@ from mesh.wire.stealing import StealGrant, WorkReturned
 from tests.support.audit_bench import PIXELS, Auditor, renders
 from tests.support.sched_bench import A, B, Bench, log_run, request, sent, told
 from tests.support.soak import few, scaled
+from tests.support.waits import wait_message
 from tools.sim.audit_scenarios import ENGINE as EXACT
 from tools.sim.farm import ENGINE, manifest
 from tools.sim.scenarios import play
@@ -62,7 +63,7 @@ def view_of(bench: Bench, job: JobId) -> JobView:
 
 
 def sentence(bench: Bench, job: JobId) -> str:
-    return WaitReasons(lambda _node: "me", bench.machine.views.job).why(view_of(bench, job))
+    return wait_message(JobContext(lambda _node: "me", bench.machine.views.job), view_of(bench, job))
 
 
 def test_a_node_alone_opens_a_scene_once_and_says_what_it_takes_and_what_there_is() -> None:
@@ -72,7 +73,8 @@ def test_a_node_alone_opens_a_scene_once_and_says_what_it_takes_and_what_there_i
     # Then people read why at once
     assert [event.reason for event in told(effects, UnitFailed)] == [REASON]
     assert sentence(bench, job) == (
-        "no online node can render it: 1 has 8 GB of memory, and its scene takes 20 GB; start one that can"
+        "it needs more memory than its machines have: 1 has 8 GB of memory, and its scene takes 20 GB; "
+        f"add a machine with more memory, or submit a scene that needs less; cancel this job with: mesh cancel {short(job)}"
     )
     # And nothing is tried again, and nothing given up
     bench.wait(LONG)
@@ -193,7 +195,8 @@ def test_who_has_no_room_for_its_files_leaves_the_job_to_others_until_somebody_s
     assert len(begun(bench)) == 1
     assert (view_of(bench, job).state, view_of(bench, job).buckets_failed) == (JobState.WAITING, 0)
     assert sentence(bench, job).endswith(
-        f"1 has too little disk space for its scene's files; start one that can, or: free some disk space, then mesh retry {short(job)}"
+        f"1 has too little disk space for its scene's files; free some disk space, and try again with: mesh retry {short(job)}"
+        "; or start a machine that can render it"
     )
     # And a node that has said nothing of the kind gets it
     peer(bench, A, 8 * GB)

@@ -180,7 +180,7 @@ def test_a_file_outside_the_project_waits_for_permission(farm: Farm, tmp_path: P
         False,
     )
     assert f"not uploaded: {path}; " in job.waiting
-    assert job.waiting.endswith(f"see: mesh files {job.short}")
+    assert job.waiting.endswith(f"see the files with: mesh files {job.short}")
     assert (refused.returncode, "--allow-outside" in refused.stderr) == (4, True)
     assert farm.run(*upload).returncode == 0
     farm.collect("script_outside", job.job, tmp_path)

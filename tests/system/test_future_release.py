@@ -32,7 +32,7 @@ def test_a_node_of_03456bd_is_sent_nothing_that_it_cannot_read(old, tmp_path):
         job_once(released, waiting)
         act(later, waiting, JobAction.PAUSE)
         does(later, "rotate-key")
-        job_once(later, needing, lambda job: "which no render node has" in job.waiting)
+        job_once(later, needing, lambda job: "which no render machine has" in job.waiting)
 
         # The old node still renders ordinary jobs, and a cancel reaches it behind all of that.
         ordinary = submit(later, b"scene", PARTS, frames=2)

@@ -111,7 +111,9 @@ def test_everything_that_was_under_way_arrives(blender, tmp_path, release, first
         # and the movie is resubmitted as its status proposes, if the upgrade has brought another PyAV
         if wait(bool)["shot.mov"].build != codec_version():
             stuck = wait(lambda jobs: "mesh resubmit" in jobs["shot.mov"].movie.waiting)["shot.mov"]
-            farm.run("ada", *stuck.movie.waiting.rpartition(": mesh ")[2].split())
+            farm.run(
+                "ada", *next(fix for fix in stuck.problems[0].fixes if fix.action == "resubmit").arguments
+            )
 
         # then the frames are Blender's own, the movie shows them, and the job file was submitted once
         wait(lambda jobs: jobs["shot"].frames_delivered == FRAMES and movie.exists())

@@ -71,7 +71,7 @@ class Fix:
     @property
     def proposal(self) -> str:
         """The fix as a part of a message, such as `resume it with: mesh resume 87b8-ca4d`."""
-        text = self.text[:1].lower() + self.text[1:]
+        text = self.text if self.text.startswith("Blender") else self.text[:1].lower() + self.text[1:]
         return f"{text} with: {self.placed_command}" if self.command else text
 
 
@@ -120,11 +120,3 @@ class Action:
 def advice(text: str) -> Fix:
     """Return a fix that the farm cannot carry out."""
     return Fix("", text)
-
-
-@dataclass(frozen=True, slots=True)
-class Remedy:
-    """An alternative that several kinds of problem offer, with the words that it adds to the end of their messages."""
-
-    fixes: tuple[Fix, ...] = ()
-    words: str = ""

@@ -11,7 +11,7 @@ goes into the reference.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, Generic, ParamSpec
 
 from mesh.lazy.dataclasses import dataclass
@@ -53,7 +53,7 @@ class ProblemKind(Generic[Arguments]):
             outlook=self.outlook,
             short=shortened(words.short),
             sentence=words.sentence,
-            message=words.message or "; ".join((words.sentence, *(fix.proposal for fix in words.fixes))),
+            message=words.message or with_proposals(words.sentence, words.fixes),
             topic=self.topic,
             is_routine=self.is_routine,
             facts={name: _as_fact(value) for name, value in facts.items()},
@@ -66,6 +66,10 @@ def kind(
 ) -> Callable[[Callable[Arguments, Words]], ProblemKind[Arguments]]:
     """Scripts rely on `name`, so it never changes once it is released."""
     return lambda words: ProblemKind(name, outlook, topic, is_routine, words)
+
+
+def with_proposals(sentence: str, fixes: Iterable[Fix]) -> str:
+    return "; ".join((sentence, *(fix.proposal for fix in fixes)))
 
 
 def shortened(text: str) -> str:

@@ -191,9 +191,10 @@ class OrderAgent:
             if engines is not None:
                 engines = tuple(dict.fromkeys((*engines, *self.pool_engines())))[:MAX_BUILDS]
             cards = self._rendering.cards if engines else ()
-            if second % ADAPTER_SECONDS == 0 or (engines, cards) != published:
-                published = engines, cards
-                self._feed(ev.Whereabouts(me.meta.site if me else "", self._adapters(), engines, cards))
+            site, memory = (me.meta.site, me.meta.memory) if me else ("", 0)
+            if second % ADAPTER_SECONDS == 0 or (engines, cards, memory) != published:
+                published = engines, cards, memory
+                self._feed(ev.Whereabouts(site, self._adapters(), engines, cards, memory))
             if second % RESTING_SAMPLE_SECONDS == 0 or self._rendering.is_working():
                 self._sample_due.set()
             await trio.sleep(1)

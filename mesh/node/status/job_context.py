@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId, NodeId
@@ -38,8 +38,8 @@ class JobContext:
     online: Callable[[NodeId], bool] = lambda _node: True
     hold: Callable[[NodeId], str] = lambda _node: ""
     """Returns why a node starts no rendering, and until when."""
-    offline: Callable[[JobView], Iterable[NodeId]] = lambda _view: ()
-    """Returns the machines that could render a job if they were on."""
+    offline: Callable[[JobView], Mapping[NodeId, int]] = lambda _view: {}
+    """Returns the offline machines that suit a job in all but memory, each with its bytes of memory, or 0 if unknown."""
     feature_sets: Callable[[], Iterable[int]] = tuple
     """Returns the features of each release that is online."""
     lasting_hold: Callable[[NodeId], Hold] = lambda _node: Hold.NONE

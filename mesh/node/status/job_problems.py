@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from mesh.model.job_machines import JobMachines
+from mesh.model.problems.kind import with_proposals
 from mesh.model.problems.kinds import job_machines as kinds
 from mesh.model.problems.kinds.job_results import frames_failed
 from mesh.model.problems.problem import Problem
@@ -37,6 +38,9 @@ def job_problems(context: JobContext, view: JobView, machines: JobMachines | Non
 def _with_fixes_of(machines: JobMachines, problem: Problem) -> Problem:
     """The fixes of `machines` were tried against each machine, so they replace the problem's own for the same action."""
     covered = {fix.action for fix in machines.fixes if fix.action}
-    own = (fix for fix in problem.fixes if fix.action not in covered)
-    fixes = sorted((*machines.fixes, *own), key=lambda fix: not fix.command)
-    return replace(problem, fixes=tuple(fixes))
+    own = [fix for fix in problem.fixes if fix.action not in covered]
+    commands = [fix for fix in machines.fixes if fix.command]
+    notes = [fix for fix in machines.fixes if not fix.command]
+    # The notes are about single machines, and would make one line too long.
+    message = with_proposals(problem.sentence, (*commands, *own))
+    return replace(problem, fixes=(*commands, *own, *notes), message=message)

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from mesh.model.delivery import UNDER_WAY
+from mesh.model.ids import NodeId
 from mesh.model.job_machines import MAX_LISTED
 from mesh.model.kinds import Kind, kind_of
 from mesh.model.machines import Hold
@@ -15,8 +16,13 @@ from mesh.model.problems.problem import Problem
 from mesh.model.sites import is_in
 from mesh.model.words import listed
 from mesh.node.status.job_context import MAX_NAMED, JobContext
-from mesh.node.status.obstacles import best_remedy, lacking_features, obstacle_list, other_devices
-from mesh.node.status.undelivered import delivery_problem
+from mesh.node.status.obstacles import (
+    best_remedies,
+    gigabytes,
+    lacking_features,
+    obstacle_list,
+    other_devices,
+)
 from mesh.sched.view_types import JobView, Obstacle
 
 
@@ -28,8 +34,7 @@ def full_disks(context: JobContext, view: JobView) -> Problem:
     if is_intermediate or view.delivery.frames >= view.frames_done:
         return kinds.disks_full(job, machines=machines, count=count)
     if view.delivery.state in UNDER_WAY:
-        cause = delivery_problem(context, view)
-        return kinds.disks_full_delivering(job, machines=machines, count=count, cause=cause)
+        return kinds.disks_full_delivering(job, machines=machines, count=count)
     submitter = context.node_name(view.submitter)
     there = replace(job, where="" if job.is_own else submitter)
     deliver = there.command("collect", "--deliver", "-o", "FOLDER", asks="FOLDER")
@@ -37,13 +42,13 @@ def full_disks(context: JobContext, view: JobView) -> Problem:
 
 
 def held_machines(context: JobContext, view: JobView) -> Problem:
-    job, remedy, holds = context.ref(view), other_devices(context, view), _holds(context, view)
+    job, remedies, holds = context.ref(view), other_devices(context, view), _holds(context, view)
     if any(context.lasting_hold(node) == Hold.NONE for node in view.waits.held):
-        return kinds.machines_held(job, remedy, holds=holds)
+        return kinds.machines_held(job, remedies, holds=holds)
     drained = sorted(node for node in view.waits.held if context.lasting_hold(node) == Hold.DRAINED)
     manageable = list(filter(context.manages, drained))
     resume = resume_machines((manageable or drained)[:MAX_LISTED], may_manage=bool(manageable))
-    return kinds.machines_drained(job, remedy, resume if drained else None, holds=holds)
+    return kinds.machines_drained(job, remedies, resume if drained else None, holds=holds)
 
 
 def _holds(context: JobContext, view: JobView) -> str:
@@ -52,7 +57,7 @@ def _holds(context: JobContext, view: JobView) -> str:
         alike.setdefault(context.hold(node) or "not rendering", []).append(context.node_name(node))
     parts = []
     for text, names in sorted(alike.items()):
-        who = listed(sorted(names)) if len(names) <= MAX_NAMED else f"{len(names)} nodes"
+        who = listed(sorted(names)) if len(names) <= MAX_NAMED else f"{len(names)} machines"
         parts.append(
             f"{who} is {text}" if len(names) == 1 else f"{who} are {text.replace(' its ', ' their ')}"
         )
@@ -65,10 +70,12 @@ def unable_machines(context: JobContext, view: JobView) -> Problem:
         return kinds.site_unreachable(job, sites=sites)
     if view.on and all(map(context.removed, view.on)):
         return kinds.machines_removed(job)
-    reasons, remedy = obstacle_list(context, view, view.waits.obstacles), best_remedy(context, view)
-    if names := sorted(map(context.node_name, context.offline(view))):
+    reasons, remedies = obstacle_list(context, view, view.waits.obstacles), best_remedies(context, view)
+    offline = context.offline(view)
+    too_small = [node for node, memory in offline.items() if 0 < memory < view.memory]
+    if names := sorted(context.node_name(node) for node in offline if node not in too_small):
         machines = " or ".join(names) if len(names) <= MAX_NAMED else f"one of {len(names)} offline machines"
-        return kinds.machines_off(job, remedy, reasons=reasons, machines=machines)
+        return kinds.machines_off(job, remedies, reasons=reasons, machines=machines)
     if view.on and not any(map(context.renders, view.on)):
         return kinds.machines_do_not_render(job, machines=tuple(context.members(view.on)))
     if obstacles == {Obstacle.BUILD}:
@@ -77,9 +84,21 @@ def unable_machines(context: JobContext, view: JobView) -> Problem:
         is_here = view.rerendered or context.removed(view.submitter)
         newer = "this machine" if is_here else context.node_name(view.submitter)
         return kinds.needs_newer_release(job, features=lacking_features(context, view), newer=newer)
-    if obstacles - {Obstacle.ENGINE} == {Obstacle.MEMORY}:
-        return kinds.too_large(job, remedy, reasons=reasons, memory_bytes=view.memory)
-    return kinds.no_machine(job, remedy, reasons=reasons)
+    if obstacles <= {Obstacle.ENGINE, Obstacle.MEMORY} and (too_small or Obstacle.MEMORY in obstacles):
+        return _too_large(context, view, too_small)
+    return kinds.no_machine(job, remedies, reasons=reasons)
+
+
+def _too_large(context: JobContext, view: JobView, offline: list[NodeId]) -> Problem:
+    """Machines that lack the renderer are still mentioned, because their memory has not been compared."""
+    reasons = obstacle_list(context, view, view.waits.obstacles)
+    if offline:
+        verbs = "is offline and has" if len(offline) == 1 else "are offline and have"
+        reasons = f"{context.subject(offline)} {verbs} less than {gigabytes(view.memory)} GB, {reasons}"
+    is_measured = view.memory > view.policy.memory_bytes
+    return kinds.too_large(
+        context.ref(view), reasons=reasons, memory_bytes=view.memory, is_measured=is_measured
+    )
 
 
 def closed_link(context: JobContext, view: JobView) -> Problem | None:

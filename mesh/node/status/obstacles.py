@@ -7,9 +7,10 @@ from collections.abc import Iterable
 from mesh.model.builds import chosen_card, needs_of
 from mesh.model.controls import NO_CONTROLS
 from mesh.model.features import Feature, feature_names
+from mesh.model.job_machines import MAX_LISTED
 from mesh.model.needs import GPU
 from mesh.model.problems.actions import JobRef
-from mesh.model.problems.fix import Fix, Remedy, advice
+from mesh.model.problems.fix import Fix, advice
 from mesh.model.words import listed
 from mesh.node.status.job_context import JobContext
 from mesh.sched.view_types import JobView, Obstacle
@@ -48,7 +49,7 @@ def obstacle_words(context: JobContext, view: JobView, obstacle: Obstacle, count
         case Obstacle.QUARANTINED:
             return f"{who} {'is' if singular else 'are'} in quarantine for disconnecting repeatedly"
         case Obstacle.NODES:
-            names = listed(context.members(view.on)) or "removed nodes"
+            names = listed(context.members(view.on)) or "removed machines"
             return f"{who} {'is' if singular else 'are'} left out because the job is restricted to {names}"
         case Obstacle.TAGS:
             tags = listed(view.tags)
@@ -66,9 +67,9 @@ def obstacle_words(context: JobContext, view: JobView, obstacle: Obstacle, count
         case Obstacle.DISK:
             return f"{who} {'has' if singular else 'have'} too little disk space for its scene's files"
         case Obstacle.RESERVED:
-            return f"{who} {'is' if singular else 'are'} reserved for jobs with a matching --on or --tags"
+            return f"{who} {'is' if singular else 'are'} reserved for jobs that ask for {'it' if singular else 'them'} by name or tag"
         case Obstacle.EXCLUDED:
-            return f"{who} {'is' if singular else 'are'} excluded from it with `mesh exclude`"
+            return f"{who} {'is' if singular else 'are'} excluded from it"
         case Obstacle.DISTRUSTED:
             return f"{who} {'was' if singular else 'were'} banned for incorrect results"
         case Obstacle.BLOCKED:
@@ -86,42 +87,30 @@ def lacking_features(context: JobContext, view: JobView) -> str:
     return f"the feature{'s' * (len(names) > 1)} {listed(names)}"
 
 
-def best_remedy(context: JobContext, view: JobView) -> Remedy:
-    """Return the one way to admit more machines that a message has room for."""
+def best_remedies(context: JobContext, view: JobView) -> tuple[Fix, ...]:
+    """Return the steps of the most promising way to admit more machines."""
     job, kept_out = context.ref(view), dict(view.waits.obstacles)
-    if (remedy := other_devices(context, view)).fixes:
-        return remedy
+    if fixes := other_devices(context, view):
+        return fixes
     if Obstacle.CARD in kept_out:
-        return _retry_after(job, "Close other programs that use the card")
+        return (job.retry().offer("Close other programs that use the card, and try again"),)
     if Obstacle.DISK in kept_out:
-        return _retry_after(job, "Free some disk space")
+        return (job.retry().offer("Free some disk space, and try again"),)
     if Obstacle.EXCLUDED in kept_out:
-        return _or(
-            job.command("include", "NODE", asks="NODE").offer("Let an excluded machine render it again")
-        )
+        return (job.include(sorted(view.excluded)[:MAX_LISTED]).offer("Let the excluded machines render it"),)
     if Obstacle.TAGS in kept_out:
-        return _or(remove_tags(job))
+        return (remove_tags(job),)
     if Obstacle.NODES in kept_out:
-        return _or(allow_any_machine(job))
+        return (allow_any_machine(job),)
     if Obstacle.RESERVED in kept_out:
-        return _or(job.command("edit", "--on", "NODE", asks="NODE").offer("Choose a reserved machine"))
+        return (job.command("edit", "--on", "NODE", asks="NODE").offer("Choose a reserved machine"),)
     if Obstacle.SITE in kept_out:
         others = ", ".join(site for site in context.sites() if site != view.policy.site)
         how = f"for an existing site ({others})" if others else "without --site"
-        again, cancel = advice(f"Submit it again {how}"), job.cancel().offer("Cancel this job")
-        return Remedy((again, cancel), f", or {again.proposal} and {cancel.proposal}")
+        return advice(f"Submit it again {how}"), job.cancel().offer("Cancel this job")
     if Obstacle.BUILD in kept_out:
-        return _or(job.resubmit().offer("Start again with the renderer that the machines have now"))
-    return Remedy()
-
-
-def _or(fix: Fix) -> Remedy:
-    return Remedy((fix,), f", or: {fix.placed_command}")
-
-
-def _retry_after(job: JobRef, step: str) -> Remedy:
-    fix = job.retry().offer(f"{step}, and try again")
-    return Remedy((fix,), f", or: {advice(step).proposal}, then {fix.placed_command}")
+        return (job.resubmit().offer("Start again with the renderer that the machines have now"),)
+    return ()
 
 
 def remove_tags(job: JobRef) -> Fix:
@@ -132,13 +121,12 @@ def allow_any_machine(job: JobRef) -> Fix:
     return job.lift("on").offer("Lift the restriction to named machines")
 
 
-def other_devices(context: JobContext, view: JobView) -> Remedy:
+def other_devices(context: JobContext, view: JobView) -> tuple[Fix, ...]:
     """Return the remedy for a still that allows any device, but was assigned to cards that are not available now."""
     is_assigned = view.manifest.traits.prefers_gpu and chosen_card(view.manifest)
     if not is_assigned or Obstacle.NEEDS not in dict(view.waits.obstacles):
-        return Remedy()
-    fix = context.ref(view).resubmit().offer("Let it use other devices")
-    return Remedy((fix,), f", or {fix.proposal}")
+        return ()
+    return (context.ref(view).resubmit().offer("Let it use other devices"),)
 
 
 def no_chosen_card(card: str) -> str:

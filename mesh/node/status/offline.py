@@ -37,18 +37,21 @@ def offline_renderers(node: Node) -> tuple[OfflineRenderer, ...]:
     )
 
 
-def offline_candidates(node: Node, view: JobView) -> list[NodeId]:
-    """The machines that are off, and that have the job's renderer and meet its restrictions as far as is known."""
+def offline_candidates(node: Node, view: JobView) -> dict[NodeId, int]:
+    """The machines that are off, and that have the job's renderer and meet its restrictions as far as is known.
+
+    Each comes with its bytes of memory, which are 0 if its release does not report them.
+    """
     manifest = view.manifest
-    return [
-        one
+    return {
+        one: machine.memory << 20
         for one, machine in _offline(node)
         if (not view.on or one in view.on)
         and one not in (*view.excluded, *view.blocked, *view.distrusted)
         and set(view.tags) <= set(machine.tags)
         and is_in(view.policy.site, machine.site)
         and build_for(manifest, machine.engines)
-    ]
+    }
 
 
 def _offline(node: Node) -> Iterator[tuple[NodeId, Meta | MachineProfile]]:

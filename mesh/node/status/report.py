@@ -363,6 +363,7 @@ def job_status(
         after_ids=tuple(job.hex() for job in view.after),
         waiting=message_of(waiting),
         steered_on=told.steered_on(view.submitter),
+        submitted_elsewhere=view.submitter != node.me,
         files=picture.files,
         ended_ms=view.ended_ms,
         frames_delivered=view.delivery.frames,

@@ -27,7 +27,7 @@ def _behind(context: JobContext, view: JobView) -> Problem | None:
     if limit := view.controls.max_nodes:
         reasons.append(f"this job is limited to {plural(limit, 'machine')}")
     if behind.over_quota:
-        reasons.append("its user has reached the limit on nodes per user (user_nodes in mesh.toml)")
+        reasons.append("its user has reached the limit on machines per user (user_nodes in mesh.toml)")
     greatest = max((other.priority for other in others), default=0)
     if others:
         reasons.append(_rule(view, others, greatest))
@@ -46,7 +46,7 @@ def _occupied(context: JobContext, behind: QueueView, others: list[JobView]) -> 
     if len(others) > MAX_NAMED:
         names[MAX_NAMED - 1 :] = ["other jobs"]
     are_few = 0 < len(behind.nodes) <= MAX_NAMED
-    who = listed(map(context.node_name, behind.nodes)) if are_few else "the nodes"
+    who = listed(map(context.node_name, behind.nodes)) if are_few else "the machines"
     return f"{who} {'is' if len(behind.nodes) == 1 else 'are'} working on {', and '.join(names)}"
 
 

@@ -7,14 +7,13 @@ from mesh.model.frames import frames_in_words
 from mesh.model.ids import JobId
 from mesh.model.problems.actions import JobRef
 from mesh.model.problems.kinds import job_controls, job_data, job_dependencies
-from mesh.model.problems.problem import Problem, message_of
+from mesh.model.problems.problem import Problem
 from mesh.model.status import ENDED, JobState
 from mesh.model.words import listed
 from mesh.node.status import machine_waits
 from mesh.node.status.job_context import JobContext, progress_in_words
-from mesh.node.status.obstacles import best_remedy, obstacle_list
+from mesh.node.status.obstacles import best_remedies, obstacle_list
 from mesh.node.status.turns import turn_problem
-from mesh.node.status.undelivered import delivery_problem
 from mesh.sched.view_types import JobView
 
 _MAX_CHAIN = 8
@@ -24,15 +23,9 @@ _STOPPED = (JobState.FAILED, JobState.CANCELLED)
 
 
 class WaitReasons(JobContext):
-    """The messages of a job's problems, for callers that need nothing else."""
+    """Also formats commands, for errors and notes."""
 
     __slots__ = ()
-
-    def why(self, view: JobView) -> str:
-        return message_of(wait_problem(self, view))
-
-    def why_undelivered(self, view: JobView) -> str:
-        return message_of(delivery_problem(self, view))
 
     def command(self, view: JobView, *words: str) -> str:
         """Return `mesh NAME JOB OPTIONS`, and where to run it if this node lacks the right."""
@@ -103,9 +96,9 @@ def _offline_frames(context: JobContext, view: JobView) -> Problem:
     if not machines:
         return job_data.frames_on_removed_machines(job, count=count)
     if waits.obstacles:
-        remedy, reasons = best_remedy(context, view), obstacle_list(context, view, waits.obstacles)
+        remedies, reasons = best_remedies(context, view), obstacle_list(context, view, waits.obstacles)
         return job_data.frames_irreplaceable(
-            job, remedy, count=count, machines=machines, away_seconds=away, reasons=reasons
+            job, remedies, count=count, machines=machines, away_seconds=away, reasons=reasons
         )
     if waits.away_seconds is None:
         return job_data.frames_offline(job, count=count, machines=machines, away_seconds=away)

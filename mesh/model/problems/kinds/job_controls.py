@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from mesh.model.controls import start_in_words
 from mesh.model.problems.actions import JobRef
-from mesh.model.problems.fix import Fix
 from mesh.model.problems.kind import Words, kind
 from mesh.model.problems.problem import Outlook, Topic
 
@@ -72,10 +71,7 @@ def queued_after_failure(job: JobRef, *, place: str, frame: int, machine: str) -
 @kind("job-awaits-turn", Outlook.PASSES, Topic.WAITING, is_routine=True)
 def awaits_turn(job: JobRef, *, reasons: tuple[str, ...], outranked_by: int, idle: str) -> Words:
     """The machines that can render the job are working on others. `outranked_by` is their priority if it is higher."""
-    stated, proposed = list(reasons), list(reasons)
-    fixes: tuple[Fix, ...] = ()
-    if outranked_by:
-        fixes = (job.prioritize(outranked_by).offer("Give it the same priority"),)
-        proposed[-1] += f": {fixes[0].placed_command}"
-    end = [f"of the idle nodes, {idle}"] if idle else []
-    return Words("Waiting for its turn", "; ".join(stated + end), fixes, "; ".join(proposed + end))
+    if idle:
+        reasons = (*reasons, f"of the idle machines, {idle}")
+    fixes = (job.prioritize(outranked_by).offer("Give it the same priority"),) if outranked_by else ()
+    return Words("Waiting for its turn", "; ".join(reasons), fixes)

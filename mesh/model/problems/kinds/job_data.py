@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from mesh.model.problems.actions import JobRef
-from mesh.model.problems.fix import Fix, FixRole, Remedy, advice
+from mesh.model.problems.fix import Action, Fix, FixRole, advice
 from mesh.model.problems.kind import Words, kind
 from mesh.model.problems.problem import Outlook, Topic
 from mesh.model.words import duration, plural
@@ -15,7 +15,7 @@ from mesh.model.words import duration, plural
 @kind("job-forgotten", Outlook.NEEDS_PERSON, Topic.WAITING)
 def forgotten(job: JobRef) -> Words:
     """The job ended while this machine was off, and the others no longer have its frames."""
-    sentence = "it ended while this node was offline, and the other nodes have forgotten it"
+    sentence = "it ended while this machine was offline, and the others have forgotten it"
     return Words("Ended and forgotten while offline", sentence, (job.retry().offer("Render it again"),))
 
 
@@ -24,7 +24,7 @@ def may_run_elsewhere(job: JobRef) -> Words:
     """The job is another machine's, and no other machine has answered since this one started."""
     retry = job.for_anyone().retry().offer("Continue it here")
     return Words(
-        "No other machine answers", "no other node answers, and others may be rendering it", (retry,)
+        "No other machine answers", "no other machine answers, and others may be rendering it", (retry,)
     )
 
 
@@ -41,63 +41,60 @@ def files_missing(
     )
     sentence = f"{frames} {'needs' if frame_count == 1 else 'need'} {what} not uploaded: {files}; {then}"
     details = job.command("files", role=FixRole.VIEWER).offer("See the files")
-    message = f"{sentence}; see: {details.placed_command}"
-    return Words(f"{plural(file_count, 'file')} not uploaded", sentence, (details,), message)
+    return Words(f"{plural(file_count, 'file')} not uploaded", sentence, (details,))
 
 
 @kind("job-scene-offline", Outlook.NEEDS_PERSON, Topic.WAITING)
 def scene_offline(job: JobRef, *, submitter: str) -> Words:
     """The machine that submitted the job went off before another had the scene."""
-    start = advice(f"Bring back {submitter}, which submitted it")
-    return Words(f"Its scene is only on {submitter}", "no online node has its scene", (start,))
+    start = advice(f"Start {submitter}, which submitted it")
+    return Words(f"Scene only on offline {submitter}", "no online machine has its scene", (start,))
 
 
 @kind("job-scene-removed", Outlook.NEEDS_PERSON, Topic.WAITING)
 def scene_removed(job: JobRef) -> Words:
     """The only machine that had the scene was removed from the farm."""
-    sentence = "no online node has its scene, and the node that submitted it was removed"
+    sentence = "no online machine has its scene, and the one that submitted it was removed"
     again = advice("Submit the same scene again to let both jobs continue")
-    return _scene_gone(sentence, again, job.cancel().offer("Cancel this one"))
+    return _scene_gone(sentence, again, job.cancel().offer("Or cancel this one"))
 
 
 @kind("job-scene-lost", Outlook.NEEDS_PERSON, Topic.WAITING)
 def scene_lost(job: JobRef, *, submitter: str) -> Words:
     """The stored scene was damaged or evicted, and no online machine has a copy."""
-    sentence = f"its scene was damaged on {submitter} or deleted there to free disk space, and no other online node has it"
-    again = advice("Submit the same scene again with --update to let it continue")
-    return _scene_gone(sentence, again, job.cancel().offer("Cancel it"))
+    sentence = f"its scene was damaged on {submitter} or deleted there to free disk space, and no other online machine has it"
+    return _scene_gone(
+        sentence, job.cancel().offer("Cancel it"), advice("Then submit its scene again with --update")
+    )
 
 
-def _scene_gone(sentence: str, again: Fix, cancel: Fix) -> Words:
-    message = f"{sentence}; {again.proposal}, or {cancel.proposal}"
-    return Words("Its scene must be submitted again", sentence, (again, cancel), message)
+def _scene_gone(sentence: str, *fixes: Fix) -> Words:
+    return Words("Scene is gone: submit it again", sentence, fixes)
 
 
 @kind("job-frames-on-removed-machines", Outlook.NEEDS_PERSON, Topic.WAITING)
 def frames_on_removed_machines(job: JobRef, *, count: int) -> Words:
     """Finished frames are only on machines that were removed from the farm."""
-    sentence = f"{_frames_are(count)} only on nodes that were removed"
-    return Words(f"{plural(count, 'frame')} on removed machines", sentence, (_render_again(job, count),))
+    sentence = f"{_frames_are(count)} only on machines that were removed"
+    again = _retry(job).offer(f"Render {_those(count)} again")
+    return Words(f"{plural(count, 'frame')} on removed machines", sentence, (again,))
 
 
 @kind("job-frames-offline", Outlook.NEEDS_PERSON, Topic.WAITING)
 def frames_offline(job: JobRef, *, count: int, machines: str, away_seconds: float) -> Words:
     """Finished frames are only on machines that are off, and are not rendered again unless somebody asks for it."""
-    sentence, again = _only_on(count, machines, away_seconds), _render_again(job, count)
-    message = f"{sentence}; {_BRING_BACK.proposal}, or {again.proposal}"
-    return Words(f"{plural(count, 'frame')} only on {machines}", sentence, (_BRING_BACK, again), message)
+    fixes = (_start(machines), _retry(job).offer(f"Or render {_those(count)} again"))
+    return Words(_offline(count, machines), _only_on(count, machines, away_seconds), fixes)
 
 
 @kind("job-frames-offline-irreplaceable", Outlook.NEEDS_PERSON, Topic.WAITING)
 def frames_irreplaceable(
-    job: JobRef, remedy: Remedy, *, count: int, machines: str, away_seconds: float, reasons: str
+    job: JobRef, remedies: tuple[Fix, ...], *, count: int, machines: str, away_seconds: float, reasons: str
 ) -> Words:
     """Finished frames are only on machines that are off, and no online machine can render them again."""
-    held = _only_on(count, machines, away_seconds)
-    cause = f"no online node can render {_those(count)} again: {reasons}"
-    message = f"{held}; {_BRING_BACK.proposal}, because {cause}{remedy.words}"
-    short = f"{plural(count, 'frame')} only on {machines}"
-    return Words(short, f"{held}; {cause}", (_BRING_BACK, *remedy.fixes), message)
+    cause = f"no online machine can render {_those(count)} again: {reasons}"
+    sentence = f"{_only_on(count, machines, away_seconds)}; {cause}"
+    return Words(_offline(count, machines), sentence, (_start(machines), *remedies))
 
 
 @kind("job-frames-offline-for-now", Outlook.PASSES, Topic.WAITING)
@@ -105,22 +102,24 @@ def frames_offline_for_now(
     job: JobRef, *, count: int, machines: str, away_seconds: float, seconds_left: float
 ) -> Words:
     """Finished frames are only on machines that are off. They are rendered again if those stay off."""
-    short = f"{plural(count, 'frame')} only on {machines}"
     sentence = f"{_only_on(count, machines, away_seconds)}; {_those(count)} will be rendered again"
     if seconds_left < 1:
-        return Words(short, sentence)
-    sentence += f" in {duration(seconds_left)}"
-    again = _render_again(job, count)
-    return Words(short, sentence, (again,), f"{sentence}, or at once with: {again.command}")
+        return Words(_offline(count, machines), sentence)
+    at_once = _retry(job).offer("Start at once")
+    return Words(_offline(count, machines), f"{sentence} in {duration(seconds_left)}", (at_once,))
 
 
-_BRING_BACK = advice("Bring such a machine back online")
+def _start(machines: str) -> Fix:
+    return advice(f"Bring {machines} back online")
 
 
-def _render_again(job: JobRef, count: int) -> Fix:
-    return (
-        job.for_anyone().retry().offer(f"Render {_those(count)} again")
-    )  # any node may retry offline frames
+def _retry(job: JobRef) -> Action:
+    """Any machine may give up waiting for offline frames."""
+    return job.for_anyone().retry()
+
+
+def _offline(count: int, machines: str) -> str:
+    return f"{plural(count, 'frame')} offline on {machines}"
 
 
 def _only_on(count: int, machines: str, away_seconds: float) -> str:

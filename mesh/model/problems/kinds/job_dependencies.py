@@ -29,17 +29,16 @@ def after_waiting(job: JobRef, *, before: JobRef, cause: Problem | None) -> Word
 def after_blocked(job: JobRef, *, before: JobRef, cause: Problem | None) -> Words:
     """The job starts after another, which cannot continue until somebody acts."""
     words = _after_waiting(f"Held up by {before.name}", before, cause)
-    return replace(words, fixes=(*words.fixes, _start_anyway(job)))
+    anyway = job.lift("after").offer("Or start this job anyway") if words.fixes else _start_anyway(job)
+    return replace(words, fixes=(*words.fixes, anyway))
 
 
 def _after_waiting(short: str, before: JobRef, cause: Problem | None) -> Words:
     """`cause` is None if `before` waits for a third job. The sentence would otherwise grow with the chain."""
     start = f"it starts when {before.label} is done, which"
     if cause is None:
-        sentence = f"{start} itself waits for another job"
-        return Words(short, sentence, message=sentence)
-    start += " is also waiting:"
-    return Words(short, f"{start} {cause.sentence}", cause.fixes, f"{start} {cause.message}")
+        return Words(short, f"{start} itself waits for another job")
+    return Words(short, f"{start} is also waiting: {cause.sentence}", cause.fixes)
 
 
 @kind("job-after-failed", Outlook.NEEDS_PERSON, Topic.WAITING)
@@ -47,9 +46,8 @@ def after_failed(job: JobRef, *, before: JobRef, failed: int) -> Words:
     """The job starts after another, in which frames have failed."""
     frames = "a frame" if failed == 1 else f"{failed} frames"
     sentence = f"it starts after {before.label}, of which {frames} failed"
-    retry, anyway = before.retry().offer("Try again"), job.lift("after").offer("Start this job anyway")
-    message = f"{sentence}; {retry.proposal}, or {anyway.proposal}"
-    return Words(f"Waits for failed job {before.name}", sentence, (retry, anyway), message)
+    retry, anyway = before.retry().offer("Try again"), job.lift("after").offer("Or start this job anyway")
+    return Words(f"Waits for failed job {before.name}", sentence, (retry, anyway))
 
 
 @kind("job-after-cancelled", Outlook.NEVER, Topic.WAITING)
@@ -62,7 +60,7 @@ def after_cancelled(job: JobRef, *, before: JobRef) -> Words:
 @kind("job-after-unknown", Outlook.NEEDS_PERSON, Topic.WAITING)
 def after_unknown(job: JobRef, *, before: JobRef) -> Words:
     """The job starts after another, which no online machine knows."""
-    sentence = f"it starts after job {before.short}, which no node here knows"
+    sentence = f"it starts after job {before.short}, which this machine does not know"
     return Words("Waits for an unknown job", sentence, (_start_anyway(job),))
 
 
@@ -80,7 +78,7 @@ def input_pending(job: JobRef, *, source: JobRef) -> Words:
 def input_rendered_again(job: JobRef, *, source: JobRef) -> Words:
     """The job reads frames that no machine has any more, so they are rendered again."""
     sentence = f"{_needs(source)}; some of them are no longer available, so they are rendered again first"
-    return Words("Its input is being rendered again", sentence)
+    return Words("Input frames are being rendered again", sentence)
 
 
 @kind("job-input-failed", Outlook.NEEDS_PERSON, Topic.WAITING)
@@ -101,15 +99,15 @@ def input_cancelled(job: JobRef, *, source: JobRef) -> Words:
 def input_mixed(job: JobRef, *, source: JobRef) -> Words:
     """The job reads a bake whose frames come from two runs that differ."""
     sentence = f"{_needs(source)}, but those mix two runs of a simulation that gave different results"
-    return Words("Its simulation must run again", sentence, (source.rerender("all").offer("Run it again"),))
+    return Words("Simulation must run again", sentence, (source.rerender("all").offer("Run it again"),))
 
 
 @kind("job-input-unknown", Outlook.NEEDS_PERSON, Topic.WAITING)
 def input_unknown(job: JobRef, *, source: JobRef) -> Words:
     """The job reads the frames of another, which this machine does not know."""
-    sentence = f"it needs the frames of job {source.short}, which this node does not know"
+    sentence = f"it needs the frames of job {source.short}, which this machine does not know"
     fixes = (advice("Start the machine that submitted that job"), job.cancel().offer("Or cancel this job"))
-    return Words("Needs the frames of an unknown job", sentence, fixes, sentence)
+    return Words("Needs the frames of an unknown job", sentence, fixes)
 
 
 def _needs(source: JobRef) -> str:
