@@ -39,6 +39,8 @@ class Lab:
         self.folder = farm.new_folder("local")
         self.is_spent = False
         """A case sets this if it has changed the farm for good. The next one then gets a new farm."""
+        self.last_submit: tuple[object, ...] = ()
+        """The command that submits the newest shot again."""
         self._stack = stack
         self._stopped: set[str] = set()
         self._numbers = count(1)
@@ -55,29 +57,26 @@ class Lab:
         assert done.returncode == 0, f"mesh {' '.join(map(str, words))}\n{done.stdout}{done.stderr}"
         return done.stdout
 
-    def submit(self, *options: object, frames: str = "1-3", hangs: bool = False, on: str = DESK) -> str:
+    def submit(
+        self,
+        *options: object,
+        frames: str = "1-3",
+        hangs: bool = False,
+        delivers: bool = True,
+        on: str = DESK,
+    ) -> str:
         """Submit a new shot without waiting, and return its ID. With `hangs`, broken frames take ten minutes to fail."""
         name = f"shot{next(self._numbers)}"
         scene = self.folder / name / "scene.txt"
-        scene.parent.mkdir()
+        scene.parent.mkdir(exist_ok=True)
         scene.write_text("1")
         template = "paint-or-hang" if hangs else "paint"
-        self.mesh(
-            *(
-                "submit",
-                scene,
-                "--engine",
-                "command",
-                "--template",
-                template,
-                "--resolution",
-                f"{WIDTH}x{HEIGHT}",
-                "--name",
-                name,
-            ),
-            *("--frames", frames, "-o", self.folder / "out" / name, "--deliver", *options),
-            on=on,
+        output = ("-o", self.folder / "out" / name, "--deliver") if delivers else ("--detach",)
+        self.last_submit = (
+            *("submit", scene, "--engine", "command", "--template", template),
+            *("--resolution", f"{WIDTH}x{HEIGHT}", "--name", name, "--frames", frames, *output),
         )
+        self.mesh(*self.last_submit, *options, on=on)
         return next(job.job for job in self.client(on).jobs() if job.name == name)
 
     def json(self, *words: object, on: str = DESK):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pkgutil
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 from importlib import import_module
 from types import ModuleType
@@ -29,6 +29,8 @@ class Situation:
     """What the user types for each placeholder, such as `FOLDER`."""
     workarounds: Mapping[str, Callable[[], object]] = field(default_factory=dict)
     """For each action that helps the user although the problem stays true, a function that returns whether it has helped."""
+    views: Collection[str] | None = None
+    """The names of the readers that can show it, if not all can."""
 
 
 @dataclass(frozen=True)
@@ -60,3 +62,8 @@ def kinds_without_case() -> set[str]:
 
 def all_views() -> list[ModuleType]:
     return list(_modules(views))
+
+
+def views_of(situation: Situation) -> list[ModuleType]:
+    names = situation.views
+    return [view for view in all_views() if names is None or view.__name__.rpartition(".")[2] in names]

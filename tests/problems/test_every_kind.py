@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 import sys
 from collections.abc import Callable, Iterator
@@ -15,7 +16,7 @@ from mesh.model.problems.kind import MAX_SHORT
 from mesh.model.problems.problem import Problem
 from mesh.model.problems.table import all_kinds
 from tests.problems.lab import Lab, new_lab, until
-from tests.problems.registry import Case, Situation, all_cases, all_views, kinds_without_case
+from tests.problems.registry import Case, Situation, all_cases, kinds_without_case, views_of
 from tests.week.model import RACK
 
 Way = Callable[[Lab, Situation, Problem], object]
@@ -34,7 +35,7 @@ def test_all_views_show_a_problem_until_any_of_its_fixes_is_run(case: Case, tmp_
         lab = stack.enter_context(new_lab(tmp_path_factory.mktemp("farm")))
         situation, problem = _provoke(lab, case)
         _check_words(problem)
-        for view in all_views():
+        for view in views_of(situation):
             view.shows(lab, situation.seen_on, problem)
         for fix in problem.fixes:
             if fix.role is FixRole.VIEWER:
@@ -70,15 +71,18 @@ def _provoke(lab: Lab, case: Case) -> tuple[Situation, Problem]:
 
 def _see_it_go(lab: Lab, situation: Situation, problem: Problem) -> None:
     until(lambda: not _find(lab, situation, problem.kind), lambda: problem)
-    for view in all_views():
+    for view in views_of(situation):
         view.lacks(lab, situation.seen_on, problem)
 
 
 def _check_words(problem: Problem) -> None:
     assert 0 < len(problem.short) <= MAX_SHORT
     assert problem.subject.name
-    assert not any(fix.command and fix.command in problem.sentence for fix in problem.fixes)
-    assert problem.fixes or not problem.needs_person, "it does not say what the person should do"
+    if not problem.kind.startswith("reported-"):  # their sentence is an older node's whole message
+        assert not any(fix.command and fix.command in problem.sentence for fix in problem.fixes)
+        assert problem.fixes or not problem.needs_person, "it does not say what the person should do"
+    if problem.kind.startswith("job-"):
+        assert not re.search(r"`|\bmesh |\s--", problem.sentence), "commands and options belong in fixes"
     for fix in problem.fixes:
         assert fix.allowed or not fix.request
         assert fix.allowed or fix.where or not fix.command, "it does not say who can run it"
@@ -93,7 +97,9 @@ def _ways_out(situation: Situation, problem: Problem) -> Iterator[Way]:
         if fix.command and fix.role is not FixRole.VIEWER:
             yield partial(_by_command, index)
         if fix.request:
-            yield from (partial(_by_button, view, index) for view in all_views() if hasattr(view, "press"))
+            yield from (
+                partial(_by_button, view, index) for view in views_of(situation) if hasattr(view, "press")
+            )
     if situation.otherwise:
         yield lambda _lab, situation, _problem: situation.otherwise()
 

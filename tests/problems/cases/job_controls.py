@@ -6,11 +6,10 @@ import time
 
 from mesh.model.problems.kinds import job_controls as kinds
 from mesh.model.status import JobState
-from tests.problems.lab import Lab
+from tests.problems.job_steps import status_of, wait_for_problem
+from tests.problems.lab import Lab, until
 from tests.problems.registry import Situation, case
 from tests.week.model import DESK, RACK
-
-WITHOUT_CASE = {"job-files-taken-over", "job-queued-after-failure"}
 
 
 @case(kinds.paused)
@@ -26,6 +25,15 @@ def paused_job_that_only_another_machine_may_resume(lab: Lab) -> Situation:
 @case(kinds.awaits_review)
 def scout_frames_rendered(lab: Lab) -> Situation:
     return Situation(lab.submit("--scout", 1))
+
+
+@case(kinds.files_taken_over)
+def a_job_overwrites_one_that_awaits_review(lab: Lab) -> Situation:
+    job = lab.submit("--scout", 1)
+    wait_for_problem(lab, job, kinds.awaits_review.name)
+    (lab.folder / status_of(lab, job).name / "scene.txt").write_text("2")
+    lab.mesh(*lab.last_submit, "--overwrite")
+    return Situation(job)
 
 
 @case(kinds.starts_later)
@@ -55,6 +63,31 @@ def second_in_its_queue(lab: Lab) -> Situation:
     first = lab.submit("--in-order", hangs=True)
     lab.wait_for_state(first, JobState.RUNNING)
     return Situation(lab.submit("--in-order", frames="4"), otherwise=lambda: lab.mesh("cancel", first))
+
+
+@case(kinds.queued_after_failure)
+def queued_behind_a_job_after_its_first_frame_has_failed(lab: Lab) -> Situation:
+    lab.break_frames(1, 2, 3, 4)
+    first = lab.submit("--in-order", "--paused", hangs=True)
+    second = lab.submit("--in-order", "--paused", frames="4-5")
+    lab.mesh("edit", second, "--frames", "4")
+    lab.mesh("resume", second)
+    until(lambda: status_of(lab, second).frames_failed, lab.client().jobs)
+    lab.mesh("resume", first)
+    lab.wait_for_state(first, JobState.RUNNING)
+    lab.mesh("edit", second, "--frames", "all")
+    return Situation(second, otherwise=lambda: lab.mesh("cancel", first))
+
+
+@case(kinds.awaits_turn)
+def outranked_by_another_job(lab: Lab) -> Situation:
+    """A higher priority does not interrupt the running frame, so the problem stays."""
+    lab.break_frames(1)
+    first = lab.submit("--priority", 4, frames="1", hangs=True, on=RACK)
+    lab.wait_for_state(first, JobState.RUNNING)
+    job = lab.submit(frames="4")
+    is_raised = {"edit": lambda: status_of(lab, job).priority == 4}
+    return Situation(job, otherwise=lambda: lab.mesh("cancel", first, on=RACK), workarounds=is_raised)
 
 
 @case(kinds.awaits_turn)

@@ -2,21 +2,31 @@
 
 from __future__ import annotations
 
+import shutil
 import time
+from dataclasses import replace
+from unittest.mock import patch
 
+from mesh.engines.options import pack
+from mesh.engines.sleep import Options, Sleep, Sleeping
+from mesh.model.ids import JobId
+from mesh.model.inputs import Inputs
+from mesh.model.lineage import STATE_BYTES
 from mesh.model.problems.kinds import job_dependencies as kinds
 from mesh.model.status import JobState
-from tests.problems.lab import Lab
+from mesh.model.traits import Traits
+from tests.problems.job_steps import (
+    SLEEP_PICTURE,
+    for_good,
+    lose_offers,
+    shrink_disks,
+    status_of,
+    submit_sleeping,
+)
+from tests.problems.lab import Lab, until
+from tests.problems.machine_steps import restart
 from tests.problems.registry import Situation, case
-
-WITHOUT_CASE = {
-    "job-after-unknown",
-    "job-input-pending",
-    "job-input-rendered-again",
-    "job-input-cancelled",
-    "job-input-mixed",
-    "job-input-unknown",
-}
+from tests.week.model import DESK, RACK
 
 
 @case(kinds.after_running)
@@ -74,3 +84,82 @@ def a_frame_of_a_movies_shot_fails(lab: Lab) -> Situation:
     lab.wait_for_state(shot, JobState.FAILED)
     (movie,) = lab.client().job(shot).movies
     return Situation(movie.job, prepare=lab.break_frames)
+
+
+@case(kinds.after_unknown)
+def the_job_before_never_reaches_the_machine(lab: Lab) -> Situation:
+    arrive = lose_offers(lab, "shot1")
+    job = lab.submit("--after", lab.submit("--paused"))
+    return Situation(job, seen_on=RACK, otherwise=arrive)
+
+
+@case(kinds.input_rendered_again)
+def a_movie_is_made_of_frames_that_were_deleted(lab: Lab) -> Situation:
+    shrink_disks(lab, desk=1000, rack=1000)  # tiny frames are never evicted
+    shot = lab.submit(frames="1", hangs=True)
+    until(lambda: status_of(lab, shot).delivery == "delivered", lab.client().jobs)
+    time.sleep(6)  # virtual time, in which the caches evict the delivered frame
+    shutil.rmtree(lab.folder / "out")
+    lab.break_frames(1)
+    lab.mesh("encode", shot, "--fps", 24, "-o", lab.farm.new_folder("local") / "shot.mp4", "--detach")
+    (movie,) = (job for job in lab.client().jobs() if job.movie)
+
+    def render() -> None:
+        lab.break_frames()
+        restart(lab, RACK)  # ends the attempt that hangs
+
+    return Situation(movie.job, otherwise=render)
+
+
+def _bake_and_shot(lab: Lab, **fields) -> tuple[str, str]:
+    """Return a paused bake, and a shot that waits for its frames."""
+    bake = submit_sleeping(lab, "bake", **fields)
+    shot = submit_sleeping(
+        lab, "shot", inputs=Inputs(JobId(bytes.fromhex(bake)), (1, 2), SLEEP_PICTURE, window=0)
+    )
+    lab.mesh("resume", shot)
+    return bake, shot
+
+
+@case(kinds.input_pending)
+def a_shot_waits_for_its_bake(lab: Lab) -> Situation:
+    bake, shot = _bake_and_shot(lab)
+    return Situation(shot, otherwise=lambda: lab.mesh("resume", bake))
+
+
+@case(kinds.input_cancelled)
+def a_bake_is_cancelled_while_its_submitter_is_off(lab: Lab) -> Situation:
+    """The submitter would cancel the shot by itself."""
+    bake, shot = _bake_and_shot(lab)
+    lab.stop(DESK)
+    lab.mesh("cancel", bake, on=RACK)
+    return Situation(shot, seen_on=RACK)
+
+
+@case(kinds.input_mixed)
+def the_runs_of_a_bake_disagree_while_its_submitter_is_off(lab: Lab) -> Situation:
+    """The submitter would bake it again by itself."""
+    render, states = Sleeping.render, [b"a", b"b"]
+
+    def with_lineage(session, unit, control):
+        state = states.pop() if states else b"c"
+        return replace(render(session, unit, control), lineage=state * 2 * STATE_BYTES)
+
+    for_good(lab, patch.object(Sleeping, "render", with_lineage))
+    chained = Traits(in_order=True, chained=True)
+    for_good(
+        lab, patch.object(Sleep, "traits", lambda _engine, options: chained if options.seed else Traits())
+    )
+    bake, shot = _bake_and_shot(lab, traits=chained, options=pack(Options(seed=1)))
+    lab.stop(DESK)
+    lab.mesh("resume", bake, on=RACK)
+    lab.wait_for_state(bake, JobState.DONE, on=RACK)
+    return Situation(shot, seen_on=RACK)
+
+
+@case(kinds.input_unknown)
+def the_shot_of_a_movie_never_reaches_the_machine(lab: Lab) -> Situation:
+    arrive = lose_offers(lab, "shot1")
+    shot = lab.submit("--movie", lab.farm.new_folder("local") / "shot.mp4", "--fps", 24)
+    (movie,) = lab.client().job(shot).movies
+    return Situation(movie.job, seen_on=RACK, otherwise=arrive)

@@ -2,22 +2,32 @@
 
 from __future__ import annotations
 
+import shutil
+import time
+from dataclasses import replace
+from datetime import datetime, timedelta
+from importlib.metadata import EntryPoint
+from pathlib import Path
+from unittest.mock import patch
+
+from mesh.engines import registry
+from mesh.engines.contract import Build
+from mesh.engines.sleep import Sleep
+from mesh.model.features import Feature
 from mesh.model.problems.kinds import job_machines as kinds
+from mesh.node.presence.metadata import NodeMetadata
+from tests.problems.job_steps import (
+    for_good,
+    reconfigure,
+    shrink_disks,
+    status_of,
+    submit_sleeping,
+    wait_for_problem,
+)
 from tests.problems.lab import Lab
+from tests.problems.machine_steps import SETTLE_SECONDS, restart, restart_with
 from tests.problems.registry import Situation, case
 from tests.week.model import DESK, RACK
-
-WITHOUT_CASE = {
-    "job-machines-removed",
-    "job-build-gone",
-    "job-needs-newer-release",
-    "job-machines-lack-software",
-    "job-disks-full",
-    "job-disks-full-uncollected",
-    "job-disks-full-delivering",
-    "job-site-unreachable",
-    "job-outside-transfer-hours",
-}
 
 
 def _changed(lab: Lab, command: str, *options: str) -> str:
@@ -40,6 +50,26 @@ def its_only_machine_is_excluded(lab: Lab) -> Situation:
 @case(kinds.too_large)
 def needs_more_memory_than_any_machine_has(lab: Lab) -> Situation:
     return Situation(lab.submit("--memory", "900 GB"))
+
+
+@case(kinds.too_large)
+def the_only_render_machine_is_off_and_too_small(lab: Lab) -> Situation:
+    job = lab.submit("--memory", "900 GB")
+    time.sleep(5)  # virtual time, in which the machines exchange their profiles
+    lab.stop(RACK)
+    restart(lab, DESK)  # it now knows the rack from its profile alone
+    return Situation(job)
+
+
+@case(kinds.machines_removed)
+def restricted_to_a_machine_that_is_removed(lab: Lab) -> Situation:
+    job = lab.submit("--paused", on=RACK)
+    lab.mesh("edit", job, "--on", DESK, on=RACK)
+    lab.mesh("resume", job, on=RACK)
+    lab.stop(DESK)
+    lab.mesh("remove", DESK, on=RACK)
+    lab.is_spent = True
+    return Situation(job, seen_on=RACK)
 
 
 @case(kinds.machines_do_not_render)
@@ -71,3 +101,104 @@ def drained_machine_as_an_admin_sees_it(lab: Lab) -> Situation:
 def its_machine_is_busy_for_an_hour(lab: Lab) -> Situation:
     lab.mesh("busy", "--for", "1h", on=RACK)
     return Situation(lab.submit(), otherwise=lambda: lab.mesh("free", on=RACK))
+
+
+@case(kinds.build_gone)
+def its_renderer_is_upgraded(lab: Lab) -> Situation:
+    job = lab.submit("--paused")
+    reconfigure(lab, RACK, ("[engines.command.paint]", "[engines.command.paint]\nversion = '2'"))
+    lab.mesh("resume", job)
+    return Situation(job)
+
+
+@case(kinds.needs_newer_release)
+def the_render_machine_is_downgraded(lab: Lab) -> Situation:
+    """The rack only reports an older release. It is drained, because it would otherwise render the job all the same."""
+    meta = NodeMetadata.meta
+
+    def without_controls(metadata):
+        told = meta(metadata)
+        return replace(told, features=told.features & ~Feature.JOB_CONTROLS) if told.engines else told
+
+    lab.mesh("machine", "drain", RACK, on=RACK)
+    job = lab.submit("--frame-timeout", "1h")
+    stop_pretending = for_good(lab, patch.object(NodeMetadata, "meta", without_controls))
+    restart(lab, RACK)
+
+    def upgrade() -> None:
+        stop_pretending()
+        restart(lab, RACK)
+
+    return Situation(job, otherwise=upgrade)
+
+
+@case(kinds.disks_full)
+def the_render_machines_disk_is_full_of_another_job(lab: Lab) -> Situation:
+    shrink_disks(lab, desk=1, rack=8)
+    other = lab.submit(frames="1-12", delivers=False)
+    wait_for_problem(lab, other, kinds.disks_full_uncollected.name)
+    job = lab.submit(frames="21-32")
+    return Situation(job, otherwise=lambda: lab.mesh("delete", other))
+
+
+@case(kinds.disks_full_uncollected)
+def frames_that_nobody_collects_fill_the_disks(lab: Lab) -> Situation:
+    free_disks = shrink_disks(lab, desk=3, rack=5)
+    job = lab.submit(frames="1-6", delivers=False)
+    return Situation(job, values={"FOLDER": lab.folder / "collected"}, otherwise=free_disks)
+
+
+@case(kinds.disks_full_delivering)
+def frames_that_cannot_be_written_fill_the_disks(lab: Lab) -> Situation:
+    shrink_disks(lab, desk=3, rack=5)
+    job = lab.submit("--paused", frames="1-6")
+    in_the_way = Path(status_of(lab, job).destination).parent
+    shutil.rmtree(in_the_way, ignore_errors=True)
+    in_the_way.parent.mkdir(exist_ok=True)
+    in_the_way.touch()
+    lab.mesh("resume", job)
+    return Situation(job, otherwise=in_the_way.unlink)
+
+
+@case(kinds.site_unreachable)
+def its_site_loses_its_power(lab: Lab) -> Situation:
+    restart_with(lab, RACK, "[site]\npath = 'berlin'")
+    restart_with(lab, DESK, "[site]\npath = 'paris'")
+    job = lab.submit("--paused", "--site", "berlin")
+    time.sleep(SETTLE_SECONDS)
+    lab.stop(RACK, kill=True)
+    lab.mesh("resume", job)
+    return Situation(job, otherwise=lambda: lab.start(RACK))
+
+
+@case(kinds.outside_transfer_hours)
+def the_link_to_its_machine_opens_in_three_hours(lab: Lab) -> Situation:
+    opens = datetime.fromtimestamp(time.time()) + timedelta(hours=3)
+    hours = f"hours = '{opens:%H:%M}-{opens + timedelta(hours=1):%H:%M}'"
+    restart_with(lab, RACK, "[site]\npath = 'berlin'")
+    url = next(node.address for node in lab.client(RACK).status().nodes if node.is_me)
+    restart_with(lab, DESK, f"[site]\npath = 'paris'\n[[site.links]]\nurl = '{url}'\n{hours}")
+    job = lab.submit("--site", "berlin")
+    return Situation(job, otherwise=lambda: reconfigure(lab, DESK, (hours, "")))
+
+
+class OlderBlender(Sleep):
+    """The engine that sleeps, as a Blender of which each machine has another patch release. Nobody can download those."""
+
+    name = "blender"
+
+    def builds(self, settings):
+        return (Build(settings["version"]),) if settings else ()
+
+
+@case(kinds.machines_lack_software)
+def one_of_two_machines_has_another_patch_release(lab: Lab) -> Situation:
+    points = registry._points() | {"blender": EntryPoint("blender", f"{__name__}:OlderBlender", "")}
+    for_good(lab, patch.object(registry, "_points", lambda: points))
+    registry.engines.cache_clear()
+    reconfigure(lab, RACK, ("[jobs]", "[engines.blender]\nversion = '3.6.1'\n[jobs]"))
+    reconfigure(
+        lab, DESK, ("slots = 0", "slots = 1"), ("[jobs]", "[engines.blender]\nversion = '3.6.2'\n[jobs]")
+    )
+    job = submit_sleeping(lab, "shot", engine="blender", build="3.6.1")
+    return Situation(job, otherwise=lambda: reconfigure(lab, DESK, ("3.6.2", "3.6.1")))

@@ -1,0 +1,63 @@
+"""What the cases about machines and the network do to a farm."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from contextlib import AbstractContextManager, ExitStack
+
+from tests.problems.lab import Lab
+from tools.harness.processes import LOOPBACK, NodeProcess, start_node
+
+SETTLE_SECONDS = 90.0
+"""After this long a node has tried all addresses of a missing member, so that its finding no longer changes."""
+
+
+def id_of(lab: Lab, machine: str) -> str:
+    return lab.client(machine).status().me
+
+
+def during(lab: Lab, change: AbstractContextManager) -> Callable[[], None]:
+    """Apply a change until the returned function is called, or the farm ends."""
+    stack = lab._stack.enter_context(ExitStack())
+    stack.enter_context(change)
+    return stack.close
+
+
+def edit_settings(lab: Lab, machine: str, *, first: str = "", last: str = "") -> Callable[[], object]:
+    """Add lines to a machine's mesh.toml, and return the function that removes them."""
+    file = lab.farm.nodes[machine].home / "mesh.toml"
+    before = file.read_text()
+    file.write_text(f"{first}\n{before}\n{last}\n")
+    lab.is_spent = True
+    return lambda: file.write_text(before)
+
+
+def restart_with(lab: Lab, machine: str, settings: str) -> Callable[[], None]:
+    """Restart a machine with more settings, and return the function that restarts it without them."""
+    undo = edit_settings(lab, machine, last=settings)
+    restart(lab, machine)
+
+    def correct() -> None:
+        undo()
+        restart(lab, machine)
+
+    return correct
+
+
+def restart(lab: Lab, machine: str) -> None:
+    lab.stop(machine)
+    lab.start(machine)
+
+
+def kill(lab: Lab, machine: str) -> None:
+    lab.stop(machine, kill=True)
+    time.sleep(SETTLE_SECONDS)
+
+
+def start_another(lab: Lab, name: str, folder: str, *options: str, code: str | None = None) -> NodeProcess:
+    node = start_node(name, lab.farm.root / folder, *options, *LOOPBACK, code=code)
+    lab._stack.callback(node.end)
+    lab.is_spent = True
+    node.connect().close()
+    return node
