@@ -113,6 +113,7 @@ def only_its_submitter_had_the_scene_and_is_removed(lab: Lab) -> Situation:
 
 @case(kinds.scene_lost)
 def its_submitter_loses_its_cache(lab: Lab) -> Situation:
+    """An update alone is enough for an evicted scene, which tests/system/test_disks.py checks."""
     job = _with_the_racks_cache_lost(lab, submitter=RACK)
 
     def cancel_and_submit() -> None:

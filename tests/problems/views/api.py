@@ -2,7 +2,7 @@
 
 from mesh.api.bodies.core import Nothing
 from mesh.model.problems.problem import SubjectKind, Topic
-from mesh.model.status_problems import problem_of
+from mesh.model.status_problems import problem_of, ref_of
 from tests.problems.matching import same
 
 
@@ -22,6 +22,8 @@ def shows(lab, machine, problem):
         assert any(same(found, problem) for found in problems), problems
     if problem.topic in (Topic.WAITING, Topic.DELIVERY, Topic.OUTDATED):
         job = lab.client(machine).job(problem.subject.id).status
+        if job.submitter_node:
+            assert ref_of(job).is_own == (job.submitter_node == lab.client(machine).status().me)
         holder = (job.movie or job) if problem.topic == Topic.WAITING else job
         assert getattr(holder, problem.topic) == problem_of(job, problem.topic).message
 
