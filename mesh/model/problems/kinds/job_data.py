@@ -106,7 +106,7 @@ def frames_offline_for_now(
     sentence = f"{_only_on(count, machines, away_seconds)}; {_those(count)} will be rendered again"
     if seconds_left < 1:
         return Words(_offline(count, machines), sentence)
-    at_once = _retry(job).offer("Start at once")
+    at_once = _retry(job).offer(f"To skip the wait, render {_those(count)} again")
     return Words(_offline(count, machines), f"{sentence} in {duration(seconds_left)}", (at_once,))
 
 
