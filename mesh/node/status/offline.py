@@ -63,6 +63,7 @@ def _offline(node: Node) -> Iterator[tuple[NodeId, Meta | MachineProfile]]:
     for member in membership.members():
         if member.state in (NodeState.ALIVE, NodeState.SUSPECT):
             known.pop(member.node, None)
-        elif not member.pooled:
-            known.setdefault(member.node, member.meta)
+        elif not member.pooled and not (member.node in known and known[member.node].engines):
+            # A machine that stops right after its start may not have published its renderers in a profile yet.
+            known[member.node] = member.meta
     return ((one, machine) for one, machine in known.items() if not node.directory.is_removed(one))
