@@ -135,10 +135,11 @@ class NodeService:
         self.extensions = ExtensionBuilds(builds_folder(node.paths.home))
         self.live = NodeLive(node, self._opening, self.previews.decoder)
         self.problems: ProblemCollector = ProblemCollector(
-            farm_sources(node),
+            farm_sources(node, self.monitoring.problems),
             UnsettledJobs(node.jobs, node.listeners, self._job_status),
             self.requests.statuses,
         )
+        self.monitoring.checkups.all_problems = self.problems.collect
         self.feed = StatusFeed(
             lambda: NodeSource(
                 node, self.requests, self.machines, self._describe, self.live.sessions, self.problems

@@ -435,6 +435,10 @@ class Engine(ABC, Generic[Options]):
         """Messages for the machine's owner about what `explore` found but jobs cannot use. This must return at once."""
         return ()
 
+    def unusable_templates(self, settings: Mapping[str, object]) -> Mapping[str, str]:  # noqa: ARG002 - most have none
+        """The templates that jobs cannot use. Each has the name of its missing program, or is empty if `problems` has the reason."""
+        return {}
+
     def test_devices(
         self,
         settings: Mapping[str, object],  # noqa: ARG002 - most have no devices

@@ -96,22 +96,6 @@ def pause(failures: int, rng: random.Random) -> float:
     return min(LONGEST_PAUSE, FIRST_PAUSE * 2.0 ** min(failures, 12)) * rng.uniform(0.5, 1.0)
 
 
-def warning(name: str, ends: datetime, now: datetime) -> str:
-    """Return a warning if the certificate expires within two weeks or has expired, or else an empty
-    string."""
-    if now > ends:
-        return (
-            f"the certificate of {name} expired on {ends:%Y-%m-%d}: other nodes no longer accept it; "
-            "stop it and join again with a new invite"
-        )
-    if now > ends - WARN_BEFORE:
-        return (
-            f"the certificate of {name} expires on {ends:%Y-%m-%d}: it has not reached an admin to renew it; "
-            "start an admin's node, such as the one that created the mesh"
-        )
-    return ""
-
-
 # --- what is signed, and what is taken --------------------------------------------------------------
 
 

@@ -21,8 +21,12 @@ class CheckResult:
     severity: Severity
     message: str
     fix: str = ""
-    """What to do on that machine. Every warning and problem has a fix."""
+    """What to do, on that machine unless it names another. Every warning and problem has a fix."""
     machine: str = ""
+    kind: str = ""
+    """The kind of problem that other views show for it, if any."""
+    reported_by: str = ""
+    """The other machine that wrote the text or a command in it. Read such a command before you run it."""
 
 
 @dataclass(frozen=True, slots=True)

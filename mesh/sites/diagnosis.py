@@ -86,8 +86,9 @@ _TEXTS: dict[FailureCause, _Text] = {
     FailureCause.NOT_FORWARDED: _Text(
         "Nothing answers at {where}.",
         "Check that the machine is on, that its router forwards TCP port {port} to its current address, and that no "
-        "firewall blocks the port. If its public address has changed, restart the node on {here} with `mesh join --at HOST`. If "
-        "your network requires an HTTP proxy, set " + _PROXY_SETTINGS,
+        "firewall blocks the port. If its public address has changed, restart the node on {here} with `mesh join --at HOST`, "
+        "or ask for a new invite and join with that. If your network requires an HTTP proxy, set "
+        + _PROXY_SETTINGS,
     ),
     FailureCause.SILENT: _Text(
         "Nothing answers at {where}, which is on the subnet of {here}.",

@@ -11,7 +11,9 @@ import trio.testing
 
 from mesh.config.watch import WatchConfig
 from mesh.daemon.supervisor import Service, supervise
-from mesh.model.doctor import Severity
+from mesh.model.doctor import Severity, passed
+from mesh.model.problems.problem import FARM
+from mesh.node.doctor.findings import merged
 from mesh.node.errors import HomeUnwritable, ServiceDown
 from mesh.node.monitoring.event_log import EventLog
 from mesh.node.monitoring.internal_errors import STRICT
@@ -36,7 +38,7 @@ def supervised(service, *waits):
             await nursery.start(supervise, service, health)
             for seconds in waits:
                 await trio.sleep(seconds)
-                results += health.results()
+                results += merged([passed("services", "")], health.problems(FARM))
             nursery.cancel_scope.cancel()
         return results
 

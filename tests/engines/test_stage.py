@@ -19,7 +19,7 @@ from mesh.model.status import NodeStatus, Stage
 from mesh.model.units import Unit
 from mesh.node.presence.metadata import NodeMetadata
 from mesh.node.rendering.installed import Installed
-from mesh.node.status.report import _PREPARING
+from mesh.node.status.node_report import PREPARING
 from mesh.ui.node_facts import node_doing
 from mesh.ui.status_view import render_status
 from mesh.wire.codec import decode_record, encode_record
@@ -82,7 +82,7 @@ def test_a_change_of_stage_is_news_for_everybody() -> None:
 
 
 def test_every_stage_has_words() -> None:
-    assert set(_PREPARING) == set(Stage)
+    assert set(PREPARING) == set(Stage)
 
 
 COMPILES = "compiling the renderer"

@@ -39,10 +39,12 @@ from mesh.identity.renewal import (
     pause,
     renew_for,
     sign_own,
-    warning,
 )
 from mesh.identity.warrants import WARRANT_OID, Warrants, warrant_in
 from mesh.model.ids import NodeId
+from mesh.model.problems.kinds.machines import machine_subject
+from mesh.model.problems.problem import message_of
+from mesh.node.status.machine_problems import certificate_problem
 from tests.support.net_nodes import make_mesh
 
 BEGINS = datetime(2030, 1, 1, tzinfo=UTC)
@@ -94,7 +96,8 @@ def test_tries_in_vain_come_ever_more_rarely_and_never_in_step() -> None:
 def test_people_are_told_in_the_last_two_weeks_and_afterwards_what_to_do(
     days_left: float, words: str
 ) -> None:
-    sentence = warning("render3", ENDS, ENDS - timedelta(days=days_left))
+    machine = machine_subject(NodeId(bytes(32)), "render3")
+    sentence = message_of(certificate_problem(machine, ENDS, ENDS - timedelta(days=days_left)))
     assert words in sentence if words else not sentence
     assert not sentence or "render3" in sentence
 

@@ -19,13 +19,14 @@ from mesh.gossip.events import Member
 from mesh.identity.certificates import utc_now
 from mesh.identity.folder import found_mesh
 from mesh.identity.renewal import sign_own
-from mesh.model.doctor import failed
 from mesh.model.features import SUPPORTED
 from mesh.model.pools import POOL_WORKER
 from mesh.model.status import NodeState
 from mesh.node.doctor import local
+from mesh.node.doctor.clocks import clock_offset
 from mesh.node.doctor.clones import CloneWatch
-from mesh.node.doctor.farm import Examination, FarmComparison, clock_offset
+from mesh.node.doctor.farm import Examination, FarmComparison
+from mesh.node.status.network_problems import offline_problem
 from mesh.system import sandbox
 from mesh.system.confined import Confined
 from mesh.wire.effects import DatagramReceived
@@ -46,7 +47,12 @@ def healthy(name, state=NodeState.ALIVE, **meta):
 
 def farm_findings(*examined):
     comparison = FarmComparison([one.member for one in examined], examined)
-    return [(one.member.name, found) for one in examined for found in comparison.results(one) if found.fix]
+    findings = []
+    for examination in examined:
+        problem = offline_problem(examination.member, None, may_manage=True)
+        results = comparison.results(examination, [problem] if problem else [])
+        findings += [(examination.member.name, found) for found in results if found.fix]
+    return findings
 
 
 def linus(**changes):
@@ -90,7 +96,6 @@ DEAF = replace(ANSWER, hears_beacons=False)
             "`mesh remove 6c69-6e75`",
             healthy("linus", NodeState.DEAD, temporary=True),
         ),
-        (linus(clones=[failed("identity", "Cloned.", "Join again.")]), "identity", "Join again.", linus()),
     ],
 )
 def test_a_farm_check_blames_the_machine_that_differs(broken, check, fix, fixed):
@@ -258,5 +263,6 @@ def test_a_clone_that_cannot_report_itself_is_found_by_its_probes(life, answers_
     node.core.membership.node_of.return_value, node.core.membership.view.return_value = member.node, member
     watch = CloneWatch(node, Mock(ping=AsyncMock(return_value=answers_as)))
     node.listeners[0](DatagramReceived(source=("copy.test", 7401), messages=(Ping(1, b"", b"", 0, life),)))
-    results = trio.run(watch.check, member)
+    trio.run(watch.check_suspected)
+    results = watch.problems.values()
     assert ["copy.test:7401 and linus.test:7401" in one.message for one in results] == [True] * found

@@ -39,18 +39,20 @@ def test_a_node_that_finds_nobody_says_so_until_somebody_answers() -> None:
     assert not searching.look([], False, 0.0)
     assert not searching.look([], False, GRACE_SECONDS - 1)
     assert searching.look([], False, GRACE_SECONDS)
-    assert "Tried 192.0.2.4:7401" in searching.sentence
-    assert "mesh retry" not in searching.sentence
+    assert "Tried 192.0.2.4:7401" in searching.problem.message
+    assert "mesh retry" not in searching.problem.message
     # said once, and to be seen for as long as it lasts
     assert not searching.look([], False, 2 * GRACE_SECONDS)
-    assert searching.sentence
+    assert searching.problem
     searching.look([(ALIVE, MET)], False, 3 * GRACE_SECONDS)
-    assert not searching.sentence
+    assert not searching.problem
     # and again when all are gone, with what it means for their jobs
     assert not searching.look([(DEAD, MET)], True, 4 * GRACE_SECONDS)
     assert searching.look([(DEAD, MET)], True, 5 * GRACE_SECONDS)
-    assert "probably switched off" in searching.sentence and "firewall" not in searching.sentence
-    assert "`mesh retry JOB`" in searching.sentence
+    assert (
+        "probably switched off" in searching.problem.message and "firewall" not in searching.problem.message
+    )
+    assert "`mesh retry JOB`" in searching.problem.message
 
 
 def test_who_never_knew_anybody_has_reason_to_be_alone() -> None:
@@ -65,17 +67,17 @@ def test_the_warning_names_a_clearer_cause_as_soon_as_there_is_one():
     assert searching.look([], False, GRACE_SECONDS)
     found.append(Diagnosis(FailureCause.FIREWALL, MET))
     assert searching.look([], False, GRACE_SECONDS + 1)
-    assert "Its beacons arrive from 192.0.2.5" in searching.sentence
+    assert "Its beacons arrive from 192.0.2.5" in searching.problem.message
     assert not searching.look([], False, GRACE_SECONDS + 2)
     # and withdraws it when the machine is switched off
     found.append(Diagnosis(FailureCause.SILENT, MET))
     assert not searching.look([], False, GRACE_SECONDS + 3)
-    assert "beacons arrive" not in searching.sentence
+    assert "beacons arrive" not in searching.problem.message
 
 
 def test_the_names_in_another_meshs_beacon_cannot_pose_as_commands():
     beacon = Beacon(b"m" * 8, NodeId(b"n" * 32), 7401, mesh_name="`rm -r` [b]x", node_name="bob\x1b[2J")
-    notice = describe_other_mesh("ann-mesh", ReceivedBeacon(beacon, MET))
+    notice = describe_other_mesh("ann-mesh", ReceivedBeacon(beacon, MET)).message
     assert "bob__2J at 192.0.2.5 belongs to another mesh, _rm_-r___b_x." in notice
 
 

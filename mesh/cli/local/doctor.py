@@ -20,6 +20,7 @@ from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
 from mesh.errors import BadOption, ExitCode, MeshError
 from mesh.model.doctor import CheckResult, DoctorReport, Severity, from_error, passed, warned
+from mesh.model.problems.kinds.machines import settings_invalid
 from mesh.model.words import plural
 
 _STYLES = {Severity.OK: ("✓", "green"), Severity.WARNING: ("!", "yellow"), Severity.PROBLEM: ("✗", "red")}
@@ -36,7 +37,8 @@ def doctor(machines: tuple[str, ...], local: bool, everything: bool, as_json: bo
     """Check this machine and the farm, and propose fixes.
 
     The checks cover settings, ports, firewalls, multicast, clocks, releases, engines, devices, the sandbox, disks,
-    certificates, notifications, missing and cloned machines, and the backup of the root key. Only members of your mesh are
+    certificates, notifications, missing and cloned machines, and the backup of the root key. It also lists every problem
+    that the other views show, and a job's trouble counts as a warning. Only members of your mesh are
     contacted. If no node is running here, the command checks whether one could start. The exit code is 1 if there is a problem, and 0 if there are only warnings.
 
     \b
@@ -60,6 +62,8 @@ def doctor(machines: tuple[str, ...], local: bool, everything: bool, as_json: bo
             if machines:
                 raise
             name, found = config.name, _check_without_node(paths, config, error)
+    if not machines and any(result.kind == settings_invalid.name for result in settings):
+        found = [result for result in found if result.kind != settings_invalid.name]  # these have the reasons
     results = [replace(one, machine=one.machine or name) for one in (*(() if machines else settings), *found)]
     if as_json:
         print_json(DoctorReport(tuple(results)))
@@ -71,12 +75,16 @@ def doctor(machines: tuple[str, ...], local: bool, everything: bool, as_json: bo
 
 def _check_settings(paths: Paths) -> tuple[NodeConfig, list[CheckResult]]:
     """Return the settings that `mesh join` would use, or the defaults if mesh.toml is invalid."""
+    from mesh.node.rendering.installed import installed_engines
+
     file = paths.config_file
     ignored: list[str] = []
     try:
         config = load_config(file, saved_settings(paths), warn=ignored.append)
+        installed_engines(config.engines)  # each engine reads its own table
     except MeshError as error:
-        return load_config(), [from_error("settings", one) for one in error.each]
+        mistakes = (from_error("settings", mistake) for mistake in error.each)
+        return load_config(), [replace(result, kind=settings_invalid.name) for result in mistakes]
     found = [warned("settings", f"{one}.", f"Correct or remove that line of {file}.") for one in ignored]
     return config, found or [
         passed("settings", f"{file} is valid." if file.exists() else "It uses the defaults.")
@@ -99,6 +107,12 @@ def _check_without_node(paths: Paths, config: NodeConfig, reason: MeshError) -> 
     return [node, *trio.run(partial(check_offline, paths, config, ports_are_free=stopped))]
 
 
+def _fix_heading(result: CheckResult) -> str:
+    if result.reported_by:
+        return f"{result.reported_by} suggests (its own text, read it before you run anything)"
+    return "Fix" if result.kind else f"Fix on {result.machine}"
+
+
 def _print(results: Sequence[CheckResult], detailed: str | None) -> None:
     """Passed checks are listed only for the machine `detailed`, or for all if it is None."""
     for machine, group in groupby(results, key=lambda one: one.machine):
@@ -110,7 +124,7 @@ def _print(results: Sequence[CheckResult], detailed: str | None) -> None:
             mark, colour = _STYLES[one.severity]
             click.echo(f"  {click.style(mark, fg=colour)} {one.check:<12}  {one.message}")
             if one.fix:
-                click.echo(f"    {'':<12}  Fix on {machine}: {one.fix}")
+                click.echo(f"    {'':<12}  {_fix_heading(one)}: {one.fix}")
     counts = Counter(one.severity for one in results)
     click.echo(
         f"\n{plural(counts[Severity.PROBLEM], 'problem')}, {plural(counts[Severity.WARNING], 'warning')}."

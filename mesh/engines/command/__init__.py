@@ -61,6 +61,12 @@ class Command(Engine[Options]):
 
         return grant_problems(enabled_templates(settings))
 
+    def unusable_templates(self, settings: Mapping[str, object]) -> Mapping[str, str]:
+        from mesh.engines.command.builds import unusable_templates
+        from mesh.engines.command.shipped import enabled_templates
+
+        return unusable_templates(enabled_templates(settings))
+
     def uses_gpu(self, build: Build, needs: Sequence[str]) -> bool:  # noqa: ARG002 - the template decides
         return bool(build.place) and template_of(build.place).gpu
 

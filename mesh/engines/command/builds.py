@@ -12,7 +12,7 @@ from pathlib import Path
 
 from mesh.config.node_files import node_file_test
 from mesh.engines.command.installation import default_variables, installation
-from mesh.engines.command.templates import Template, write_template
+from mesh.engines.command.templates import Template, program_name, write_template
 from mesh.engines.contract import Build
 from mesh.engines.sandbox.paths import holds_node_files, libraries
 from mesh.system import sandbox
@@ -38,6 +38,12 @@ def usable_builds(templates: Mapping[str, Template]) -> Iterator[Build]:
 def grant_problems(templates: Mapping[str, Template]) -> tuple[str, ...]:
     builds = _builds(templates)
     return tuple(problem for name in builds for problem in _problems(name, builds))
+
+
+def unusable_templates(templates: Mapping[str, Template]) -> dict[str, str]:
+    builds = _builds(templates)
+    missing = {name: program_name(template) for name, template in templates.items() if name not in builds}
+    return missing | {name: "" for name in builds if any(_problems(name, builds))}
 
 
 @cache

@@ -10,16 +10,14 @@ import trio
 
 from mesh.config.values import write_endpoint
 from mesh.gossip.events import IdentityClash, Member
-from mesh.model.doctor import CheckResult, failed
 from mesh.model.ids import NodeId
-from mesh.model.words import listed
-from mesh.node.doctor.local import JOIN_AGAIN
+from mesh.model.problems.kinds.machines import cloned, machine_subject
+from mesh.model.problems.problem import Problem
 from mesh.node.doctor.probes import PortProber
 from mesh.node.runtime import Node
 from mesh.wire.effects import Address, DatagramReceived
 from mesh.wire.gossip import Ping
 
-CHECK = "identity"
 _MAX_ADDRESSES = 16
 """For each member."""
 
@@ -28,6 +26,8 @@ class CloneWatch:
     def __init__(self, node: Node, prober: PortProber) -> None:
         self._node, self._prober = node, prober
         self._heard: dict[NodeId, list[Address]] = {}
+        self._suspected: set[NodeId] = set()
+        self.problems: dict[NodeId, Problem] = {}
         node.listeners.append(self._listen)
 
     def _listen(self, event: object) -> None:
@@ -44,9 +44,20 @@ class CloneWatch:
     def _remember(self, node: NodeId, address: Address) -> None:
         others = [one for one in self._heard.get(node, ()) if one != address]
         self._heard[node] = [*others, address][-_MAX_ADDRESSES:]
+        self._suspected.add(node)
 
-    async def check(self, member: Member) -> list[CheckResult]:
-        """Return a problem if another process answers with the key of `member`."""
+    async def check_suspected(self) -> None:
+        """Check the members of which a copy has been heard since the last call, or was found then."""
+        suspected, self._suspected = self._suspected | self.problems.keys(), set()
+        for node in suspected:
+            member = self._node.core.membership.view(node)
+            if member is not None and member.is_online:
+                await self.check(member)
+            else:
+                self.problems.pop(node, None)
+
+    async def check(self, member: Member) -> None:
+        """Record a problem if another process answers with the key of `member`."""
         copies: list[str] = []
 
         async def ask(address: Address) -> None:
@@ -56,15 +67,10 @@ class CloneWatch:
         async with trio.open_nursery() as nursery:
             for address in self._heard.get(member.node, ()):
                 nursery.start_soon(ask, address)
-        if not copies:
-            return []
-        machines = listed(sorted({write_endpoint(member.address), *copies}))
-        message = (
-            f"The machines at {machines} run as the same node, and only one of them gets work. Their disk was "
-            "cloned, or the data folder was copied."
-        )
-        fix = (
-            "Stop these nodes. On all but the original, delete `identity` and `identity.key` from the data folder. "
-            f"Start the original again. For each copy: {JOIN_AGAIN}"
-        )
-        return [failed(CHECK, message, fix)]
+        if copies:
+            addresses = tuple(sorted({write_endpoint(member.address), *copies}))
+            self.problems[member.node] = cloned(
+                machine_subject(member.node, member.name), addresses=addresses
+            )
+        else:
+            self.problems.pop(member.node, None)

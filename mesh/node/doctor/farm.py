@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import cached_property
 
 from mesh.config.releases import release_numbers
@@ -13,15 +14,17 @@ from mesh.gossip.events import Member
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.doctor import CheckResult, Severity, failed, passed, warned
 from mesh.model.features import UNANNOUNCED_RELEASE, Feature
-from mesh.model.ids import short
+from mesh.model.problems.kinds.machines import banned
+from mesh.model.problems.problem import Problem
 from mesh.model.status import NodeState, Stage
-from mesh.model.words import duration, listed
+from mesh.model.words import listed
+from mesh.node.doctor.clocks import ClockComparison, Offset
+from mesh.node.doctor.findings import merged, result_of
 from mesh.node.doctor.local import RESTART
+from mesh.node.status.network_problems import site_problem
 from mesh.sites.diagnosis import Diagnosis
-from mesh.system import commands
 from mesh.wire.journal import CheckupAnswer, CheckupLine
 
-MAX_CLOCK_SECONDS = 5.0
 _NAMED = 3
 _UPGRADE = "Stop the node with `mesh leave`, install {what}, and start it again with `mesh join`."
 
@@ -34,24 +37,16 @@ class Examination:
     answer: CheckupAnswer | None = None
     reached: tuple[bool, bool] | None = None
     """Whether the member's TCP and UDP port answered, if they were probed."""
-    clock: tuple[float, float] | None = None
-    """How many seconds the member's clock is ahead of the asking node's, and the uncertainty of that."""
-    clones: Sequence[CheckResult] = ()
-    """The copies of the member that the asking node has found itself."""
+    clock: Offset | None = None
     diagnosis: Diagnosis | None = None
     """What the asking node's failed attempts show, if the member is offline."""
 
 
-def clock_offset(sent_ms: int, answer: CheckupAnswer, received_ms: int) -> tuple[float, float]:
-    """Compute the offset and its uncertainty as NTP does (RFC 5905, section 8)."""
-    there, back = answer.received_ms - sent_ms, received_ms - answer.answered_ms
-    return (there - back) / 2000, abs(there + back) / 2000
-
-
-def read_line(line: CheckupLine) -> CheckResult:
-    """A severity of a later release counts as a warning."""
-    known = {severity.value: severity for severity in Severity}
-    return CheckResult(line.check, known.get(line.severity, Severity.WARNING), line.message, line.fix)
+def read_line(line: CheckupLine, reported_by: str = "") -> CheckResult:
+    """A severity of a later release counts as a warning. Line breaks are removed, so that no text can pose as another result."""
+    severity = {known.value: known for known in Severity}.get(line.severity, Severity.WARNING)
+    check, message, fix = (" ".join(text.split()) for text in (line.check, line.message, line.fix))
+    return CheckResult(check, severity, message, fix, reported_by=reported_by)
 
 
 def _release(member: Member) -> str:
@@ -62,50 +57,50 @@ def _release_order(member: Member) -> list[int]:
     return release_numbers(_release(member))
 
 
-def _offline(member: Member, diagnosis: Diagnosis | None) -> CheckResult:
-    message = "It has stopped answering, and was not checked."
-    fix = "Check its power and its network, and start its node with `mesh join`."
-    if member.absent:
-        message = "It is a member, but is offline and was not seen to stop in order."
-    if diagnosis is not None:
-        message, fix = f"{message} {diagnosis.finding}", diagnosis.advice
-    if member.absent:
-        fix += f" If it is gone for good, run `mesh remove {short(member.node)}` on an admin's machine."
-    return warned("node", message, fix)
-
-
 class FarmComparison:
     def __init__(self, members: Sequence[Member], examined: Sequence[Examination]) -> None:
         """`members` lists all known nodes. The first of `examined` is the asking node."""
         self._online = [member for member in members if member.is_online]
-        self._examined = examined
+        self._members, self._examined = members, examined
         self._asker = examined[0].member
+        self.clocks = ClockComparison([(known.member, known.clock) for known in examined if known.clock])
 
-    def results(self, one: Examination) -> Iterator[CheckResult]:
-        member, diagnosis = one.member, one.diagnosis
-        if diagnosis is not None and diagnosis.is_running:
-            yield failed("firewall", diagnosis.finding, diagnosis.advice)
-        elif member.state is NodeState.LEFT:
+    def results(
+        self, one: Examination, problems: Sequence[Problem] = (), own: Sequence[CheckResult] = ()
+    ) -> list[CheckResult]:
+        """`problems` are to be listed under this member. `own` has the asking node's checks of itself."""
+        if not one.member.is_online and any(problem.kind != banned.name for problem in problems):
+            return merged((), problems)  # they say why it was not checked
+        return merged([*own, *self._checks(one)], problems)
+
+    def _checks(self, one: Examination) -> Iterator[CheckResult]:
+        member = one.member
+        if member.state is NodeState.LEFT:
             yield passed("node", "It was stopped, and was not checked.")
         elif member.pooled and member.state is NodeState.DEAD:
             yield passed("node", "It was a pool's worker, and is not expected back.")
         elif member.meta.temporary and member.state is NodeState.DEAD:
             yield passed("node", "It was a cloud machine, and is not expected back.")
         elif not member.is_online:
-            yield _offline(member, diagnosis)
+            yield self._out_of_reach(one)
         else:
-            own = list(self._own_report(one))
-            yield from own
-            yield from (clone for clone in one.clones if all(line.check != clone.check for line in own))
+            yield from self._own_report(one)
             yield from self._firewall(one)
             yield from self._multicast(one)
             yield from self._clock(one)
             yield self._releases(member)
             yield from self._engines(member)
 
+    def _out_of_reach(self, one: Examination) -> CheckResult:
+        site = site_problem(one.member.meta.site, [one.member.name], self._members)
+        message, fix = "It is unreachable, and was not checked.", f"{site.fixes[0].text}."
+        if one.diagnosis is not None:
+            message, fix = f"{message} {one.diagnosis.finding}", f"{fix} Otherwise: {one.diagnosis.advice}"
+        return warned("node", message, fix)
+
     def _own_report(self, one: Examination) -> Iterator[CheckResult]:
         if one.answer is not None:
-            yield from map(read_line, one.answer.lines)
+            yield from (read_line(line, one.member.name) for line in one.answer.lines)
         elif not one.member.meta.features & Feature.JOURNAL:
             fix = _UPGRADE.format(what=f"release {_release(self._asker)}")
             yield warned("node", "Its release cannot check its own disk, devices and clock.", fix)
@@ -120,12 +115,13 @@ class FarmComparison:
         for index, protocol in enumerate(("TCP", "UDP")):
             if not one.reached[index]:
                 command = f" with `{one.answer.open_commands[index]}`" if one.answer else ""
-                yield (warned if index else failed)(
+                result = (warned if index else failed)(
                     "firewall",
                     f"{protocol} from {prober} does not reach it at {where}.",
                     f"Open {protocol} port {port} in its firewall{command}. If it is on another network, give it its "
                     "own site with `mesh join --site`.",
                 )
+                yield self._quoting(one, result)
         if all(one.reached):
             yield passed("firewall", f"TCP and UDP from {prober} reach it at {where}.")
 
@@ -158,37 +154,26 @@ class FarmComparison:
         elif ports[answer.discovery_port] > 1:
             site = one.member.meta.site
             seed = next(m for m in self._online if m.node != one.member.node and m.meta.site == site)
-            yield warned(
+            result = warned(
                 "multicast",
                 "It hears no beacons from other nodes, so it may not find them when their addresses change.",
                 f"Open UDP port {answer.discovery_port} with `{answer.open_commands[2]}`. If the network drops multicast, "
                 f'add `seeds = ["{write_endpoint(seed.address)}"]` at the top of mesh.toml and {RESTART}.',
             )
+            yield self._quoting(one, result)
 
-    @cached_property
-    def _clocks(self) -> list[float]:
-        """The clock offsets, sorted so that their median is in the middle."""
-        return sorted(one.clock[0] for one in self._examined if one.clock is not None)
+    def _quoting(self, one: Examination, result: CheckResult) -> CheckResult:
+        """Mark a result whose fix has a command from the member's answer."""
+        is_foreign = one.answer is not None and one.member.node != self._asker.node
+        return replace(result, reported_by=one.member.name) if is_foreign else result
 
     def _clock(self, one: Examination) -> Iterator[CheckResult]:
-        if one.clock is None or len(self._clocks) < 2:
+        if one.clock is None or len(self.clocks.offsets) < 2:
             return
-        # Of only two clocks, either may be the wrong one.
-        majority = len(self._clocks) > 2
-        ahead = one.clock[0] - (self._clocks[(len(self._clocks) - 1) // 2] if majority else 0.0)
-        reference = "the other machines" if majority else self._asker.name
-        if abs(ahead) - one.clock[1] > MAX_CLOCK_SECONDS:
-            fix = f"Run `{commands.SYNC_CLOCK}`"
-            if one.member.meta.system != self._asker.meta.system:
-                fix = "Turn on automatic time in the system's settings"
-            yield warned(
-                "clocks",
-                f"Its clock is {duration(abs(ahead))} {'ahead of' if ahead > 0 else 'behind'} {reference}. Schedules, "
-                "certificates and the history depend on it.",
-                f"{fix}{'' if majority else ' on both machines'}.",
-            )
-        elif majority or one.member.node != self._asker.node:
-            yield passed("clocks", f"Its clock agrees with {reference}.")
+        if problem := self.clocks.problem(one.member.node):
+            yield result_of(problem)
+        elif self.clocks.has_majority or one.member.node != self._asker.node:
+            yield passed("clocks", f"Its clock agrees with {self.clocks.reference_name}.")
 
     @cached_property
     def _newest(self) -> Member:

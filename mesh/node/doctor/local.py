@@ -4,29 +4,34 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
+from typing import Any
 
 from mesh.blocks.disk import probe_write_error
 from mesh.config.consent import HOW_TO_AGREE, consent
 from mesh.config.extension import runtime_name
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
+from mesh.engines.contract import Engine
 from mesh.engines.registry import engines
 from mesh.engines.sandbox.setting import unsandboxed_renderers
 from mesh.engines.sandbox.trial import sandbox_error
 from mesh.identity.folder import damage
 from mesh.identity.identity import Identity
 from mesh.identity.keys import has_root_key, was_exported
-from mesh.identity.renewal import WARN_BEFORE
 from mesh.media.codecs import codec_version
 from mesh.model.alerts import SendResult
 from mesh.model.doctor import CheckResult, failed, from_error, passed, warned
+from mesh.model.ids import NodeId
+from mesh.model.problems.kinds import certificates, machines, templates
 from mesh.model.words import listed, size
+from mesh.node.doctor.findings import result_of
 from mesh.node.membership.local_member import saved_standing
 from mesh.node.rendering.installed import limit_problem, withheld
+from mesh.node.status.machine_problems import certificate_problem
 from mesh.node.storage.disk_space import disk_spaces, nearest_existing
 from mesh.system import commands, diagnostics, sandbox
 from mesh.system import paths as system_paths
@@ -35,7 +40,6 @@ from mesh.wire.gossip import EngineBuild
 
 _LONG_HOME = 70
 RESTART = "restart the node"
-JOIN_AGAIN = "Run `mesh invite` on an admin's machine, then run `mesh join --code` here and enter the code."
 
 
 def check_machine(
@@ -62,18 +66,11 @@ def check_machine(
 
 def check_certificates(identity: Identity, now: datetime) -> Iterator[CheckResult]:
     ends = identity.certificate.not_valid_after_utc
+    problem = certificate_problem(machines.machine_subject(identity.node_id, identity.node_name), ends, now)
     if damaged := damage(identity):
-        yield from_error("certificates", damaged)
-    elif now > ends:
-        yield failed(
-            "certificates", f"The certificate expired on {ends:%Y-%m-%d}.", f"Stop the node. {JOIN_AGAIN}"
-        )
-    elif now > ends - WARN_BEFORE and not identity.is_pool_worker:
-        yield warned(
-            "certificates",
-            f"The certificate expires on {ends:%Y-%m-%d}, and has not been renewed.",
-            "Run `mesh join` here and on an admin's machine at the same time. The node then renews it.",
-        )
+        yield replace(from_error("certificates", damaged), kind=certificates.keys_damaged.name)
+    elif problem and (now > ends or not identity.is_pool_worker):
+        yield result_of(problem)
     else:
         yield passed("certificates", f"The certificate is valid until {ends:%Y-%m-%d}, and renews itself.")
 
@@ -121,7 +118,7 @@ def check_disks(paths: Paths, config: NodeConfig) -> Iterator[CheckResult]:
             yield failed("disk", message, f"Free some space and make that folder writable, or {elsewhere}.")
         elif space.is_low:
             fix = f"Free {size(space.min_free - space.free)} on that disk, or {elsewhere}."
-            yield warned("disk", f"Only {space}.", fix)
+            yield replace(warned("disk", f"Only {space}.", fix), kind=machines.disk_low.name)
         else:
             yield passed("disk", f"{space}.")
     cache, former = paths.blocks(config.cache), paths.blocks(replace(config.cache, folder=""))
@@ -190,18 +187,30 @@ def check_sandbox(paths: Paths, config: NodeConfig) -> CheckResult:
     return passed("sandbox", message)
 
 
+def unusable_engines(
+    config: NodeConfig, builds: Sequence[EngineBuild], disabled: Collection[str]
+) -> Iterator[Engine[Any]]:
+    """Yield the engines that are configured and have no build, unless their templates explain that."""
+    found = {build.name for build in builds} | set(disabled)
+    for engine in engines():
+        table = config.engines.get(engine.name)
+        if table and engine.name not in found and not engine.unusable_templates(table):
+            yield engine
+
+
 def check_engines(paths: Paths, config: NodeConfig, builds: Sequence[EngineBuild]) -> Iterator[CheckResult]:
     if not config.slots:
         yield passed("engines", "This machine is set not to render.")
         return
-    found = {build.name for build in builds} | set(disabled_engines(paths, config))
+    for engine in unusable_engines(config, builds, disabled_engines(paths, config)):
+        message = f"[engines.{engine.name}] is set, but no working {engine.name} renderer was found."
+        fix = f"Correct the programs in that table of {paths.config_file} and {RESTART}. {engine.how_to_install('')}"
+        yield replace(warned("engines", message, fix.strip()), kind=machines.engine_unusable.name)
+    machine = machines.machine_subject(NodeId(b""), config.name)
     for engine in engines():
-        if config.engines.get(engine.name) and engine.name not in found:
-            yield warned(
-                "engines",
-                f"[engines.{engine.name}] is set, but no working {engine.name} renderer was found.",
-                f"Correct the programs in that table of {paths.config_file} and {RESTART}. {engine.how_to_install('')}".strip(),
-            )
+        for name, program in engine.unusable_templates(config.engines.get(engine.name, {})).items():
+            if program:
+                yield result_of(templates.program_missing(machine, template=name, program=program))
     if problem := limit_problem(config.engines)[1]:
         message, _, fix = problem.rpartition(". ")
         yield warned("engines", f"{message}.", fix)
@@ -216,12 +225,18 @@ def check_engines(paths: Paths, config: NodeConfig, builds: Sequence[EngineBuild
 def check_devices(config: NodeConfig, builds: Sequence[EngineBuild]) -> Iterator[CheckResult]:
     if not config.slots:
         return
-    problems = [one for engine in engines() for one in engine.problems(config.engines.get(engine.name, {}))]
-    for problem in problems:
+    problems = [
+        (engine, text)
+        for engine in engines()
+        for text in engine.problems(config.engines.get(engine.name, {}))
+    ]
+    for engine, problem in problems:
         message, _, advice = problem.partition(". ")
         advice = advice and f"{advice.rstrip('.')}."
         check = f"Once that is corrected, run `mesh engines test` and {RESTART}."
-        yield warned("devices", f"{message.rstrip('.')}.", f"{advice} {check}".strip())
+        is_template = bool(engine.unusable_templates(config.engines.get(engine.name, {})))
+        result = warned("devices", f"{message.rstrip('.')}.", f"{advice} {check}".strip())
+        yield replace(result, kind=templates.refused.name if is_template else "")
     if not problems:
         with_gpu = [f"{one.name} {one.build}" for one in builds if "gpu" in one.offers]
         offered = f"{listed(with_gpu)} can use a GPU" if with_gpu else "No renderer uses a GPU"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import secrets
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import field, replace
 from pathlib import Path
 
@@ -17,23 +17,26 @@ from mesh.gossip.events import AddressesFound, Member
 from mesh.identity.certificates import utc_now
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.alerts import SendResult
-from mesh.model.doctor import CheckResult, DoctorReport, failed, passed, warned
+from mesh.model.doctor import CheckResult, DoctorReport, failed, passed
 from mesh.model.features import Feature
-from mesh.model.ids import NodeId
+from mesh.model.ids import JobId, NodeId
+from mesh.model.problems.problem import Problem, SubjectKind
 from mesh.model.status import Stage
 from mesh.net.discovery.beacons import INTERVAL
+from mesh.node.doctor.clocks import Offset, WrongClocks, clock_offset
 from mesh.node.doctor.clones import CloneWatch
-from mesh.node.doctor.farm import Examination, FarmComparison, clock_offset, read_line
+from mesh.node.doctor.farm import Examination, FarmComparison, read_line
+from mesh.node.doctor.findings import for_asker
 from mesh.node.doctor.local import check_disks, check_machine, check_notify, check_rendering
 from mesh.node.doctor.probes import PortProber
+from mesh.node.doctor.settings_watch import SettingsWatch
 from mesh.node.journal.sending import check_urls
 from mesh.node.journal.service import JournalService
 from mesh.node.journal.writer import unix_ms
 from mesh.node.monitoring.service_tasks import ServiceTasks
-from mesh.node.network.isolation import JOIN_OTHER_MESH
 from mesh.node.runtime import Node
+from mesh.node.status.machine_problems import diagnosis_of
 from mesh.node.status.site_check import check_other_sites
-from mesh.sites.diagnosis import diagnose
 from mesh.system import commands
 from mesh.wire.effects import DatagramReceived, MessageReceived, SendFailed
 from mesh.wire.journal import (
@@ -50,6 +53,8 @@ _EXPLORE_SECONDS = 10.0
 """How long a node that has just started waits for its search for renderers."""
 _CHECKUP_SECONDS = 15.0
 """The test frame must end this long after a checkup began, so that the answer is in time."""
+_WATCH_SECONDS = 15.0
+"""The interval at which the findings that other views show are brought up to date."""
 _AT_ONCE = 64
 _MAX_ASKERS = 8
 _WITNESSES = 3
@@ -78,6 +83,10 @@ class Doctor:
         self._node, self._journal = node, journal
         self._prober = PortProber(node)
         self._clones = CloneWatch(node, self._prober)
+        self._clocks = WrongClocks(self._measure_clock)
+        self._settings = SettingsWatch(node)
+        self.all_problems: Callable[[], Iterable[Problem]] = tuple
+        """Returns the collector's list."""
         self.port_problems: list[CheckResult] = []
         """Ports that the node could not open, and runs without."""
         self.folders: Callable[[], list[Path]] = list
@@ -97,7 +106,33 @@ class Doctor:
         """Answer other nodes until cancelled. `examine` also works without this."""
         self._askers.clear()
         async with self._tasks.running():
-            await trio.sleep_forever()
+            while True:
+                await trio.sleep(_WATCH_SECONDS)
+                await self._watch()
+
+    async def _watch(self) -> None:
+        before = self.problems()
+        await self._clones.check_suspected()
+        await self._clocks.check()
+        await self._settings.check()
+        if self.problems() != before:
+            self._node.revision.bump()
+
+    def problems(self) -> list[Problem]:
+        """Return the findings that need a probe or a file, as of their last check."""
+        return [*self._clones.problems.values(), *self._clocks.problems(), *self._settings.problems]
+
+    def _trouble(self) -> list[Problem]:
+        return [problem for problem in self.all_problems() if not problem.is_routine]
+
+    def _is_own(self, problem: Problem) -> bool:
+        """Return whether the subject is this machine, or something that only this machine knows."""
+        subject = problem.subject
+        if subject.kind == SubjectKind.JOB:
+            return self._node.jobs.manifest(JobId(bytes.fromhex(subject.id))) is None  # a request
+        if subject.kind == SubjectKind.MACHINE:
+            return subject.id == self._node.me.hex()
+        return subject.kind != SubjectKind.SITE
 
     def _listen(self, event: object) -> None:
         match event:
@@ -142,19 +177,24 @@ class Doctor:
                 member = self._node.core.membership.view(asker)
                 probes = member is not None and request.probe_back and self._is_near(member)
                 reached = await self._prober.probe(member) if member and probes else None
-                found = replace(await self._checkup(), reached=reached)
+                answer, checked = await self._checkup()
+                results = for_asker(checked, filter(self._is_own, self._trouble()))
+                found = replace(answer, lines=_lines(results), reached=reached)
             self._node.transport.send(asker, replace(found, number=request.number, received_ms=received_ms))
         self._askers.discard((asker, type(request)))
 
-    async def _checkup(self) -> CheckupAnswer:
+    async def _checkup(self) -> tuple[CheckupAnswer, list[CheckResult]]:
+        """Return an answer without lines, and the results for them."""
         node, config = self._node, self._node.config
         deadline = trio.current_time() + _CHECKUP_SECONDS
-        clones = await self._clones.check(self._me)
+        await self._clones.check(self._me)
         hears_beacons = await self._hears_beacons()
         async with self._checking:
             with trio.move_on_after(_EXPLORE_SECONDS):
                 while node.presence.meta().stage == Stage.EXPLORING:
                     await node.revision.wait_change(node.revision.number)
+            with trio.move_on_at(deadline):
+                await self._settings.check()
             if self._urls is None:
                 self._urls = await check_urls(config.notify)
             errors = self._journal.errors
@@ -173,11 +213,14 @@ class Doctor:
             with trio.move_on_at(deadline):  # on a busy machine, just starting its processes can take longer
                 rendering = check_rendering(node.paths, config, deadline - trio.current_time())
                 results += await trio.to_thread.run_sync(list, rendering, abandon_on_cancel=True)
-        lines = tuple(map(_line, (*clones, *self._check_network(), *node.health.results(), *results)))
+        listening = passed(
+            "ports", f"It listens on TCP and UDP at {write_endpoint(node.network_monitor.address)}."
+        )
+        services = passed("services", "No service has failed.")  # a service's problem replaces it
         tcp, udp, discovery = (clipped(command, 1024) for command in opening)
-        return CheckupAnswer(
+        answer = CheckupAnswer(
             number=0,
-            lines=lines[:MAX_CHECKS],
+            lines=(),
             received_ms=unix_ms(),
             answered_ms=unix_ms(),
             discovery_port=config.discovery.port if config.discovery.enabled else 0,
@@ -186,6 +229,7 @@ class Doctor:
             open_commands=(tcp, udp, discovery),
             reached=None,
         )
+        return answer, [listening, *self.port_problems, services, *results]
 
     async def _disk_checkup(self) -> CheckupAnswer:
         checks = check_disks(self._node.paths, self._node.config)
@@ -196,7 +240,7 @@ class Doctor:
             )
         return CheckupAnswer(
             number=0,
-            lines=tuple(map(_line, results)),
+            lines=_lines(results),
             received_ms=unix_ms(),
             answered_ms=unix_ms(),
             discovery_port=0,
@@ -205,19 +249,6 @@ class Doctor:
             open_commands=("", "", ""),
             reached=None,
         )
-
-    def _check_network(self) -> Iterator[CheckResult]:
-        node = self._node
-        yield passed("ports", f"It listens on TCP and UDP at {write_endpoint(node.network_monitor.address)}.")
-        yield from self.port_problems
-        if other_mesh := node.network_monitor.other_mesh:
-            yield warned("multicast", other_mesh, JOIN_OTHER_MESH)
-        elif alone := node.network_monitor.alone:
-            yield warned(
-                "firewall",
-                "No other node answers.",
-                f"Start the other nodes with `mesh join`. {alone.partition('. ')[2]}",
-            )
 
     async def _hears_beacons(self) -> bool:
         """Only listens. Every node sends a beacon at a fixed interval."""
@@ -260,33 +291,46 @@ class Doctor:
                 nursery.start_soon(examine, member)
             if includes_me:
                 nursery.start_soon(check_sites)
-            own = await self._checkup()
+            own, checked = await self._checkup()
         seen = [one.answer.reached for one in examined if one.answer and one.answer.reached]
         reached = (any(tcp for tcp, _ in seen), any(udp for _, udp in seen)) if seen else None
         examined.sort(key=lambda one: (one.member.name, one.member.node))
         examined.insert(0, Examination(self._me, own, reached, (0.0, 0.0)))
         comparison = FarmComparison(members, examined)
-        return DoctorReport(
-            tuple(
-                replace(result, machine=one.member.name)
-                for one in examined
-                if not only or one.member.node in only
-                for result in (*comparison.results(one), *(between_sites if one is examined[0] else ()))
-            )
-        )
+        self._clocks.record(comparison.clocks)
+        node.revision.bump()
+        by_machine: dict[str, list[Problem]] = {}
+        for problem in self._trouble():
+            is_machine = problem.subject.kind == SubjectKind.MACHINE
+            by_machine.setdefault(problem.subject.id if is_machine else node.me.hex(), []).append(problem)
+        results: list[CheckResult] = []
+        for examination in examined:
+            member = examination.member
+            if not only or member.node in only:
+                own_checks = [*checked, *between_sites] if member.node == node.me else []
+                found = comparison.results(examination, by_machine.get(member.node.hex(), ()), own_checks)
+                results += (replace(result, machine=member.name) for result in found)
+        return DoctorReport(tuple(results))
 
     async def _examine(self, member: Member, *, probe_back: bool) -> Examination:
-        reached = await self._prober.probe(member) if self._is_near(member) else None
-        clones = await self._clones.check(member) if member.is_online else []
         if not member.is_online:
-            diagnosis = diagnose(self._node.core.addresses.book.candidates(member.node), trio.current_time())
-            return Examination(member, diagnosis=diagnosis and replace(diagnosis, here=self._me.name))
+            return Examination(member, diagnosis=diagnosis_of(self._node, member))
+        reached = await self._prober.probe(member) if self._is_near(member) else None
+        await self._clones.check(member)
         if not member.meta.features & Feature.JOURNAL:
-            return Examination(member, reached=reached, clones=clones)
+            return Examination(member, reached=reached)
         sent_ms = unix_ms()
         asked = await self._ask(member, CheckupRequest(secrets.randbits(60), probe_back))
         clock = clock_offset(sent_ms, asked.answer, asked.received_ms) if asked.answer else None
-        return Examination(member, asked.answer, reached, clock, clones)
+        return Examination(member, asked.answer, reached, clock)
+
+    async def _measure_clock(self, member: Member) -> Offset | None:
+        """The disk check is the cheapest request whose answer has the time."""
+        if member.node == self._node.me:
+            return 0.0, 0.0
+        sent_ms = unix_ms()
+        asked = await self._ask(member, DiskCheckRequest(secrets.randbits(60)))
+        return clock_offset(sent_ms, asked.answer, asked.received_ms) if asked.answer else None
 
     async def examine_disks(self, node: NodeId) -> DoctorReport:
         """Check only the disks of one member. Raises DisksUnknown."""
@@ -301,7 +345,8 @@ class Doctor:
             answer = (await self._ask(member, DiskCheckRequest(secrets.randbits(60)))).answer
         if answer is None:
             raise DisksUnknown(name=name, reason="it did not answer, and may need an upgrade")
-        return DoctorReport(tuple(replace(read_line(line), machine=name) for line in answer.lines))
+        author = "" if node == self._node.me else name
+        return DoctorReport(tuple(replace(read_line(line, author), machine=name) for line in answer.lines))
 
     async def _ask(self, member: Member, request: _Request) -> _Asked:
         asked = self._asked[member.node, request.number] = _Asked()
@@ -312,6 +357,13 @@ class Doctor:
         finally:
             del self._asked[member.node, request.number]
         return asked
+
+
+def _lines(results: list[CheckResult]) -> tuple[CheckupLine, ...]:
+    """If there are too many, passed checks are left out first."""
+    if len(results) > MAX_CHECKS:
+        results = sorted(results, key=lambda result: not result.fix)
+    return tuple(map(_line, results[:MAX_CHECKS]))
 
 
 def _line(result: CheckResult) -> CheckupLine:

@@ -16,16 +16,20 @@ from mesh.journal.notifier import BACKLOG_DAYS
 from mesh.journal.table import DAY_MS
 from mesh.model.alerts import AlertEvent
 from mesh.model.controls import ScoutStatus
-from mesh.model.delivery import UNDER_WAY, DeliveryState
+from mesh.model.delivery import UNDER_WAY
 from mesh.model.ids import JobId, short
-from mesh.model.machines import Hold
+from mesh.model.problems.kinds.job_controls import awaits_review
+from mesh.model.problems.kinds.job_results import frames_failed
+from mesh.model.problems.problem import Problem
 from mesh.model.status import ENDED, JobState
 from mesh.model.verdict import Verdict
 from mesh.model.words import duration, plural
 from mesh.node.journal.history import KEPT_DAYS, job_record
 from mesh.node.journal.writer import JournalWriter, unix_ms
 from mesh.node.runtime import Node
-from mesh.node.status.report import failures, job_status
+from mesh.node.status.report import failures, job_status, reasons
+from mesh.node.status.undelivered import delivery_problem
+from mesh.node.status.wait_reasons import wait_problem
 from mesh.sched import notifications as sched
 from mesh.sched.events import Watch
 from mesh.sched.view_types import JobView
@@ -152,11 +156,12 @@ class JobWatch:
         if view.reuse:
             rendered += f" ({view.reuse.text(len(view.manifest.frames))})"
         episode: tuple[EditName, ...]
+        ref = reasons(self._node).ref(view)
         verdict = (status := job_status(self._node, view)).verdict
         if view.state is JobState.FAILED:
             event, verb, episode = AlertEvent.JOB_FAILED, "has failed", REVIVING
             last = "".join(f" Last error: {one}." for one in failures(self._node, view)[:1])
-            text = f"{view.frames_failed} of {frames} failed. See: mesh logs {short(job)}.{last}"
+            text = f"of its {frames}, {frames_failed(ref, count=view.frames_failed).message}.{last}"
         elif verdict is Verdict.OUTDATED and state not in UNDER_WAY:
             event, verb, episode = AlertEvent.JOB_DELIVERED, "is rendered, but outdated", _NEW_EPOCH
             text = f"{frames}, {rendered}, but {status.outdated}."
@@ -165,7 +170,9 @@ class JobWatch:
             text = f"{frames}, {rendered} and saved on {self._node.directory.node_name(view.submitter)}."
         elif verdict is Verdict.RENDERED:
             event, verb, episode = AlertEvent.JOB_DELIVERED, f"is rendered{again}", _NEW_EPOCH
-            text = f"{frames}, {rendered}. If you have not saved them yet, run: mesh collect {short(job)}"
+            text = (
+                f"{frames}, {rendered}. If you have not saved them yet, run: {ref.collect().placed_command}"
+            )
         else:
             return
         at_ms = min(unix_ms(), max(view.ended_ms, view.delivery.unix_ms) or unix_ms())
@@ -181,44 +188,38 @@ class JobWatch:
         last = "".join(
             f" Last error: {one}." for one in failures(self._node, view)[: min(1, scouting.failed)]
         )
-        text = f"{scouting.summary}.{last} Render the rest with: mesh resume {short(job)}"
+        review = awaits_review(
+            reasons(self._node).ref(view), summary=scouting.summary, failed=scouting.failed
+        )
+        text = f"{review.message}.{last}" if last else review.message
         self._writer.raise_alert(key, _alert(event, view, "is paused for review", text), unix_ms())
 
     def _set_stall(self, job: JobId, view: JobView | None) -> None:
         """Raise the alert for the job's present stall, if there is one, and clear those for earlier ones."""
         event, key = AlertEvent.JOB_STALLED, None
         since = self._stalled_since.pop(job, unix_ms())
-        if view is not None and not view.unlisted and self._is_stalled(view):
+        if view is not None and (problem := self._obstacle(view)):
             self._stalled_since[job] = since
             if abs(unix_ms() - since) < _STALL_MS:
                 self._polled[job] = _SETTLE_POLLS
                 return
-            status = job_status(self._node, view)
-            reason = status.delivery_waiting if view.state in ENDED else status.waiting
             again = self._newest_edit(job, *REVIVING)
             key = alert_key(event, job, view.buckets_done, again)
-            text = f"{view.frames_done} of {plural(len(view.manifest.frames), 'frame')} rendered; {reason}"
+            text = f"{view.frames_done} of {plural(len(view.manifest.frames), 'frame')} rendered; {problem.message}"
             self._writer.raise_alert(key, _alert(event, view, "is stalled", text), since)
         for entry, alert in self._writer.open_alerts(event):
             if alert.job == job and entry.key != key:
                 self._writer.clear(entry)
 
-    def _is_stalled(self, view: JobView) -> bool:
-        """Return whether the job cannot continue without help. Waiting for its turn or for a schedule is no stall."""
-        waits = view.waits
-        if view.state in ENDED:
-            return view.state is not JobState.CANCELLED and view.delivery.state is DeliveryState.HELD
-        if view.state is JobState.PAUSED or view.activities or waits.limited:
-            return False
-        if waits.after:
-            before = map(self._views.job, waits.after)
-            return any(one is None or one.state in (JobState.FAILED, JobState.CANCELLED) for one in before)
-        held = filter(None, map(self._node.core.membership.view, waits.held))
-        if any(member.meta.hold == Hold.OFF_SCHEDULE for member in held):
-            return False
-        return bool(waits.obstacles or waits.scene or waits.away_frames) or any(
-            one.is_current for one in view.missing
-        )
+    def _obstacle(self, view: JobView) -> Problem | None:
+        """Return the problem that needs a person, once the job has come to a stop. A review has an alert of its own."""
+        if view.unlisted or view.activities or view.state is JobState.CANCELLED:
+            return None
+        context = reasons(self._node)
+        for problem in filter(None, (wait_problem(context, view), delivery_problem(context, view))):
+            if problem.needs_person and not problem.is_routine and problem.kind != awaits_review.name:
+                return problem
+        return None
 
 
 def _alert(event: AlertEvent, view: JobView, verb: str, text: str) -> Alert:

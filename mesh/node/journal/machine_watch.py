@@ -19,13 +19,15 @@ from mesh.journal.table import DAY_MS
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.alerts import AlertEvent
 from mesh.model.features import Feature
-from mesh.model.ids import NodeId, short
-from mesh.model.site_status import site_words
+from mesh.model.ids import NodeId
+from mesh.model.problems.kinds.machines import disk_low, machine_subject
+from mesh.model.problems.kinds.network import some_names
+from mesh.model.problems.problem import Problem
 from mesh.model.status import NodeState
-from mesh.model.words import listed
 from mesh.node.journal.sightings import record_sighting
 from mesh.node.journal.writer import JournalWriter, unix_ms
 from mesh.node.runtime import Node
+from mesh.node.status.network_problems import offline_problem, site_problem
 from mesh.node.storage.disk_space import disk_spaces
 from mesh.wire.journal import Alert
 
@@ -37,7 +39,6 @@ _SITE_NEWS_MS = 45_000
 """Within this time, a node that still reaches a site may only not have heard of its loss yet."""
 _ABSENT_SECONDS = 20.0
 """How long a member must be absent. A node that has just met the others needs this to learn who runs and who has left."""
-_NAMED = 8
 _RECOVERED = 1.5
 """A disk has recovered at this multiple of the limit, so that it does not cause an alert for every frame."""
 
@@ -61,6 +62,7 @@ class MachineWatch:
         self._keeps_sightings = False
         self._is_alone = True
         self._absent_since: dict[NodeId, float] = {}
+        self.low_disk: Problem | None = None
         previous_run = node.absences.sightings.get(node.me)
         self._had_stopped_in_order = previous_run is not None and previous_run[1].left
 
@@ -173,7 +175,7 @@ class MachineWatch:
     def _raise_alone(self, losses: list[_Loss]) -> None:
         """The alert is about this node, so every node clears it as soon as it sees this one."""
         node, event, at_ms = self._node, AlertEvent.MACHINE_LOST, losses[0].at_ms
-        name, names = node.config.name, _names([loss.member.name for loss in losses])
+        name, names = node.config.name, some_names(tuple(loss.member.name for loss in losses))
         title = f"{name} has lost all other machines"
         text = f"{name} can no longer reach {names}. They are down, or its own network is."
         alert = Alert(event.value, title, text, node=node.me, node_name=name, last_seen=_before(node.boot))
@@ -182,23 +184,13 @@ class MachineWatch:
     def _raise_each(self, losses: list[_Loss]) -> None:
         node = self._node
         for loss in losses:
-            name = loss.member.name
-            if loss.member.absent:
-                text = (
-                    f"{name} has not come back. Check its power and its network. If it is gone for good, run "
-                    f"mesh remove {short(loss.member.node)} on an admin's machine."
-                )
-                self._raise(loss, f"{name} is lost", text, name)
-            elif loss.site is None:
-                text = f"{name} stopped answering. Other machines take over its work. Check its power and its network."
-                self._raise(loss, f"{name} is lost", text, name)
-            else:
-                names = _names(
-                    list(map(node.directory.node_name, node.core.membership.live_in_site(loss.site)))
-                )
-                site = site_words(loss.site)
-                text = f"The site {site}, with {names}, is unreachable. Check its power and its internet connection."
-                self._raise(loss, f"The site {site} is unreachable", text, names)
+            if loss.site is not None:
+                names = tuple(map(node.directory.node_name, node.core.membership.live_in_site(loss.site)))
+                site = site_problem(loss.site, names, node.members.members())
+                self._raise(loss, f"{site.subject.name} is unreachable", _text(site), some_names(names))
+            # The reader may be at any machine, so neither this one's attempts nor its rights count.
+            elif problem := offline_problem(loss.member, None, may_manage=False):
+                self._raise(loss, f"{loss.member.name} is lost", _text(problem), loss.member.name)
 
     def _raise(self, loss: _Loss, title: str, text: str, name: str) -> None:
         member, event = loss.member, AlertEvent.MACHINE_LOST
@@ -218,12 +210,15 @@ class MachineWatch:
         spaces = await trio.to_thread.run_sync(disk_spaces, node.paths, node.config, abandon_on_cancel=True)
         raised = [entry for entry, alert in self._writer.open_alerts(event) if alert.node == node.me]
         low = next((space for space in spaces if space.is_low), None)
+        machine, before = machine_subject(node.me, node.config.name), self.low_disk
+        self.low_disk = low and disk_low(machine, use=low.use, free_bytes=low.free, min_bytes=low.min_free)
+        if bool(before) != bool(self.low_disk):
+            node.revision.bump()
         if raised and all(space.free >= _RECOVERED * space.min_free for space in spaces):
             for entry in raised:
                 self._writer.clear(entry)
-        elif low is not None and not raised:
-            name, now = node.config.name, unix_ms()
-            text = f"{name} has {low}. It stops rendering when the disk is full. Run mesh doctor for the ways to fix this."
+        elif self.low_disk and not raised:
+            name, text, now = node.config.name, _text(self.low_disk), unix_ms()
             alert = Alert(
                 event.value, f"The disk of {name} is nearly full", text, node=node.me, node_name=name
             )
@@ -242,6 +237,5 @@ def _before(boot: int) -> tuple[int, int]:
     return min(max(boot - 1, 0), 2**62), 2**62
 
 
-def _names(names: list[str]) -> str:
-    more = [f"{len(names) - _NAMED} more"] if len(names) > _NAMED else []
-    return listed([*names[:_NAMED], *more])
+def _text(problem: Problem) -> str:
+    return f"{problem.subject.name}: {problem.message}"

@@ -19,6 +19,7 @@ from mesh.journal.notifier import NotifierConfig, NotifierState
 from mesh.journal.table import JournalTable, name_of
 from mesh.model.alerts import AlertEvent, SendResult
 from mesh.model.features import Feature
+from mesh.model.problems.problem import Problem
 from mesh.net.discovery.saved import saved_addresses
 from mesh.node.errors import ServiceDown
 from mesh.node.journal.frame_watch import FrameWatch
@@ -75,6 +76,10 @@ class JournalService:
     @property
     def _expects_peers(self) -> bool:
         return bool(saved_addresses(self._node.paths.identity))
+
+    def problems(self) -> list[Problem]:
+        low_disk = self._machines.low_disk if self.loaded.is_set() else None
+        return [low_disk] if low_disk else []
 
     async def run(self) -> None:
         """Serve until cancelled. The journal is read in a thread, so that a large one does not delay the node's start."""

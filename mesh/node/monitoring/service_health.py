@@ -1,4 +1,4 @@
-"""Records which of the node's services have failed, for the log and for `mesh doctor`."""
+"""Records which of the node's services have failed, for the log and as problems."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ from collections.abc import Callable, Iterator
 
 from mesh.errors import MeshError
 from mesh.lazy.dataclasses import dataclass
-from mesh.model.doctor import CheckResult, failed, passed, warned
-from mesh.model.words import duration, plural
+from mesh.model.problems.kinds.machines import service_down, service_restarted
+from mesh.model.problems.problem import Problem, ProblemSubject
+from mesh.model.words import duration
 from mesh.node.monitoring.event_log import EventLog
 from mesh.node.monitoring.internal_errors import STRICT, origin_of
 
 logger = logging.getLogger(__name__)
 
 SHOWN_SECONDS = 24 * 3600
-"""How long `mesh doctor` mentions a failure after which the service runs again."""
-_CHECK = "services"
+"""How long a failure is shown although the service runs again."""
 
 
 @dataclass(slots=True)
@@ -60,20 +60,8 @@ class ServiceHealth:
                 logger.error("Please report this internal error.", exc_info=errors)
         self._failures[name] = _Failures(cause, is_bug, known.count + 1, now, is_down=True)
 
-    def results(self) -> Iterator[CheckResult]:
-        now = self._clock()
-        recent = {name: one for name, one in self._failures.items() if now - one.last_at < SHOWN_SECONDS}
-        if not recent:
-            yield passed(_CHECK, "No service has failed.")
-        for name, one in recent.items():
-            state = "is down" if one.is_down else "was restarted"
-            message = (
-                f"The service for {name} {state}. It has failed {plural(one.count, 'time')}, "
-                f"last {duration(now - one.last_at)} ago: {one.cause}."
-            )
-            fix = (
-                "The node restarts it by itself. Please report this bug, with the traceback in the node's log."
-                if one.is_bug
-                else "Correct that if it happens again. The node restarts the service by itself."
-            )
-            yield (failed if one.is_down else warned)(_CHECK, message, fix)
+    def problems(self, machine: ProblemSubject) -> Iterator[Problem]:
+        for name, known in self._failures.items():
+            if self._clock() - known.last_at < SHOWN_SECONDS:
+                kind = service_down if known.is_down else service_restarted
+                yield kind(machine, service=name, count=known.count, cause=known.cause, is_bug=known.is_bug)

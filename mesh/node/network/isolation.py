@@ -8,6 +8,8 @@ from ipaddress import ip_address
 from mesh.config.settings import NodeConfig
 from mesh.config.values import write_endpoint
 from mesh.model.job_machines import IF_RUNNING
+from mesh.model.problems.kinds import network
+from mesh.model.problems.problem import FARM, Problem
 from mesh.model.status import NodeState
 from mesh.net.discovery.beacons import ReceivedBeacon
 from mesh.net.discovery.interfaces import all_interfaces, describe_search
@@ -17,9 +19,7 @@ from mesh.wire.effects import Address
 
 GRACE_SECONDS = 10.0
 """Seconds to wait before warning. Running nodes answer within one or two."""
-JOIN_OTHER_MESH = "To join that mesh, run `mesh invite` on its admin's machine, and then `mesh leave` and `mesh join --code` here."
 _NAMED = 4
-_LEFT = " Jobs wait until one does; run `mesh retry JOB` to continue a job on this node alone."
 _SWITCHED_OFF = "The other machines have answered before, so they are probably switched off or asleep. If they are not, run `mesh doctor`."
 
 
@@ -52,8 +52,8 @@ class IsolationDetector:
         self._missed = bool(known)
         self._has_met = False
         self._since: float | None = None
-        self.sentence = ""
-        """The warning for users. Empty while a peer is online or none is expected."""
+        self.problem: Problem | None = None
+        """None while a peer is online or none is expected."""
 
     def look(self, others: Sequence[tuple[NodeState, Address]], waiting: bool, now: float) -> bool:
         """Update the warning, and return whether a new one was raised. `others` lists all known peers, and
@@ -63,32 +63,32 @@ class IsolationDetector:
         is_alone = not any(state in (NodeState.ALIVE, NodeState.SUSPECT) for state, _ in others)
         diagnosis = self._diagnose(now) if is_alone else None
         if not (self._missed or (diagnosis is not None and diagnosis.is_running)):
-            self._since, self.sentence = None, ""
+            self._since, self.problem = None, None
             return False
         self._since = now if self._since is None else self._since
         if now - self._since < GRACE_SECONDS:
             return False
         if diagnosis is not None and diagnosis.is_switched_off:
             diagnosis = None
-        if self.sentence and diagnosis == self._diagnosis:
+        if self.problem and diagnosis == self._diagnosis:
             return False
         before, self._diagnosis = self._diagnosis, diagnosis
         is_clearer = diagnosis is not None and (before is None or diagnosis.cause < before.cause)
-        is_news = is_clearer or not self.sentence
+        is_news = is_clearer or not self.problem
         asked = dict.fromkeys((*(address for _, address in others), *self._known))
-        left = _LEFT if waiting else ""
         is_reachable = self._has_met and not _is_gone(self._config.listen.host)
         advice = _SWITCHED_OFF if is_reachable else what_was_tried(self._config, self._port, tuple(asked))
         if diagnosis is not None:
-            advice = f"{diagnosis.finding} {diagnosis.advice} This node keeps searching."
-        self.sentence = f"no other node answers.{left} {advice}"
+            advice = f"{diagnosis.advice} This node keeps searching."
+        finding = diagnosis.finding if diagnosis else ""
+        self.problem = network.alone(FARM, advice, finding=finding, jobs_wait=waiting)
         return is_news
 
 
-def describe_other_mesh(own_name: str, heard: ReceivedBeacon) -> str:
+def describe_other_mesh(own_name: str, heard: ReceivedBeacon) -> Problem:
     """Tell the only member of a mesh that it is beside another one. A beacon is untrusted, so this only informs."""
     node, mesh = heard.beacon.printable_node_name, heard.beacon.printable_mesh_name
-    return f"This machine is the only member of {own_name}, but {node} at {heard.address[0]} belongs to another mesh, {mesh}."
+    return network.other_mesh(FARM, own_mesh=own_name, machine=node, host=heard.address[0], mesh=mesh)
 
 
 def what_was_tried(config: NodeConfig, port: int, asked: Sequence[Address]) -> str:

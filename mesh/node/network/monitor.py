@@ -16,6 +16,7 @@ from mesh.config.values import write_endpoint
 from mesh.gossip import events as gossip
 from mesh.gossip.membership import Membership
 from mesh.identity.identity import Identity
+from mesh.model.problems.problem import Problem, message_of
 from mesh.model.status import NodeState
 from mesh.net.discovery.advertised import AdvertisedAddress
 from mesh.net.discovery.beacons import ReceivedBeacon
@@ -23,7 +24,7 @@ from mesh.net.discovery.interfaces import local_addresses
 from mesh.net.discovery.saved import save_addresses
 from mesh.node.monitoring.event_log import EventLog
 from mesh.node.monitoring.revision import Revision
-from mesh.node.network.isolation import JOIN_OTHER_MESH, IsolationDetector, describe_other_mesh
+from mesh.node.network.isolation import IsolationDetector, describe_other_mesh
 from mesh.sites.addresses import Scope, scope_of
 from mesh.sites.candidates import HEARD_SECONDS
 from mesh.sites.events import InterfacesChanged, ReachChanged, SearchChanged
@@ -65,8 +66,7 @@ class NetworkMonitor:
         self._mapped = mapped
         self._feed = feed
         self._interfaces: InterfacesChanged | None = None
-        self.other_mesh = ""
-        """The notice that this node is alone beside another mesh, or an empty string."""
+        self._other_mesh: Problem | None = None
         self._other_mesh_heard_at = -math.inf
         self._membership = membership
         self._advertised_address = advertised_address
@@ -86,9 +86,13 @@ class NetworkMonitor:
         return self._advertised_address.address
 
     @property
+    def problem(self) -> Problem | None:
+        """Why no peer can be found, if some should be."""
+        return self._isolation.problem or self._other_mesh
+
+    @property
     def alone(self) -> str:
-        """The warning to show if no peer can be found, or an empty string."""
-        return self._isolation.sentence or (self.other_mesh and f"{self.other_mesh} {JOIN_OTHER_MESH}")
+        return message_of(self.problem)
 
     def notice(self, news: object) -> None:
         """Schedule a scan when members change. Scanning thousands of members at every check would be slow."""
@@ -104,10 +108,10 @@ class NetworkMonitor:
         if is_here or self._known or self._others or not heard.beacon.node_name:
             return
         if self._other_mesh_heard_at == -math.inf:  # forged beacons must not fill the log
-            logger.warning("%s %s", describe_other_mesh(self._identity.mesh_name, heard), JOIN_OTHER_MESH)
+            logger.warning("%s", describe_other_mesh(self._identity.mesh_name, heard).message)
         self._other_mesh_heard_at = trio.current_time()
-        if not self.other_mesh:
-            self.other_mesh = describe_other_mesh(self._identity.mesh_name, heard)
+        if not self._other_mesh:
+            self._other_mesh = describe_other_mesh(self._identity.mesh_name, heard)
             self._revision.bump()
 
     def report_interfaces(self) -> None:
@@ -141,9 +145,9 @@ class NetworkMonitor:
     def _search(self) -> None:
         before = self.alone
         if self._others or trio.current_time() - self._other_mesh_heard_at > HEARD_SECONDS:
-            self.other_mesh = ""
+            self._other_mesh = None
         if self._isolation.look(self._others, self._waiting(), trio.current_time()):
-            self._event_log.say("alone", self._isolation.sentence)
-            logger.warning("%s", self._isolation.sentence)
+            self._event_log.say("alone", self.alone)
+            logger.warning("%s", self.alone)
         if self.alone != before:
             self._revision.bump()

@@ -1,6 +1,9 @@
 """Status for the control API, built on request from a running node.
 
-report          the status of the mesh, its nodes and its jobs
+report          the status of the mesh and its jobs
+node_report     the status of each node
+machine_problems  the problems of one member that every node can see
+network_problems  why members and sites do not answer
 job_problems    the problems of one job, from the next five
 wait_reasons    the problem that keeps a job from progressing
 machine_waits   that problem, if no machine can render the job now (`obstacles` has the words for each reason)

@@ -3,39 +3,29 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from functools import cache, lru_cache, partial
+from functools import cache, partial
 
-from mesh.config.values import write_endpoint
-from mesh.gossip.events import Member
-from mesh.identity.certificates import utc_now
-from mesh.identity.renewal import warning
 from mesh.identity.roles import Right
-from mesh.identity.warrants import expiry_of
 from mesh.model.builds import mixes
 from mesh.model.delivery import DeliveryState
-from mesh.model.features import UNANNOUNCED_RELEASE, feature_names
 from mesh.model.frames import format_frames, frames_in_words
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.job_machines import JobMachines
-from mesh.model.machines import Hold, hold_name
+from mesh.model.machines import Hold
 from mesh.model.problems.problem import Problem, Topic, message_of, worst_first
 from mesh.model.site_status import site_words
 from mesh.model.status import (
     ENDED,
-    NO_DISK_SPACE,
-    ActivityStatus,
     FrameStatus,
     JobState,
     JobStatus,
     MeshStatus,
     NodeState,
-    NodeStatus,
     ShareStatus,
     Stage,
 )
 from mesh.model.systems import system_name
-from mesh.model.transfer import STORING, TransferStatus
-from mesh.model.words import duration, listed
+from mesh.model.words import duration
 from mesh.node.monitoring.event_messages import describe
 from mesh.node.runtime import Node
 from mesh.node.status import transfers
@@ -44,37 +34,22 @@ from mesh.node.status.install_fixes import InstallAdvisor
 from mesh.node.status.job_machines import job_machines, with_places, with_unreachable
 from mesh.node.status.job_problems import job_problems
 from mesh.node.status.job_subject import subject_fields
+from mesh.node.status.machine_problems import bans
+from mesh.node.status.node_report import PREPARING, node_statuses
 from mesh.node.status.offline import offline_candidates, offline_renderers
-from mesh.node.status.pools import pool_name
 from mesh.node.status.relations import with_relations
 from mesh.node.status.stalls import stalled_frames
 from mesh.node.status.stills import still_status
 from mesh.node.status.time_left import fraction_done, queue_of, running_work, time_left
 from mesh.node.status.turns import TURN_KINDS
 from mesh.node.status.wait_reasons import WaitReasons, missing_paths
-from mesh.sched.trust.bans import evidence_of
-from mesh.sched.view_types import ActivityView, JobView
-from mesh.sites.events import NOWHERE
-from mesh.system.confined import Confined
-from mesh.wire.effects import Address
+from mesh.sched.view_types import JobView
 from mesh.wire.jobs import EditName
-from mesh.wire.trust import Conviction
 
 SHOWN_EVENTS = 50
-_PREPARING: dict[int, str] = {
-    Stage.READY: "",
-    Stage.FETCHING: "fetching the scene",
-    Stage.OFF_HOURS: "waiting for the hours of its link",
-    Stage.OPENING: "opening the scene",
-    Stage.COMPILING: "compiling the renderer",
-    Stage.KERNELS: "compiling kernels",
-    Stage.FULL: NO_DISK_SPACE,
-    Stage.EXPLORING: "looking for renderers",
-}
 SHOWN_FAILURES = 5
 SHOWN_MISSING = 20
 _SHOWN_STALLS = 5
-_feature_names = lru_cache(16)(feature_names)
 
 
 def mesh_status(node: Node, *, with_jobs: bool = True) -> MeshStatus:
@@ -114,138 +89,11 @@ def pace(jobs: Iterable[JobStatus]) -> float:
     )
 
 
-def node_statuses(node: Node) -> tuple[NodeStatus, ...]:
-    """Return the status of this node, followed by the others sorted by name."""
-    doing: dict[NodeId, list[ActivityView]] = {}
-    for view in node.core.scheduler.views.activities():
-        doing.setdefault(view.node, []).append(view)
-    members = sorted(node.absences.everyone(), key=lambda one: (one.node != node.me, one.name, one.node))
-    return tuple(node_status(node, member, doing.get(member.node, [])) for member in members)
-
-
-def node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeStatus:
-    meta = member.meta
-    here = member.state in (NodeState.ALIVE, NodeState.SUSPECT)
-    transfer = transfers.status_of(meta.transfer) if here else None
-    is_loan_over = (
-        meta.hold == Hold.LIVE and not here
-    )  # gossip keeps the last hold of a node that has stopped
-    return NodeStatus(
-        node=member.node.hex(),
-        short=short(member.node),
-        name=member.name,
-        state=member.state,
-        is_me=member.node == node.me,
-        address=write_endpoint(_address(node, member)) if member.address != NOWHERE else "",
-        site=meta.site,
-        tags=meta.tags,
-        engines=tuple(f"{engine.name} {engine.build}" for engine in meta.engines),
-        slots=meta.slots,
-        load=meta.load / 255,
-        rtt_ms=None if member.rtt is None or member.out_of_reach else member.rtt * 1000,
-        seen_seconds=member.seen or 0.0,
-        activities=tuple(_activity(node, view) for view in doing) if here else (),
-        frames_done=meta.frames_done,
-        buckets_done=meta.buckets_done,
-        distrusted=verdicts(node, member.node),
-        exclusive=meta.exclusive,
-        preparing=_preparing(meta.stage, transfer, busy=bool(doing)) if here else "",
-        transfer=transfer,
-        exploring=here and meta.stage == Stage.EXPLORING,
-        offers=tuple(" ".join(engine.all_offers) for engine in meta.engines),
-        key_trouble=(node.local_member.damage if member.node == node.me else "")
-        or _expiry(member, here=here),
-        confined="" if member.absent else str(Confined.from_byte(meta.confined)),
-        role=node.trust.role_of(member.node, member.warrant),
-        through=_through(node, member) if here else "",
-        out_of_reach=here and member.out_of_reach,
-        release=meta.release if meta.features or not member.boot else UNANNOUNCED_RELEASE,
-        features=_feature_names(meta.features),
-        hold="" if is_loan_over else hold_name(meta.hold),
-        hold_text="" if is_loan_over else node.directory.hold(member.node),
-        hold_until_ms=meta.hold_until_ms,
-        memory_bytes=meta.memory << 20,
-        system=system_name(meta.system),
-        pool=pool_name(node.roster.standing, member),
-        offline=member.absent,
-        cards=_cards(node, member),
-    )
-
-
-def _cards(node: Node, member: Member) -> tuple[str, ...]:
-    profile = node.order_book.profile(member.node)
-    return tuple(filter(str.isprintable, profile.cards)) if profile else ()
-
-
 def _compiling(node: Node, view: JobView) -> str:
     """Name a node whose unit of the job waits for kernels, if there is one."""
     members = (node.core.membership.view(activity.node) for activity in view.activities)
     names = (member.name for member in members if member and member.meta.stage == Stage.KERNELS)
-    return next((f"{name} is {_PREPARING[Stage.KERNELS]}" for name in names), "")
-
-
-def _preparing(stage: int, transfer: TransferStatus | None, *, busy: bool) -> str:
-    # What a node stores is a new submission, and has nothing to do with the frame that it is opening.
-    is_for_work = (
-        transfer is not None and transfer.stage != STORING and stage in (Stage.FETCHING, Stage.OPENING)
-    )
-    if transfer and (is_for_work or (stage == Stage.READY and not busy)):
-        return f"{transfer.stage} {transfer.text}"  # short enough for a column of the status view
-    return _PREPARING.get(stage, "getting ready")
-
-
-def _address(node: Node, member: Member) -> Address:
-    """Return the address at which this node would dial the member."""
-    outside = member.meta.outside
-    return outside if outside != NOWHERE and _is_outside(node, member) else member.address
-
-
-def _through(node: Node, member: Member) -> str:
-    """Return the name of the relay that connections to the member use or would use."""
-    relay = node.transport.relay_to(member.node)
-    if relay is None and member.meta.via and _is_outside(node, member):
-        me = node.core.membership.view(node.me)
-        dialled_us = node.transport.connected(member.node) and me is not None and me.meta.outside != NOWHERE
-        relay = None if dialled_us else node.core.membership.node_of(member.meta.via[0])
-    return "" if relay is None else node.directory.node_name(relay)
-
-
-def _is_outside(node: Node, member: Member) -> bool:
-    me = node.core.membership.view(node.me)
-    return me is not None and me.meta.site != member.meta.site
-
-
-def _expiry(member: Member, *, here: bool) -> str:
-    if member.pooled:  # it renews its short-lived certificate itself
-        return ""
-    return warning(member.name, expiry_of(member.warrant), utc_now()) if here and member.warrant else ""
-
-
-def verdicts(node: Node, convicted: NodeId) -> tuple[str, ...]:
-    """Describe a node's bans, with one message for each job in which it produced an incorrect result."""
-    return tuple(_verdict(node, convicted, one) for one in node.core.scheduler.bans.bans_in_force(convicted))
-
-
-def _verdict(node: Node, convicted: NodeId, conviction: Conviction) -> str:
-    unit, witnesses = evidence_of(conviction)
-    job, name = node.directory.job_name(conviction.job), node.directory.node_name(convicted)
-    manifest = node.core.scheduler.views.manifest(conviction.job)
-    what = describe(unit, manifest)
-    names = listed(map(node.directory.node_name, witnesses))
-    command = f"mesh include {short(conviction.job)} {short(convicted)}"  # either name may be ambiguous
-    return f"{name} is banned: {names} found its {what} of {job} incorrect; `{command}` lifts the ban"
-
-
-def _activity(node: Node, view: ActivityView) -> ActivityStatus:
-    return ActivityStatus(
-        job=view.job.hex(),
-        job_name=node.directory.job_name(view.job),
-        frame=view.unit.frame,
-        buckets=(view.unit.start, view.unit.stop),
-        of_buckets=view.buckets,
-        fraction=view.fraction,
-        what=describe(view.unit, node.core.scheduler.views.manifest(view.job)),
-    )
+    return next((f"{name} is {PREPARING[Stage.KERNELS]}" for name in names), "")
 
 
 def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) -> WaitReasons:
@@ -346,7 +194,7 @@ def job_status(
         excluded=tuple(map(node.directory.node_name, view.excluded)),
         blocked=tuple(map(node.directory.node_name, view.blocked)),
         distrusted=tuple(map(node.directory.node_name, view.distrusted)),
-        verdicts=tuple(verdict for one in view.distrusted for verdict in verdicts(node, one)),
+        verdicts=tuple(ban.message for banned in view.distrusted for ban in bans(node, banned)),
         left_out=tuple(
             f"{site_words(site)}: the scene would take {duration(seconds)} more to arrive, which is longer than the job needs"
             for site, seconds in view.too_far

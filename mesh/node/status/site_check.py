@@ -10,6 +10,7 @@ import trio
 from mesh.config.values import write_endpoint
 from mesh.gossip.events import Member
 from mesh.model.ids import NodeId
+from mesh.model.problems.kinds.network import NEW_INVITE
 from mesh.model.site_status import CheckStep, SitesCheck, site_words
 from mesh.model.sites import NEVER, site_group
 from mesh.model.status import NodeState
@@ -179,7 +180,7 @@ def _advice(node: Node, relays: Sequence[NodeId]) -> str:
     for relay in relays:
         member = node.core.membership.view(relay)
         if member is not None and member.meta.outside != NOWHERE and not is_private(member.meta.outside[0]):
-            return f"{_LINE} allow outgoing TCP connections to {write_endpoint(member.meta.outside)} in this site's firewall, or set a `proxy` under [[site.links]] in mesh.toml. If that site has another public address now, restart this node with `mesh join --at HOST`."
+            return f"Check that the node on {member.name} is running. {_LINE} allow outgoing TCP connections to {write_endpoint(member.meta.outside)} in this site's firewall, or set a `proxy` under [[site.links]] in mesh.toml. If that site has another public address now, restart this node with `mesh join --at HOST`, or join with a new invite."
     return (
         _no_relay(node)
         or "Run `mesh sites check` there: one of its nodes must be able to dial another site, or to accept connections from one."
@@ -196,5 +197,5 @@ def _no_relay(node: Node) -> str:
     if here:
         return f"No node that can be dialled from outside is willing to be a relay: start {names} with `mesh join --relay auto`."
     if all(one.out_of_reach for one in dialled):
-        return f"All nodes that can be dialled from outside are unreachable: check the internet connections of this site and of {names}."
+        return f"All nodes that can be dialled from outside are unreachable: start the node on {names}, or check the internet connections of this site and of {names}. {NEW_INVITE}."
     return f"No node that can be dialled from outside is online to be a relay: start {names} again."

@@ -12,7 +12,8 @@ from mesh.model.live_status import LiveStatus
 from mesh.model.status import ENDED, EventStatus, JobState, JobStatus, NodeStatus
 from mesh.model.units import Unit
 from mesh.node.runtime import Node
-from mesh.node.status.report import SHOWN_EVENTS, job_status, node_status, pace, reasons
+from mesh.node.status.node_report import node_status
+from mesh.node.status.report import SHOWN_EVENTS, job_status, pace, reasons
 from mesh.node.status.transfers import SceneTransfers
 from mesh.orders.events import OrdersLearned
 from mesh.roster.roster import RosterChanged

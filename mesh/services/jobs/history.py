@@ -10,7 +10,8 @@ from mesh.model.ids import JobId
 from mesh.model.status import JobState
 from mesh.node.rendering.whole_logs import log_id
 from mesh.node.runtime import Node
-from mesh.node.status.report import job_status, node_statuses
+from mesh.node.status.node_report import node_statuses
+from mesh.node.status.report import job_status
 from mesh.sched.events import WantFrames
 from mesh.sched.view_types import JobView
 

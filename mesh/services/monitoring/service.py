@@ -13,6 +13,7 @@ from mesh.model.alerts import AlertStatus, NotifyStatus, SendResult
 from mesh.model.doctor import DoctorReport
 from mesh.model.history import FarmHistory, HistoryFilter
 from mesh.model.ids import NodeId
+from mesh.model.problems.problem import Problem
 from mesh.model.status import MeshStatus
 from mesh.node.doctor.offline import cannot_listen, open_listeners
 from mesh.node.doctor.service import Doctor
@@ -38,6 +39,9 @@ class NodeMonitoring:
         self.journal = JournalService(node)
         self.checkups = Doctor(node, self.journal)
         self._scraping = trio.Lock()
+
+    def problems(self) -> list[Problem]:
+        return [*self.checkups.problems(), *self.journal.problems()]
 
     async def serve_metrics(self) -> None:
         """A port that is in use does not keep the node from rendering."""

@@ -2,14 +2,22 @@
 
 from __future__ import annotations
 
-from mesh.api.older_nodes import farm_problems
+import time
+from datetime import datetime
+
+from mesh.model.problems.kinds.machines import machine_subject
 from mesh.node.runtime import Node
+from mesh.node.status.network_problems import closed_links
 from mesh.services.problems.collector import Source
+from mesh.services.problems.troubled_machines import TroubledMachines
 
 
 def farm_sources(node: Node, *of_services: Source) -> list[Source]:
     """List a source here if it needs only the node. `NodeService` passes those that are methods of a service."""
     return [
-        lambda: farm_problems(node.network_monitor.alone),
+        lambda: filter(None, [node.network_monitor.problem]),
+        TroubledMachines(node).problems,
+        lambda: node.health.problems(machine_subject(node.me, node.config.name)),
+        lambda: closed_links(node.config.site.links, datetime.fromtimestamp(time.time())),
         *of_services,
     ]

@@ -1,0 +1,44 @@
+"""Certificates and keys."""
+
+# The subject and the facts go into the problem, even if the words do not use them.
+# ruff: noqa: ARG001
+
+from __future__ import annotations
+
+from mesh.model.problems.fix import advice
+from mesh.model.problems.kind import Words, kind
+from mesh.model.problems.problem import Outlook, ProblemSubject
+
+
+@kind("certificate-expiring", Outlook.NEEDS_PERSON)
+def expiring(machine: ProblemSubject, *, date: str) -> Words:
+    """A machine's certificate ends within two weeks, and no admin has renewed it."""
+    sentence = f"its certificate expires on {date}, and it has not reached an admin to renew it"
+    start = advice(f"Run `mesh join` on an admin's machine while {machine.name} is online, which renews it")
+    message = (
+        f"the certificate of {machine.name} expires on {date}: it has not reached an admin to renew it; "
+        "start an admin's node, such as the one that created the mesh"
+    )
+    return Words(f"Certificate expires on {date}", sentence, (start,), message)
+
+
+@kind("certificate-expired", Outlook.NEEDS_PERSON)
+def expired(machine: ProblemSubject, *, date: str) -> Words:
+    """A machine's certificate has ended."""
+    sentence = f"its certificate expired on {date}, so other nodes no longer accept it"
+    join = advice(
+        f"Run `mesh invite` on an admin's machine. Then stop the node on {machine.name}, run `mesh join --code` "
+        "there and enter the code"
+    )
+    message = (
+        f"the certificate of {machine.name} expired on {date}: other nodes no longer accept it; "
+        "stop it and join again with a new invite"
+    )
+    return Words("Certificate expired", sentence, (join,), message)
+
+
+@kind("keys-damaged", Outlook.NEEDS_PERSON)
+def keys_damaged(machine: ProblemSubject, *, error: str) -> Words:
+    """A key file of this machine is missing, damaged or readable by other users."""
+    repair = advice("Repair the key before you stop the node, because it may not start again")
+    return Words("Key files need repair", error, (repair,), error)

@@ -1,0 +1,60 @@
+"""Checks this machine's mesh.toml, renderers and templates in the background, so that a status reads only the result."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import trio
+
+from mesh.config.load import load_config
+from mesh.engines.registry import engines
+from mesh.errors import MeshError
+from mesh.model.problems.kinds import machines, templates
+from mesh.model.problems.problem import Problem
+from mesh.node.doctor.local import unusable_engines
+from mesh.node.rendering.installed import installed_engines
+from mesh.node.runtime import Node
+
+_WHOLE_FILE = "file"
+"""The setting that an error names if the file cannot be parsed."""
+_MAX_NAMED = 4
+
+
+class SettingsWatch:
+    def __init__(self, node: Node) -> None:
+        self._node = node
+        self._machine = machines.machine_subject(node.me, node.config.name)
+        self._thread = trio.CapacityLimiter(1)
+        self.problems: tuple[Problem, ...] = ()
+
+    async def check(self) -> None:
+        found = await trio.to_thread.run_sync(self._find, abandon_on_cancel=True, limiter=self._thread)
+        if found != self.problems:
+            self.problems = found
+            self._node.revision.bump()
+
+    def _find(self) -> tuple[Problem, ...]:
+        return (*self._mistakes(self._node.paths.config_file), *self._renderers())
+
+    def _mistakes(self, file: Path) -> Iterator[Problem]:
+        try:
+            installed_engines(load_config(file).engines)  # each engine reads its own table
+        except MeshError as error:
+            named = dict.fromkeys(str(mistake.details.get("field", _WHOLE_FILE)) for mistake in error.each)
+            settings = tuple(name for name in named if name != _WHOLE_FILE)[:_MAX_NAMED]
+            yield machines.settings_invalid(self._machine, settings=settings)
+
+    def _renderers(self) -> Iterator[Problem]:
+        node, config = self._node, self._node.config
+        if not config.slots or not node.engine_discovery.done:
+            return
+        builds = [installed.told for installed in node.engine_discovery.installed]
+        for engine in unusable_engines(config, builds, node.permission.withheld):
+            yield machines.engine_unusable(self._machine, engine=engine.name)
+        for engine in engines():
+            for name, program in engine.unusable_templates(config.engines.get(engine.name, {})).items():
+                if program:
+                    yield templates.program_missing(self._machine, template=name, program=program)
+                else:
+                    yield templates.refused(self._machine, template=name)

@@ -1,0 +1,119 @@
+"""Finds the problems of one member that every node can see in gossip, the roster and the bans."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from dataclasses import replace
+from datetime import datetime
+
+import trio
+
+from mesh.gossip.events import Member
+from mesh.identity.certificates import utc_now
+from mesh.identity.renewal import WARN_BEFORE
+from mesh.identity.roles import Right
+from mesh.identity.warrants import expiry_of
+from mesh.model.ids import JobId, NodeId
+from mesh.model.problems.actions import JobRef
+from mesh.model.problems.kinds import certificates, machines
+from mesh.model.problems.problem import Problem, ProblemSubject
+from mesh.model.status import NodeState, Stage
+from mesh.node.monitoring.event_messages import describe
+from mesh.node.runtime import Node
+from mesh.node.status.network_problems import offline_problem
+from mesh.sched.trust.convictions import case
+from mesh.sites.diagnosis import Diagnosis, diagnose
+
+_DEATH_NEWS_MS = 120_000
+"""Gossip's last news of a member is that of its death, which comes up to this long after it has stopped."""
+
+
+def machine_problems(node: Node, member: Member) -> Iterator[Problem]:
+    if node.directory.is_removed(member.node):
+        return
+    machine = machines.machine_subject(member.node, member.name)
+    yield from bans(node, member.node)
+    if problem := key_problem(node, member):
+        yield problem
+    if not member.is_online:
+        if problem := _absence(node, member):
+            yield problem
+        return
+    if member.quarantined:
+        yield machines.quarantined(machine)
+    if member.meta.stage == Stage.FULL:
+        yield machines.disk_full(machine)
+    elif member.meta.slots and not member.meta.engines and member.meta.stage == Stage.READY:
+        yield machines.no_renderer(machine)
+
+
+def bans(node: Node, banned: NodeId) -> Iterator[Problem]:
+    """There is one for each job in which the node produced an incorrect result."""
+    scheduler, name_of = node.core.scheduler, node.directory.node_name
+    for conviction in scheduler.convictions.standing(banned):
+        unit, witnesses = case(conviction)
+        yield machines.banned(
+            machines.machine_subject(banned, name_of(banned)),
+            job=_job_ref(node, conviction.job),
+            unit=describe(unit, scheduler.views.manifest(conviction.job)),
+            witnesses=tuple(map(name_of, witnesses)),
+        )
+
+
+def _job_ref(node: Node, job: JobId) -> JobRef:
+    ref, view = JobRef(job, node.directory.job_name(job)), node.core.scheduler.views.job(job, shares=False)
+    if view is None or view.submitter == node.me:
+        return ref
+    submitter = node.directory.node_name(view.submitter)
+    where = "" if node.rights.steers(view.submitter) else f"{submitter} or an admin node"
+    return replace(ref, where=where, is_own=False)
+
+
+def key_problem(node: Node, member: Member) -> Problem | None:
+    machine = machines.machine_subject(member.node, member.name)
+    if member.node == node.me and node.local_member.damage:
+        return certificates.keys_damaged(machine, error=node.local_member.damage)
+    # A pool's worker renews its short-lived certificate itself.
+    if member.pooled or not member.warrant or member.state not in (NodeState.ALIVE, NodeState.SUSPECT):
+        return None
+    return certificate_problem(machine, expiry_of(member.warrant), utc_now())
+
+
+def certificate_problem(machine: ProblemSubject, ends: datetime, now: datetime) -> Problem | None:
+    if now > ends:
+        return certificates.expired(machine, date=f"{ends:%Y-%m-%d}")
+    if now > ends - WARN_BEFORE:
+        return certificates.expiring(machine, date=f"{ends:%Y-%m-%d}")
+    return None
+
+
+def diagnosis_of(node: Node, member: Member) -> Diagnosis | None:
+    """Return what this node's failed attempts to reach the member show."""
+    diagnosis = diagnose(node.core.addresses.book.candidates(member.node), trio.current_time())
+    return diagnosis and replace(diagnosis, here=node.config.name)
+
+
+def _absence(node: Node, member: Member) -> Problem | None:
+    may_manage = node.identity.may(Right.MANAGE)
+    if successor := _successor(node, member):
+        return machines.reinstalled(
+            machines.machine_subject(member.node, member.name),
+            successor=machines.machine_subject(successor, member.name),
+            may_manage=may_manage,
+        )
+    return offline_problem(member, diagnosis_of(node, member), may_manage=may_manage)
+
+
+def _successor(node: Node, member: Member) -> NodeId | None:
+    """Return a member of the same name that joined after this one was last seen. Namesakes that ran together do not count."""
+    standing = node.roster.standing
+    own = standing.admitted.get(member.node)
+    if own is None or member.out_of_reach or member.pooled or member.meta.temporary:
+        return None
+    seen_ms = time.time_ns() // 1_000_000 - round((member.seen or 0) * 1000) - _DEATH_NEWS_MS
+    latest_ms = max(own.at_ms, member.boot, 0 if member.seen is None else seen_ms)  # a boot is a time of day
+    for other, admission in standing.admitted.items():
+        if admission.name == member.name and admission.at_ms > latest_ms and other not in standing.removed:
+            return other
+    return None

@@ -1,0 +1,58 @@
+"""Explains why members and sites do not answer, from gossip and from the attempts that were made anyway. Performs no I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime
+
+from mesh.config.settings import LinkConfig
+from mesh.config.values import write_endpoint
+from mesh.gossip.events import Member
+from mesh.model.problems.kinds import machines, network
+from mesh.model.problems.problem import Problem, ProblemSubject, SubjectKind
+from mesh.model.status import NodeState
+from mesh.sites.diagnosis import Diagnosis
+from mesh.sites.events import NOWHERE
+
+
+def offline_problem(member: Member, diagnosis: Diagnosis | None, *, may_manage: bool) -> Problem | None:
+    """Return None if the member is not missed, or if its site's problem explains its absence."""
+    if member.is_online:
+        return None
+    machine = machines.machine_subject(member.node, member.name)
+    finding, remedy = (diagnosis.finding.rstrip("."), diagnosis.advice.rstrip(".")) if diagnosis else ("", "")
+    if diagnosis is not None and diagnosis.is_running:
+        return network.blocked(machine, remedy, finding=finding)
+    if member.state is not NodeState.DEAD or not member.is_expected:
+        return None
+    if member.absent:
+        return machines.not_back(machine, remedy, finding=finding, may_manage=may_manage)
+    return machines.lost(machine, remedy, finding=finding)
+
+
+def site_problems(members: Sequence[Member]) -> Iterator[Problem]:
+    """`members` are all that gossip knows, with this node."""
+    unreachable: dict[str, list[str]] = {}
+    for member in members:
+        if member.out_of_reach and member.is_expected and member.state is not NodeState.DEAD:
+            unreachable.setdefault(member.meta.site, []).append(member.name)
+    for site, names in sorted(unreachable.items()):
+        yield site_problem(site, names, members)
+
+
+def site_problem(site: str, names: Iterable[str], members: Sequence[Member]) -> Problem:
+    subject, named = network.site_subject(site), tuple(sorted(names))
+    dialable = [member for member in members if member.meta.outside != NOWHERE]
+    if dialable and not any(member.is_online for member in dialable):
+        relays = tuple(sorted(member.name for member in dialable))
+        return network.lacks_relay(subject, machines=named, relays=relays)
+    return network.site_unreachable(subject, machines=named)
+
+
+def closed_links(links: Iterable[LinkConfig], now: datetime) -> Iterator[Problem]:
+    for link in links:
+        if link.hours is not None and link.hours.seconds_until(now.time()):
+            url = write_endpoint(link.url)
+            yield network.link_closed(
+                ProblemSubject(SubjectKind.SITE, url, f"The link to {url}"), hours=str(link.hours)
+            )
