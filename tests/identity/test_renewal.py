@@ -44,7 +44,7 @@ from mesh.identity.warrants import WARRANT_OID, Warrants, warrant_in
 from mesh.model.ids import NodeId
 from mesh.model.problems.kinds.machines import machine_subject
 from mesh.model.problems.problem import message_of
-from mesh.node.status.machine_problems import certificate_problem
+from mesh.node.membership.renewal import certificate_problem
 from tests.support.net_nodes import make_mesh
 
 BEGINS = datetime(2030, 1, 1, tzinfo=UTC)

@@ -118,6 +118,10 @@ def _type_command(lab: Lab, situation: Situation, fix: Fix) -> str:
     program, *words = shlex.split(fix.command)
     assert program == "mesh"
     words = [situation.values[word] if word == fix.asks else word for word in words]
+    if fix.role is FixRole.VIEWER:  # a check such as `mesh doctor` exits with 1 if it finds the problem
+        done = lab.run(_machine_for(lab, situation, fix), *words)
+        assert done.returncode in (0, 1), done.stderr
+        return done.stdout
     return lab.mesh(*words, on=_machine_for(lab, situation, fix))
 
 

@@ -11,12 +11,14 @@ from contextlib import ExitStack, contextmanager, suppress
 from itertools import count, product
 from pathlib import Path
 
+from mesh.model.problems.kinds import network
+from mesh.model.status import NodeState
 from mesh.sites.diagnosis import Diagnosis, FailureCause
 from tools.harness.processes import NodeProcess, start_node
 from tools.networks.generator import Join, Story
 from tools.networks.model import Address, Topology
 from tools.networks.namespaces import Namespaces
-from tools.networks.trial import Advice
+from tools.networks.trial import Advice, Report
 from tools.releases.install import install_previous
 from tools.sites.nodes import unseen
 
@@ -136,6 +138,21 @@ class RealFarm:
                     and diagnosis.advice in result.fix
                 ):
                     yield Advice(name, result.machine, diagnosis)
+
+    def reports(self) -> Iterator[Report]:
+        for name in self._nodes.keys() - set(self._previous):
+            with self._nodes[name].connect() as client:
+                status = client.status()
+            blocked = {
+                problem.subject.name for problem in status.problems if problem.kind == network.blocked.name
+            }
+            # A member that has said goodbye is expected only if its beacons are back.
+            known = [
+                node for node in status.nodes if node.state is not NodeState.LEFT or node.name in blocked
+            ]
+            up = (node for node in known if node.state in (NodeState.ALIVE, NodeState.SUSPECT))
+            online = frozenset(node.name for node in up if not node.out_of_reach)
+            yield Report(name, status.problems, frozenset(node.name for node in known), online, status.alone)
 
     def logs(self) -> str:
         return "\n".join(f"--- {name}\n{node.log()[-1500:]}" for name, node in self._nodes.items())

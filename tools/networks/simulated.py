@@ -12,6 +12,7 @@ from itertools import combinations, count
 from mesh.gossip import events as gossip
 from mesh.net.discovery.advertised import best_address, leads_outside
 from mesh.net.discovery.beacons import INTERVAL
+from mesh.node.status.network_problems import offline_problem, site_problems
 from mesh.sched import events as sched
 from mesh.sites import events as sites
 from mesh.sites.addresses import LocalAddress
@@ -26,7 +27,7 @@ from mesh.wire.relays import MAX_HOPS
 from tools.networks.generator import Join
 from tools.networks.model import DOCKER_HOST, INTERNET, PORT, Topology
 from tools.networks.sockets import LATENCY, Link, RoutedSimulation, core_of
-from tools.networks.trial import Advice
+from tools.networks.trial import Advice, Report
 from tools.sim.farm import ENGINE, manifest
 from tools.sim.host import Host, Place, place
 from tools.sim.log import Log
@@ -185,6 +186,21 @@ class SimulatedFarm:
             candidates = core_of(host).addresses.book.candidates(peer.place.node)
             if diagnosis := diagnose(candidates, self._simulation.now):
                 yield Advice(host.place.name, peer.place.name, diagnosis)
+
+    def reports(self) -> Iterator[Report]:
+        for host in self._simulation.hosts:
+            if not host.running:
+                continue
+            core = core_of(host)
+            members = core.membership.members()
+            problems = list(site_problems(members))
+            for member in members:
+                diagnosis = diagnose(core.addresses.book.candidates(member.node), self._simulation.now)
+                if problem := offline_problem(member, diagnosis, may_manage=True):
+                    problems.append(problem)
+            known = frozenset(member.name for member in members if member.is_expected)
+            online = frozenset(member.name for member in members if member.is_online)
+            yield Report(host.place.name, tuple(problems), known, online)
 
     def _missing(self) -> Iterator[tuple[Host, Host]]:
         for host in self._simulation.hosts:

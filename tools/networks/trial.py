@@ -8,6 +8,8 @@ from copy import deepcopy
 from dataclasses import dataclass
 from typing import Protocol
 
+from mesh.model.problems.kinds import machines, network
+from mesh.model.problems.problem import Problem, SubjectKind, Topic
 from mesh.sites.diagnosis import Diagnosis, FailureCause
 from tools.networks.generator import Join, Story
 from tools.networks.model import INTERNET, PORT, Address, Failure, Topology
@@ -22,6 +24,28 @@ class Advice:
     asker: str
     peer: str
     diagnosis: Diagnosis
+
+
+@dataclass(frozen=True)
+class Report:
+    """What one node shows of the farm."""
+
+    asker: str
+    problems: tuple[Problem, ...]
+    known: frozenset[str]
+    """The members that it lists and expects to answer."""
+    online: frozenset[str]
+    """Those whose `state` and `out_of_reach` say that they do."""
+    alone: str | None = None
+    """The released field, if the farm has it."""
+
+    @property
+    def missed(self) -> set[str]:
+        """The machines that its problems call unreachable."""
+        of_machines = (machines.lost.name, machines.not_back.name, network.blocked.name)
+        names = {problem.subject.name for problem in self.problems if problem.kind in of_machines}
+        sites = (problem for problem in self.problems if problem.subject.kind == SubjectKind.SITE)
+        return names.union(*(problem.facts.get("machines", ()) for problem in sites))
 
 
 class Farm(Protocol):
@@ -46,6 +70,8 @@ class Farm(Protocol):
 
     def advice(self) -> Iterable[Advice]: ...
 
+    def reports(self) -> Iterable[Report]: ...
+
 
 def run_trial(story: Story, farm: Farm) -> Counter[str]:
     """Return how often each kind of state was judged. Raises AssertionError."""
@@ -62,7 +88,11 @@ def run_trial(story: Story, farm: Farm) -> Counter[str]:
             break
         for _ in topology.computers:
             is_expected = topology.diameter(topology.known_edges(former)) < float("inf")
-            if farm.meets(is_expected=is_expected):
+            has_met = farm.meets(is_expected=is_expected)
+            for report in farm.reports():
+                check_report(topology, report, situation, has_met=has_met)
+                counts.update(problem.kind for problem in report.problems)
+            if has_met:
                 break
             assert not is_expected, f"the machines do not meet {situation}"
             situation += f", and {_follow_advice(topology, farm, former, situation)}"
@@ -82,6 +112,29 @@ def run_trial(story: Story, farm: Farm) -> Counter[str]:
             for name in change.restarts:
                 farm.start(name)
     return counts
+
+
+def check_report(topology: Topology, report: Report, situation: str, *, has_met: bool) -> None:
+    """Compare a node's problems with its released fields, and with who can reach whom."""
+    where = f"on {report.asker} {situation}: {report}"
+    assert report.missed == report.known - report.online, (
+        f"the problems contradict the members' states {where}"
+    )
+    if report.alone is not None:
+        messages = [problem.message for problem in report.problems if problem.topic == Topic.ALONE]
+        assert "".join(messages) == report.alone, f"the problems contradict `alone` {where}"
+    cut_off = report.known - _groups(topology, topology.possible_edges())[report.asker]
+    assert cut_off <= report.missed, f"no problem names the unreachable {sorted(cut_off)} {where}"
+    assert not (has_met and report.missed), f"a problem names a machine that answers {where}"
+
+
+def _groups(topology: Topology, edges: Iterable[Iterable[str]]) -> dict[str, set[str]]:
+    """Return the machines that each is connected to, directly or through others."""
+    groups = {name: {name} for name in topology.computers}
+    for first, second in edges:
+        merged = groups[first] | groups[second]
+        groups.update(dict.fromkeys(merged, merged))
+    return groups
 
 
 def _exceeds_limit(topology: Topology) -> bool:
@@ -147,8 +200,4 @@ def _apply(topology: Topology, advice: Advice) -> None:
 
 def _connected_pairs(topology: Topology, former: dict[str, Address]) -> int:
     """Return how many pairs of machines are connected, directly or through others."""
-    groups = {name: {name} for name in topology.computers}
-    for one, other in topology.known_edges(former):
-        merged = groups[one] | groups[other]
-        groups.update(dict.fromkeys(merged, merged))
-    return sum(map(len, groups.values()))
+    return sum(map(len, _groups(topology, topology.known_edges(former)).values()))

@@ -30,8 +30,8 @@ from mesh.model.problems.kinds import certificates, machines, templates
 from mesh.model.words import listed, size
 from mesh.node.doctor.findings import result_of
 from mesh.node.membership.local_member import saved_standing
+from mesh.node.membership.renewal import certificate_problem
 from mesh.node.rendering.installed import limit_problem, withheld
-from mesh.node.status.machine_problems import certificate_problem
 from mesh.node.storage.disk_space import disk_spaces, nearest_existing
 from mesh.system import commands, diagnostics, sandbox
 from mesh.system import paths as system_paths

@@ -211,7 +211,9 @@ class MachineWatch:
         raised = [entry for entry, alert in self._writer.open_alerts(event) if alert.node == node.me]
         low = next((space for space in spaces if space.is_low), None)
         machine, before = machine_subject(node.me, node.config.name), self.low_disk
-        self.low_disk = low and disk_low(machine, use=low.use, free_bytes=low.free, min_bytes=low.min_free)
+        self.low_disk = None
+        if low is not None:
+            self.low_disk = disk_low(machine, use=low.use, free_bytes=low.free, min_bytes=low.min_free)
         if bool(before) != bool(self.low_disk):
             node.revision.bump()
         if raised and all(space.free >= _RECOVERED * space.min_free for space in spaces):

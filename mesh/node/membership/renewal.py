@@ -16,6 +16,9 @@ from mesh.identity.certificates import utc_now
 from mesh.identity.errors import Untrusted
 from mesh.identity.identity import Identity
 from mesh.model.ids import NodeId, short
+from mesh.model.problems.kinds import certificates as kinds
+from mesh.model.problems.kinds.machines import machine_subject
+from mesh.model.problems.problem import Problem, ProblemSubject, message_of
 from mesh.net.services.admin_requests import Talk, ask_to_renew
 from mesh.net.transport.websocket import Broken
 from mesh.node.monitoring.event_log import EventLog
@@ -122,8 +125,17 @@ class CertificateRenewer:
 
     def _warn(self, name: str, ends: datetime) -> None:
         """Warn that the certificate is expiring, without repeating the same warning."""
-        sentence = renewal.warning(name, ends, self._clock())
+        machine = machine_subject(self._identity().node_id, name)
+        sentence = message_of(certificate_problem(machine, ends, self._clock()))
         if sentence and sentence != self._warned:
             self._event_log.say("certificate", sentence)
             logger.warning("%s.", sentence)
         self._warned = sentence
+
+
+def certificate_problem(machine: ProblemSubject, ends: datetime, now: datetime) -> Problem | None:
+    if now > ends:
+        return kinds.expired(machine, date=f"{ends:%Y-%m-%d}")
+    if now > ends - renewal.WARN_BEFORE:
+        return kinds.expiring(machine, date=f"{ends:%Y-%m-%d}")
+    return None

@@ -14,6 +14,7 @@ from mesh.model.delivery import DeliveryState
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.kinds import Kind, kind_of
 from mesh.model.manifest import Manifest
+from mesh.model.problems.actions import JobRef
 from mesh.model.progressive import StopReason
 from mesh.model.site_status import site_words
 from mesh.model.units import Unit
@@ -111,7 +112,8 @@ class EventFormatter:
                     text = f"{self._job(job)} has ended; {plural(failed, 'frame')} failed"
                 self._event_log.say("job-finished", text, job=job)
             case sched.FrameGivenUp(job=job, frame=frame):
-                text = f"frame {frame} of {self._job(job)} failed permanently; see: mesh logs {short(job)} {frame}"
+                logs = JobRef(job, "").command("logs", str(frame)).placed_command
+                text = f"frame {frame} of {self._job(job)} failed permanently; see: {logs}"
                 self._event_log.say("frame-failed", text, job=job)
             case sched.UnitFailed(job=job, unit=unit, node=node, reason=reason):
                 text = f"{self._node(node)} could not render {self._what(job, unit)}: {reason}"
@@ -156,7 +158,8 @@ class EventFormatter:
                 self._event_log.say("node-convicted", text, node=node, job=job)
             case sched.SelfConvicted(job=job, unit=unit, witnesses=witnesses):
                 names = listed(map(self._node, witnesses))
-                text = f"{names} found an incorrect result from this machine ({self._what(job, unit)} of {self._job(job)}), so it is banned from all jobs. Check its memory and processor, then lift the ban with `mesh include {short(job)} NODE`"
+                include = JobRef(job, "").command("include", "NODE").placed_command
+                text = f"{names} found an incorrect result from this machine ({self._what(job, unit)} of {self._job(job)}), so it is banned from all jobs. Check its memory and processor, then lift the ban with `{include}`"
                 self._event_log.say("self-convicted", text, job=job)
             case sched.NodePardoned(job=job, node=node, by=by):
                 why = (

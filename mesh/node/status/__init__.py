@@ -3,6 +3,7 @@
 report          the status of the mesh and its jobs
 node_report     the status of each node
 machine_problems  the problems of one member that every node can see
+troubled_machines  the members that have one, so that healthy ones cost nothing
 network_problems  why members and sites do not answer
 job_problems    the problems of one job, from the next five
 wait_reasons    the problem that keeps a job from progressing

@@ -5,20 +5,19 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 from dataclasses import replace
-from datetime import datetime
 
 import trio
 
 from mesh.gossip.events import Member
 from mesh.identity.certificates import utc_now
-from mesh.identity.renewal import WARN_BEFORE
 from mesh.identity.roles import Right
 from mesh.identity.warrants import expiry_of
 from mesh.model.ids import JobId, NodeId
 from mesh.model.problems.actions import JobRef
 from mesh.model.problems.kinds import certificates, machines
-from mesh.model.problems.problem import Problem, ProblemSubject
+from mesh.model.problems.problem import Problem
 from mesh.model.status import NodeState, Stage
+from mesh.node.membership.renewal import certificate_problem
 from mesh.node.monitoring.event_messages import describe
 from mesh.node.runtime import Node
 from mesh.node.status.network_problems import offline_problem
@@ -78,14 +77,6 @@ def key_problem(node: Node, member: Member) -> Problem | None:
     if member.pooled or not member.warrant or member.state not in (NodeState.ALIVE, NodeState.SUSPECT):
         return None
     return certificate_problem(machine, expiry_of(member.warrant), utc_now())
-
-
-def certificate_problem(machine: ProblemSubject, ends: datetime, now: datetime) -> Problem | None:
-    if now > ends:
-        return certificates.expired(machine, date=f"{ends:%Y-%m-%d}")
-    if now > ends - WARN_BEFORE:
-        return certificates.expiring(machine, date=f"{ends:%Y-%m-%d}")
-    return None
 
 
 def diagnosis_of(node: Node, member: Member) -> Diagnosis | None:

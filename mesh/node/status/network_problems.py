@@ -10,6 +10,7 @@ from mesh.config.values import write_endpoint
 from mesh.gossip.events import Member
 from mesh.model.problems.kinds import machines, network
 from mesh.model.problems.problem import Problem, ProblemSubject, SubjectKind
+from mesh.model.site_status import site_words
 from mesh.model.status import NodeState
 from mesh.sites.diagnosis import Diagnosis
 from mesh.sites.events import NOWHERE
@@ -41,7 +42,8 @@ def site_problems(members: Sequence[Member]) -> Iterator[Problem]:
 
 
 def site_problem(site: str, names: Iterable[str], members: Sequence[Member]) -> Problem:
-    subject, named = network.site_subject(site), tuple(sorted(names))
+    subject = ProblemSubject(SubjectKind.SITE, site, f"The site {site_words(site)}")
+    named = tuple(sorted(names))
     dialable = [member for member in members if member.meta.outside != NOWHERE]
     if dialable and not any(member.is_online for member in dialable):
         relays = tuple(sorted(member.name for member in dialable))

@@ -2,6 +2,5 @@
 
 collector       the one list of problems
 sources         what reports problems of other subjects than jobs
-troubled_machines  the members that have a problem, so that healthy ones cost nothing
 unsettled_jobs  the jobs that may have a problem, so that finished ones cost nothing
 """

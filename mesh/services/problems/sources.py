@@ -8,8 +8,8 @@ from datetime import datetime
 from mesh.model.problems.kinds.machines import machine_subject
 from mesh.node.runtime import Node
 from mesh.node.status.network_problems import closed_links
+from mesh.node.status.troubled_machines import TroubledMachines
 from mesh.services.problems.collector import Source
-from mesh.services.problems.troubled_machines import TroubledMachines
 
 
 def farm_sources(node: Node, *of_services: Source) -> list[Source]:

@@ -167,6 +167,8 @@ def replaced(engines: Sequence[type[Engine]], scripts: Mapping[str, Callable[...
             "mesh.engines.command.process.file_access": SimpleNamespace(watch=nothing),
             "mesh.engines.output.writer_client._start": _WriterProcess,
             "mesh.node.previews.background.ThumbnailQueue.hear": nothing,
+            "mesh.node.doctor.local.sandbox_error": nothing,
+            "mesh.system.commands.open_port": lambda protocol, port: f"open {protocol} {port}",
             "mesh.system.power.can_stay_awake": lambda: False,
             "mesh.services.projects.tasks.Child": _upload_worker,
             # These would confine the test.

@@ -10,7 +10,6 @@ from mesh.model.problems.actions import JobRef, look_at
 from mesh.model.problems.fix import Action, FixRequest, FixRole, advice
 from mesh.model.problems.kind import Words, kind
 from mesh.model.problems.problem import Outlook, ProblemSubject, SubjectKind
-from mesh.model.status import NO_DISK_SPACE
 from mesh.model.words import duration, listed, plural, size
 
 _SWITCH_ON = "Check its power and its network, and start its node with `mesh join`"
@@ -76,7 +75,7 @@ def reinstalled(machine: ProblemSubject, *, successor: ProblemSubject, may_manag
 def disk_full(machine: ProblemSubject) -> Words:
     """A machine cannot store frames, and takes no work."""
     fixes = (advice(f"Free some space on {machine.name}"), examine(machine).offer("See which disk it is"))
-    return Words("Disk full", f"it has {NO_DISK_SPACE}, and renders nothing", fixes)
+    return Words("Disk full", "it has no disk space, and renders nothing", fixes)
 
 
 @kind("machine-disk-low", Outlook.NEEDS_PERSON)

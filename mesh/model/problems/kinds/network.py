@@ -8,17 +8,12 @@ from __future__ import annotations
 from mesh.model.problems.actions import look_at
 from mesh.model.problems.fix import advice
 from mesh.model.problems.kind import Words, kind
-from mesh.model.problems.problem import Outlook, ProblemSubject, SubjectKind, Topic
-from mesh.model.site_status import site_words
+from mesh.model.problems.problem import Outlook, ProblemSubject, Topic
 from mesh.model.words import listed
 
-NEW_INVITE = "If its public address has changed, run `mesh invite --internet` there, and join again with the new invite"
+NEW_INVITE = "If its public address has changed, run `mesh invite --internet` on an admin's machine, and join again with the new invite"
 _JOBS_WAIT = " Jobs wait until one does; run `mesh retry JOB` to continue a job on this node alone."
 _MAX_NAMED = 8
-
-
-def site_subject(path: str) -> ProblemSubject:
-    return ProblemSubject(SubjectKind.SITE, path, f"The site {site_words(path)}")
 
 
 def some_names(names: tuple[str, ...]) -> str:

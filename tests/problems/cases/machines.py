@@ -1,0 +1,200 @@
+"""Machines, their certificates and their templates."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import time
+from dataclasses import replace
+from datetime import timedelta
+from functools import partial
+from unittest.mock import patch
+
+from mesh.gossip.quarantine import Quarantine
+from mesh.identity.certificates import utc_now
+from mesh.identity.folder import load
+from mesh.model.problems.kinds import certificates, templates
+from mesh.model.problems.kinds import machines as kinds
+from mesh.node.doctor import service as doctor
+from mesh.node.loading import InstallationChanged
+from mesh.node.monitoring.service_health import SHOWN_SECONDS
+from mesh.node.rendering.engine_discovery import EngineDiscovery
+from tests.problems.lab import Lab
+from tests.problems.machine_steps import (
+    SETTLE_SECONDS,
+    during,
+    edit_settings,
+    id_of,
+    kill,
+    restart,
+    restart_with,
+    start_another,
+)
+from tests.problems.registry import Situation, case
+from tests.support.one_process.disks import small_disks
+from tests.week.model import DESK, RACK
+
+WITHOUT_CASE = {"machine-banned"}
+
+
+@case(kinds.lost)
+def a_machine_dies(lab: Lab) -> Situation:
+    rack = id_of(lab, RACK)
+    kill(lab, RACK)
+    return Situation(rack, otherwise=lambda: lab.start(RACK))
+
+
+@case(kinds.not_back)
+def a_machine_stays_off_after_a_power_cut(lab: Lab) -> Situation:
+    desk, lab.is_spent = id_of(lab, DESK), True
+    time.sleep(SETTLE_SECONDS)
+    lab.stop(DESK, kill=True)
+    restart(lab, RACK)
+    time.sleep(SETTLE_SECONDS)
+    return Situation(desk, seen_on=RACK, otherwise=lambda: lab.start(DESK))
+
+
+@case(kinds.reinstalled)
+def a_machine_joins_again_with_a_new_identity(lab: Lab) -> Situation:
+    desk = id_of(lab, DESK)
+    kill(lab, DESK)
+    start_another(lab, DESK, "reinstalled", lab.client(RACK).invite(1, 1.0))
+    return Situation(desk, seen_on=RACK)
+
+
+@case(kinds.cloned)
+def a_data_folder_is_copied(lab: Lab) -> Situation:
+    desk = id_of(lab, DESK)
+    lab.stop(DESK)
+    shutil.copytree(lab.farm.nodes[DESK].home, lab.farm.root / "copy")
+    lab.start(DESK)
+    time.sleep(1)
+    copy = start_another(lab, DESK, "copy")
+
+    def keep_the_original() -> None:
+        copy.end()
+        restart(lab, DESK)
+
+    return Situation(desk, seen_on=RACK, otherwise=keep_the_original)
+
+
+@case(kinds.disk_full)
+def a_disk_is_full(lab: Lab) -> Situation:
+    free_space = during(lab, small_disks({lab.farm.nodes[RACK].home: 1}))
+    lab.submit()
+    return Situation(id_of(lab, RACK), otherwise=free_space)
+
+
+@case(kinds.disk_low)
+def a_disk_is_nearly_full(lab: Lab) -> Situation:
+    sizes = {lab.farm.nodes[DESK].home: 10**11}
+    during(lab, small_disks(sizes))
+    restart_with(lab, DESK, "[notify]\nmin_free = '200 GB'")
+    return Situation(id_of(lab, DESK), otherwise=lambda: sizes.update(dict.fromkeys(sizes, 10**12)))
+
+
+@case(kinds.quarantined)
+def gossip_has_quarantined_a_machine(lab: Lab) -> Situation:
+    """A real quarantine needs more accusers than this farm has. tests/gossip covers how it begins and ends."""
+    rack = id_of(lab, RACK)
+    return Situation(rack, otherwise=during(lab, patch.object(Quarantine, "__contains__", return_value=True)))
+
+
+@case(kinds.no_renderer)
+def a_machine_finds_no_renderer(lab: Lab) -> Situation:
+    install = during(lab, patch.object(EngineDiscovery, "_explore", return_value=()))
+    return Situation(id_of(lab, RACK), otherwise=install)
+
+
+@case(kinds.engine_unusable)
+def a_configured_renderer_cannot_start(lab: Lab) -> Situation:
+    explore = EngineDiscovery._explore
+
+    def without_commands(discovery):
+        return tuple(found for found in explore(discovery) if found.told.name != "command")
+
+    repair = during(lab, patch.object(EngineDiscovery, "_explore", without_commands))
+    return Situation(id_of(lab, RACK), seen_on=RACK, otherwise=repair)
+
+
+@case(kinds.settings_invalid)
+def a_setting_gets_a_wrong_value(lab: Lab) -> Situation:
+    return Situation(id_of(lab, DESK), otherwise=edit_settings(lab, DESK, first="keep_awake = 'often'"))
+
+
+@case(kinds.settings_invalid)
+def a_key_of_a_template_is_misspelt(lab: Lab) -> Situation:
+    correct = edit_settings(lab, DESK, last="[engines.command.copy]\nrun = ['cp']\nouput = '.png'")
+    return Situation(id_of(lab, DESK), otherwise=correct)
+
+
+@case(templates.program_missing)
+def the_program_of_a_template_is_misspelt(lab: Lab) -> Situation:
+    correct = restart_with(lab, RACK, "[engines.command.copy]\nrun = ['ccp', '{output}']\noutput = '.png'")
+    return Situation(id_of(lab, RACK), seen_on=RACK, otherwise=correct)
+
+
+@case(templates.refused)
+def a_template_reads_a_missing_folder(lab: Lab) -> Situation:
+    table = f"[engines.command.copy]\nrun = ['cp']\noutput = '.png'\nread = ['{lab.folder / 'textures'}']"
+    correct = restart_with(lab, RACK, table)
+    return Situation(id_of(lab, RACK), seen_on=RACK, otherwise=correct)
+
+
+def _break_a_service(lab: Lab):
+    return during(lab, patch.object(EngineDiscovery, "scan", side_effect=InstallationChanged()))
+
+
+@case(kinds.service_down)
+def a_service_keeps_failing(lab: Lab) -> Situation:
+    repair = _break_a_service(lab)
+    time.sleep(70)  # the pause before its next start is now a minute
+    return Situation(id_of(lab, DESK), otherwise=repair)
+
+
+@case(kinds.service_restarted)
+def a_service_has_failed_for_a_moment(lab: Lab) -> Situation:
+    repair = _break_a_service(lab)
+    time.sleep(6)
+    repair()
+    a_day_later = patch("mesh.node.monitoring.service_health.SHOWN_SECONDS", SHOWN_SECONDS - 24 * 3600)
+    return Situation(id_of(lab, DESK), otherwise=partial(during, lab, a_day_later))
+
+
+@case(kinds.clock_wrong)
+def a_clock_is_five_minutes_ahead(lab: Lab) -> Situation:
+    """Both nodes have this process's clock, so the times in the answer are moved."""
+    measure = doctor.clock_offset
+
+    def ahead(sent_ms, answer, received_ms):
+        times = {name: getattr(answer, name) + 300_000 for name in ("received_ms", "answered_ms")}
+        return round(measure(sent_ms, replace(answer, **times), received_ms)[0], -2), 0.0
+
+    set_clock = during(lab, patch.object(doctor, "clock_offset", ahead))
+    lab.client(DESK).doctor()
+    return Situation(id_of(lab, RACK), otherwise=set_clock)
+
+
+def _near_the_end_of_a_certificate(lab: Lab, days_left: int) -> Situation:
+    """Only the check's date moves, because TLS has the real one. tests/node/test_renewal.py renews a real certificate."""
+    ends = load(lab.farm.nodes[RACK].paths.identity).certificate.not_valid_after_utc
+    assert ends - timedelta(days_left) > utc_now()
+    later = patch("mesh.node.status.machine_problems.utc_now", return_value=ends - timedelta(days_left))
+    return Situation(id_of(lab, RACK), otherwise=during(lab, later))
+
+
+@case(certificates.expiring)
+def a_certificate_ends_in_three_days(lab: Lab) -> Situation:
+    return _near_the_end_of_a_certificate(lab, 3)
+
+
+@case(certificates.expired)
+def a_certificate_has_ended(lab: Lab) -> Situation:
+    return _near_the_end_of_a_certificate(lab, -3)
+
+
+@case(certificates.keys_damaged)
+def other_users_can_read_a_key(lab: Lab) -> Situation:
+    key = lab.farm.nodes[DESK].home / "identity.key"
+    os.chmod(key, 0o644)
+    return Situation(id_of(lab, DESK), otherwise=lambda: os.chmod(key, 0o600))
