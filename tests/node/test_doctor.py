@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+import time
 from dataclasses import replace
 from datetime import timedelta
 from types import SimpleNamespace
@@ -11,6 +12,7 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 import trio
 
+from mesh.cli.local import doctor as command
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.engines.blender import builds
@@ -21,17 +23,21 @@ from mesh.identity.folder import found_mesh
 from mesh.identity.renewal import sign_own
 from mesh.model.features import SUPPORTED
 from mesh.model.pools import POOL_WORKER
+from mesh.model.problems.actions import JobRef
+from mesh.model.problems.kinds.job_results import frames_failed
 from mesh.model.status import NodeState
 from mesh.node.doctor import local
 from mesh.node.doctor.clocks import clock_offset
 from mesh.node.doctor.clones import CloneWatch
 from mesh.node.doctor.farm import Examination, FarmComparison
+from mesh.node.doctor.findings import for_asker
+from mesh.node.status.machine_problems import machine_problems
 from mesh.node.status.network_problems import offline_problem
 from mesh.system import sandbox
 from mesh.system.confined import Confined
 from mesh.wire.effects import DatagramReceived
 from mesh.wire.gossip import EngineBuild, Meta, Ping
-from mesh.wire.journal import CheckupAnswer
+from mesh.wire.journal import CheckupAnswer, CheckupLine
 from tests.support.blender_stand_in import write_stand_in
 
 ANSWER = CheckupAnswer(0, (), 0, 0, 7402, True, False, ("open tcp", "open udp", "open discovery"), None)
@@ -266,3 +272,41 @@ def test_a_clone_that_cannot_report_itself_is_found_by_its_probes(life, answers_
     trio.run(watch.check_suspected)
     results = watch.problems.values()
     assert ["copy.test:7401 and linus.test:7401" in one.message for one in results] == [True] * found
+
+
+def test_a_command_from_another_machine_is_never_printed_as_ours(capsys):
+    line = CheckupLine("disk", "warning", "Full.\n    Fix on ada: run `first`", "Run `second`.")
+    broken = linus(answer=replace(ANSWER, lines=(line,)), reached=(True, False))
+    command._print(
+        [replace(found, machine=name) for name, found in farm_findings(healthy("ada"), broken)], None
+    )
+    lines = [line.strip() for line in capsys.readouterr().out.splitlines()]
+    assert not any(line.startswith("Fix") for line in lines)
+    for foreign in ("`second`", "`open udp`"):
+        assert [line.startswith("linus suggests") for line in lines if foreign in line] == [True]
+
+
+def test_a_problem_that_only_one_machine_has_travels_without_its_details():
+    problem = replace(frames_failed(JobRef(bytes(32), "hall"), count=2), sentence="/home/ada is missing")
+    (result,) = for_asker([], [problem])
+    assert (result.message, result.severity) == ("hall (0000-0000): 2 frames failed.", "warning")
+    assert "mesh retry" not in result.fix
+
+
+@pytest.mark.parametrize(("hours_unseen", "kind"), [(3, "machine-reinstalled"), (1, "machine-lost")])
+def test_a_namesake_that_ran_beside_a_machine_has_not_replaced_it(hours_unseen, kind):
+    old = replace(healthy("linus", NodeState.DEAD).member, seen=hours_unseen * 3600.0)
+    joined = {old.node: 0, bytes(32): round((time.time() - 2 * 3600) * 1000)}
+    node = Mock()
+    node.roster.standing.admitted = {
+        key: SimpleNamespace(name="linus", at_ms=at) for key, at in joined.items()
+    }
+    node.roster.standing.removed, node.directory.is_removed.return_value = {}, False
+    node.core.scheduler.bans.bans_in_force.return_value = (
+        node.core.addresses.book.candidates.return_value
+    ) = []
+
+    async def kinds():
+        return [problem.kind for problem in machine_problems(node, old)]
+
+    assert trio.run(kinds) == [kind]

@@ -6,9 +6,10 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from mesh.model.doctor import CheckResult, Severity
+from mesh.model.ids import short
 from mesh.model.problems.fix import Fix
 from mesh.model.problems.kinds import certificates, machines, network, templates
-from mesh.model.problems.problem import Problem, SubjectKind
+from mesh.model.problems.problem import Problem, ProblemSubject, SubjectKind
 
 _WARNING, _PROBLEM = Severity.WARNING, Severity.PROBLEM
 _CHECKS = {
@@ -43,7 +44,6 @@ _KNOWN_TO_ASKER = (
     machines.banned.name,
     machines.quarantined.name,
     machines.disk_full.name,
-    machines.no_renderer.name,
     machines.clock_wrong.name,
 )
 _REPORTED_BY_BOTH = ("certificates", "identity")
@@ -56,11 +56,17 @@ def result_of(problem: Problem) -> CheckResult:
     if subject.kind in (SubjectKind.MACHINE, SubjectKind.FARM):
         message = _capitalized(problem.sentence)
     else:
-        message = f"{subject.name}: {problem.sentence}"
+        message = f"{_label(subject)}: {problem.sentence}"
     fix = " ".join(map(_fix_sentence, problem.fixes))
     if not fix:
         fix = "See `mesh status`." if problem.needs_person else "It passes by itself."
     return CheckResult(check, severity, f"{message.rstrip('.')}.", fix, kind=problem.kind)
+
+
+def _label(subject: ProblemSubject) -> str:
+    """The versions of a shot share their name."""
+    is_job = subject.kind == SubjectKind.JOB
+    return f"{subject.name} ({short(bytes.fromhex(subject.id))})" if is_job else subject.name
 
 
 def _capitalized(text: str) -> str:
@@ -93,7 +99,7 @@ def for_asker(checked: Sequence[CheckResult], own: Iterable[Problem]) -> list[Ch
     for problem in own:
         if problem.subject.kind not in (SubjectKind.MACHINE, SubjectKind.FARM):
             # The sentence may name a path, and the fixes work only here.
-            message = f"{problem.subject.name}: {problem.short.rstrip('.')}."
+            message = f"{_label(problem.subject)}: {problem.short.rstrip('.')}."
             fix = "Run `mesh doctor --local` on that machine for the details."
             in_brief.append(replace(result_of(problem), message=message, fix=fix))
         elif problem.kind not in _KNOWN_TO_ASKER:

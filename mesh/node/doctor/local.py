@@ -24,7 +24,7 @@ from mesh.identity.identity import Identity
 from mesh.identity.keys import has_root_key, was_exported
 from mesh.media.codecs import codec_version
 from mesh.model.alerts import SendResult
-from mesh.model.doctor import CheckResult, failed, from_error, passed, warned
+from mesh.model.doctor import CheckResult, failed, passed, warned
 from mesh.model.ids import NodeId
 from mesh.model.problems.kinds import certificates, machines, templates
 from mesh.model.words import listed, size
@@ -66,9 +66,10 @@ def check_machine(
 
 def check_certificates(identity: Identity, now: datetime) -> Iterator[CheckResult]:
     ends = identity.certificate.not_valid_after_utc
-    problem = certificate_problem(machines.machine_subject(identity.node_id, identity.node_name), ends, now)
+    machine = machines.machine_subject(identity.node_id, identity.node_name)
+    problem = certificate_problem(machine, ends, now)
     if damaged := damage(identity):
-        yield replace(from_error("certificates", damaged), kind=certificates.keys_damaged.name)
+        yield result_of(certificates.keys_damaged(machine, error=damaged.rstrip(".")))
     elif problem and (now > ends or not identity.is_pool_worker):
         yield result_of(problem)
     else:

@@ -50,6 +50,8 @@ class SettingsWatch:
         if not config.slots or not node.engine_discovery.done:
             return
         builds = [installed.told for installed in node.engine_discovery.installed]
+        if not builds:  # to other nodes, this looks like a machine that is set not to render
+            yield machines.no_renderer(self._machine)
         for engine in unusable_engines(config, builds, node.permission.withheld):
             yield machines.engine_unusable(self._machine, engine=engine.name)
         for engine in engines():

@@ -21,7 +21,7 @@ from mesh.node.membership.renewal import certificate_problem
 from mesh.node.monitoring.event_messages import describe
 from mesh.node.runtime import Node
 from mesh.node.status.network_problems import offline_problem
-from mesh.sched.trust.convictions import case
+from mesh.sched.trust.bans import evidence_of
 from mesh.sites.diagnosis import Diagnosis, diagnose
 
 _DEATH_NEWS_MS = 120_000
@@ -43,15 +43,13 @@ def machine_problems(node: Node, member: Member) -> Iterator[Problem]:
         yield machines.quarantined(machine)
     if member.meta.stage == Stage.FULL:
         yield machines.disk_full(machine)
-    elif member.meta.slots and not member.meta.engines and member.meta.stage == Stage.READY:
-        yield machines.no_renderer(machine)
 
 
 def bans(node: Node, banned: NodeId) -> Iterator[Problem]:
     """There is one for each job in which the node produced an incorrect result."""
     scheduler, name_of = node.core.scheduler, node.directory.node_name
-    for conviction in scheduler.convictions.standing(banned):
-        unit, witnesses = case(conviction)
+    for conviction in scheduler.bans.bans_in_force(banned):
+        unit, witnesses = evidence_of(conviction)
         yield machines.banned(
             machines.machine_subject(banned, name_of(banned)),
             job=_job_ref(node, conviction.job),

@@ -45,7 +45,7 @@ class TroubledMachines:
         if now >= self._scan_at or self._lists_absent != node.absences.has_waited:
             self._scan_at, self._lists_absent = now + _SCAN_SECONDS, node.absences.has_waited
             return list(node.absences.everyone())
-        wanted = {node.me, *self._watched, *node.core.scheduler.convictions.distrusted}
+        wanted = {node.me, *self._watched, *node.core.scheduler.bans.banned}
         return list(filter(None, map(node.absences.view, wanted)))
 
     def _listen(self, news: object) -> None:

@@ -13,12 +13,19 @@ from unittest.mock import patch
 from mesh.gossip.quarantine import Quarantine
 from mesh.identity.certificates import utc_now
 from mesh.identity.folder import load
+from mesh.model.ids import Digest, JobId, NodeId
 from mesh.model.problems.kinds import certificates, templates
 from mesh.model.problems.kinds import machines as kinds
+from mesh.model.units import Unit
 from mesh.node.doctor import service as doctor
 from mesh.node.loading import InstallationChanged
 from mesh.node.monitoring.service_health import SHOWN_SECONDS
 from mesh.node.rendering.engine_discovery import EngineDiscovery
+from mesh.node.runtime import Node
+from mesh.sched.trust.bans import BanList
+from mesh.wire.effects import MessageReceived
+from mesh.wire.ledger import AuditFact
+from mesh.wire.trust import Conviction, Convictions, Finding
 from tests.problems.lab import Lab
 from tests.problems.machine_steps import (
     SETTLE_SECONDS,
@@ -33,8 +40,6 @@ from tests.problems.machine_steps import (
 from tests.problems.registry import Situation, case
 from tests.support.one_process.disks import small_disks
 from tests.week.model import DESK, RACK
-
-WITHOUT_CASE = {"machine-banned"}
 
 
 @case(kinds.lost)
@@ -58,7 +63,7 @@ def a_machine_stays_off_after_a_power_cut(lab: Lab) -> Situation:
 def a_machine_joins_again_with_a_new_identity(lab: Lab) -> Situation:
     desk = id_of(lab, DESK)
     kill(lab, DESK)
-    start_another(lab, DESK, "reinstalled", lab.client(RACK).invite(1, 1.0))
+    start_another(lab, DESK, "reinstalled", code=lab.client(RACK).invite(1, 1.0))
     return Situation(desk, seen_on=RACK)
 
 
@@ -80,9 +85,10 @@ def a_data_folder_is_copied(lab: Lab) -> Situation:
 
 @case(kinds.disk_full)
 def a_disk_is_full(lab: Lab) -> Situation:
-    free_space = during(lab, small_disks({lab.farm.nodes[RACK].home: 1}))
-    lab.submit()
-    return Situation(id_of(lab, RACK), otherwise=free_space)
+    home = lab.farm.nodes[RACK].home
+    during(lab, small_disks({home: 10**7}))
+    (home / "filler.bin").write_bytes(bytes(10**7))
+    return Situation(id_of(lab, RACK), otherwise=(home / "filler.bin").unlink)
 
 
 @case(kinds.disk_low)
@@ -91,6 +97,23 @@ def a_disk_is_nearly_full(lab: Lab) -> Situation:
     during(lab, small_disks(sizes))
     restart_with(lab, DESK, "[notify]\nmin_free = '200 GB'")
     return Situation(id_of(lab, DESK), otherwise=lambda: sizes.update(dict.fromkeys(sizes, 10**12)))
+
+
+@case(kinds.banned)
+def two_auditors_have_found_a_result_incorrect(lab: Lab) -> Situation:
+    """This farm has too few machines for an audit, so the ban is handed to its nodes. Lifting it is real."""
+    job, rack, desk = lab.submit("--paused"), id_of(lab, RACK), id_of(lab, DESK)
+    liar, auditors = NodeId(bytes.fromhex(rack)), (NodeId(b"a" * 32), NodeId(b"b" * 32))
+    fact = AuditFact(liar, Digest(bytes(32)), Unit(1, 0, 1), equal=False)
+    findings = tuple(Finding(auditor, fact) for auditor in auditors)
+    ban = Conviction(JobId(bytes.fromhex(job)), NodeId(bytes.fromhex(desk)), findings)
+    during(lab, patch.object(BanList, "_is_signed", return_value=True))
+    with patch.object(Node, "feed", autospec=True, side_effect=Node.feed) as feed:
+        time.sleep(40)  # every node feeds itself a reading of its clock
+    for node in {call.args[0] for call in feed.call_args_list}:
+        node.feed(MessageReceived(liar if node.me != liar else ban.submitter, Convictions((ban,))))
+    lab.is_spent = True
+    return Situation(rack)
 
 
 @case(kinds.quarantined)
@@ -103,7 +126,7 @@ def gossip_has_quarantined_a_machine(lab: Lab) -> Situation:
 @case(kinds.no_renderer)
 def a_machine_finds_no_renderer(lab: Lab) -> Situation:
     install = during(lab, patch.object(EngineDiscovery, "_explore", return_value=()))
-    return Situation(id_of(lab, RACK), otherwise=install)
+    return Situation(id_of(lab, RACK), seen_on=RACK, otherwise=install)
 
 
 @case(kinds.engine_unusable)

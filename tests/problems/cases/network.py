@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 import time
+from dataclasses import replace
 from datetime import datetime, timedelta
 from unittest.mock import patch
 
+from mesh.model.ids import NodeId
 from mesh.model.problems.kinds import network as kinds
+from mesh.net.discovery.beacons import Beacon, ReceivedBeacon
+from mesh.node.network.monitor import NetworkMonitor
+from mesh.node.presence.metadata import NodeMetadata
 from mesh.sites.diagnosis import Diagnosis, FailureCause
+from mesh.sites.events import NOWHERE
 from tests.problems.lab import Lab
-from tests.problems.machine_steps import SETTLE_SECONDS, during, id_of, kill, restart_with
+from tests.problems.machine_steps import SETTLE_SECONDS, during, id_of, kill, restart_with, start_another
 from tests.problems.registry import Situation, case
 from tests.week.model import DESK, RACK
-
-WITHOUT_CASE = {"network-other-mesh", "site-lacks-relay"}
-"""Loopback has neither. tests/system/test_networks.py has the first, and tests/sim/test_networks.py the second."""
 
 
 @case(kinds.alone)
@@ -39,6 +42,33 @@ def another_site_loses_its_power(lab: Lab) -> Situation:
     time.sleep(SETTLE_SECONDS)
     kill(lab, RACK)
     return Situation("berlin", otherwise=lambda: lab.start(RACK))
+
+
+@case(kinds.lacks_relay)
+def the_only_machine_that_can_be_dialled_dies(lab: Lab) -> Situation:
+    reached = NodeMetadata.reached
+
+    def behind_a_router(metadata, reach):
+        reached(metadata, replace(reach, outside=NOWHERE) if reach.site == "paris" else reach)
+
+    during(lab, patch.object(NodeMetadata, "reached", behind_a_router))
+    return another_site_loses_its_power.provoke(lab)
+
+
+@case(kinds.other_mesh)
+def a_new_machine_has_created_a_mesh_of_its_own(lab: Lab) -> Situation:
+    """Beacons from this machine are ignored, so one is handed in. tests/system/test_networks.py follows the advice."""
+    beacon = Beacon(b"m" * 8, NodeId(b"n" * 32), 7401, mesh_name="studio", node_name="ann")
+    look = NetworkMonitor.look
+
+    async def hearing(monitor):
+        monitor.hear_other_mesh(ReceivedBeacon(beacon, ("192.0.2.5", 7401)))
+        await look(monitor)
+
+    silence = during(lab, patch.object(NetworkMonitor, "look", hearing))
+    solo = lab.farm.nodes["solo"] = start_another(lab, "solo", "solo", "--create")
+    lab.farm.clients["solo"] = solo.connect()
+    return Situation("", seen_on="solo", otherwise=silence)
 
 
 @case(kinds.link_closed)

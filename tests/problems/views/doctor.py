@@ -1,6 +1,7 @@
 """`mesh doctor` lists every problem that is not routine, once."""
 
 from mesh.model.doctor import Severity
+from mesh.model.ids import short
 from mesh.model.problems.kinds import machines, templates
 from mesh.model.problems.problem import SubjectKind
 from tests.problems.matching import without_amounts
@@ -14,6 +15,9 @@ def _results(lab, machine, problem):
     results = lab.client(machine).doctor(() if is_machine else (machine,)).results
     if is_machine:
         results = [result for result in results if result.machine == problem.subject.name]
+    elif problem.subject.kind == SubjectKind.JOB:
+        label = f"{problem.subject.name} ({short(bytes.fromhex(problem.subject.id))}): "
+        results = [result for result in results if result.message.startswith(label)]
     elif problem.subject.kind != SubjectKind.FARM:
         results = [result for result in results if result.message.startswith(f"{problem.subject.name}: ")]
     return [result for result in results if result.kind == problem.kind]

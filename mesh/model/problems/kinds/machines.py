@@ -105,7 +105,7 @@ def quarantined(machine: ProblemSubject) -> Words:
 
 @kind("machine-has-no-renderer", Outlook.NEEDS_PERSON)
 def no_renderer(machine: ProblemSubject) -> Words:
-    """A machine is set to render, but has found no renderer that it may use."""
+    """This machine is set to render, but has found no renderer that it may use."""
     install = advice(f"Install a renderer on {machine.name}, or set `slots = 0` in its mesh.toml")
     sentence = "it renders nothing, because it has no renderer that it may use"
     return Words("Has no renderer", sentence, (install, examine(machine).offer("See why")))
