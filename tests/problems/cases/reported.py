@@ -75,3 +75,6 @@ def an_older_node_reports_an_outdated_job(lab: Lab) -> Situation:
 def an_older_node_reports_that_it_is_alone(lab: Lab) -> Situation:
     kill(lab, RACK)
     return _from_older_node(lab, Situation("", otherwise=lambda: lab.start(RACK)))
+
+
+WITHOUT_CASE = {"reported-ban", "reported-key-trouble"}

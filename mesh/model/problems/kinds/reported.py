@@ -45,3 +45,15 @@ def outdated(job: JobRef, *, message: str) -> Words:
 def alone(farm: ProblemSubject, *, message: str) -> Words:
     """No other machine answers, although some should."""
     return Words("No other machine answers", message)
+
+
+@kind("reported-ban", Outlook.NEEDS_PERSON)
+def ban(machine: ProblemSubject, *, message: str) -> Words:
+    """A machine is banned for an incorrect result."""
+    return Words("Banned for incorrect results", message)
+
+
+@kind("reported-key-trouble", Outlook.NEEDS_PERSON)
+def key_trouble(machine: ProblemSubject, *, message: str) -> Words:
+    """A machine's certificate ends soon or has ended, or its keys are damaged."""
+    return Words("Certificate or key needs attention", message)
