@@ -114,9 +114,12 @@ min_free = 1
         receives("grace job-failed bad")
         assert "false" in ada.does(re.search(r"mesh logs [\w-]+", hook.received[1]["message"])[0])
 
-        # and the doctor finds only that the root key has no backup
+        # and the doctor finds only the failed job, and that the root key has no backup
         report = json.loads(linus.does("mesh doctor --json 2>/dev/null"))["results"]
-        assert [(one["machine"], one["check"]) for one in report if one["fix"]] == [("ada", "root-key")]
+        assert [(one["machine"], one["check"]) for one in report if one["fix"]] == [
+            ("linus", "jobs"),
+            ("ada", "root-key"),
+        ]
         checks = {
             "ports",
             "firewall",

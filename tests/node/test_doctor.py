@@ -298,6 +298,7 @@ def test_a_namesake_that_ran_beside_a_machine_has_not_replaced_it(hours_unseen, 
     old = replace(healthy("linus", NodeState.DEAD).member, seen=hours_unseen * 3600.0)
     joined = {old.node: 0, bytes(32): round((time.time() - 2 * 3600) * 1000)}
     node = Mock()
+    node.identity.may.return_value = True
     node.roster.standing.admitted = {
         key: SimpleNamespace(name="linus", at_ms=at) for key, at in joined.items()
     }

@@ -24,6 +24,7 @@ def test_every_machine_renders_in_the_end(seed, needs_advice):
     counts = run_trial(story, SimulatedFarm(seed, story.topology))
     assert counts["all render"] == story.changes + 1
     assert bool(counts["advice followed"]) == needs_advice
+    assert bool(counts["site-lacks-relay"]) == (seed in (16, 28))
 
 
 @pytest.mark.parametrize(

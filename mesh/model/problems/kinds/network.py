@@ -63,7 +63,12 @@ def lacks_relay(site: ProblemSubject, *, machines: tuple[str, ...], relays: tupl
         f"it is unreachable, with {some_names(machines)}. The sites connect only through {names}, "
         f"which {'does' if len(relays) == 1 else 'do'} not answer"
     )
-    fixes = (advice(f"Start the node on {names}, or check the internet connection to it"), advice(NEW_INVITE))
+    fixes = (
+        advice(
+            f"Start the node on {names}. If it runs, check its internet connection and its forwarded port"
+        ),
+        advice(NEW_INVITE),
+    )
     return Words(f"No relay: waiting for {names}", sentence, fixes)
 
 
