@@ -91,7 +91,7 @@ def submission(share, name, template, *more):
 
 
 def run_advice(node, text):
-    does(node, *re.findall(r"with: mesh ([^;]+)", text)[-1].split())
+    does(node, *re.findall(r"with: mesh ([^;(]+)", text)[-1].split())
 
 
 def test_a_hung_frame_fails_on_each_machine_in_turn_and_leaves_no_process(nodes, client, share):

@@ -10,7 +10,6 @@ from datetime import timedelta
 from functools import partial
 from unittest.mock import patch
 
-from mesh.gossip.quarantine import Quarantine
 from mesh.identity.certificates import utc_now
 from mesh.identity.folder import load
 from mesh.model.ids import Digest, JobId, NodeId
@@ -19,6 +18,7 @@ from mesh.model.problems.kinds import machines as kinds
 from mesh.model.units import Unit
 from mesh.node.doctor import service as doctor
 from mesh.node.loading import InstallationChanged
+from mesh.node.membership.absences import Absences
 from mesh.node.monitoring.service_health import SHOWN_SECONDS
 from mesh.node.rendering.engine_discovery import EngineDiscovery
 from mesh.node.runtime import Node
@@ -119,8 +119,17 @@ def two_auditors_have_found_a_result_incorrect(lab: Lab) -> Situation:
 @case(kinds.quarantined)
 def gossip_has_quarantined_a_machine(lab: Lab) -> Situation:
     """A real quarantine needs more accusers than this farm has. tests/gossip covers how it begins and ends."""
-    rack = id_of(lab, RACK)
-    return Situation(rack, otherwise=during(lab, patch.object(Quarantine, "__contains__", return_value=True)))
+    rack, view = id_of(lab, RACK), Absences.view
+
+    def quarantined(absences, node):
+        member = view(absences, node)
+        return member and replace(member, quarantined=node.hex() == rack)
+
+    def everyone(absences):
+        return tuple(quarantined(absences, member.node) for member in absences._membership.members())
+
+    release = during(lab, patch.multiple(Absences, view=quarantined, everyone=everyone))
+    return Situation(rack, otherwise=release)
 
 
 @case(kinds.no_renderer)
