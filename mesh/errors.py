@@ -45,6 +45,8 @@ class MeshError(Exception):
     exit_code: ExitCode = ExitCode.REFUSED
     cause: MeshError | None = None
     """The error that this one only puts in its place, such as a line of a job file."""
+    needs_person: bool = False
+    """Set if waiting cannot help, although it does for other errors of the same kind."""
 
     def __init_subclass__(cls, **kwargs: object) -> None:
         super().__init_subclass__(**kwargs)

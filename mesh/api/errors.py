@@ -90,10 +90,11 @@ class RefusedByNode(MeshError):
     kind = "RefusedByNode"
 
 
-def from_node(sentence: str, kind: str, exit_code: int) -> RefusedByNode:
+def from_node(sentence: str, kind: str, exit_code: int, *, needs_person: bool = False) -> RefusedByNode:
     """Rebuilds the error that a node returned, with its message and exit code. `details["kind"]` is its kind."""
     error = RefusedByNode(sentence=sentence, kind=kind)
     error.exit_code = ExitCode(exit_code)
+    error.needs_person = needs_person
     return error
 
 

@@ -47,6 +47,13 @@ class NoRoomToStore(MeshError):
     kind = "NoRoomToStore"
 
 
+class SceneNeverFits(NoRoomToStore):
+    """The scene needs {needed} more on this machine's node, and {folder} has room for {room}. Free some space there, or stop the node and set `folder` under `[cache]` in mesh.toml to a larger disk."""
+
+    kind = "NoRoomToStore"
+    needs_person = True
+
+
 class ProjectTooLarge(MeshError):
     """The scene has {files:,} files with {size}, and the limits are {max_files:,} files and {max_size}. Leave out the files that the shot does not use, or split it into several jobs."""
 

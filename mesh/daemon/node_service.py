@@ -36,6 +36,7 @@ from mesh.model.features import SUPPORTED, feature_names
 from mesh.model.frames import format_frames
 from mesh.model.ids import Digest, JobId, NodeId, short
 from mesh.model.manifest import Manifest
+from mesh.model.problems.problem import Problem
 from mesh.model.requests import RequestKind
 from mesh.model.site_status import SitesCheck, SitesStatus
 from mesh.model.start_time import absolute_start
@@ -78,6 +79,7 @@ from mesh.services.payloads import Payloads
 from mesh.services.plain_pixels import plain
 from mesh.services.previews.service import NodePreviews
 from mesh.services.problems.collector import ProblemCollector
+from mesh.services.problems.drives import drive_problems
 from mesh.services.problems.sources import farm_sources
 from mesh.services.problems.unsettled_jobs import UnsettledJobs
 from mesh.services.projects.service import ProjectUploads
@@ -88,6 +90,7 @@ from mesh.services.requests.service import RequestService
 from mesh.services.shots.service import ShotService
 from mesh.services.stills.service import NodeStills
 from mesh.services.uploads import Uploads
+from mesh.services.watching.conditions import WatchedFolders
 from mesh.services.web.host import WebHost
 from mesh.services.web.service import WebService
 from mesh.system import resources
@@ -134,9 +137,12 @@ class NodeService:
         self.shots = ShotService(node.paths, self.status)
         self.extensions = ExtensionBuilds(builds_folder(node.paths.home))
         self.live = NodeLive(node, self._opening, self.previews.decoder)
+        self.watched_folders = WatchedFolders(node.revision.bump)
+        unsettled = UnsettledJobs(node.jobs, node.listeners, self._job_status)
+        self.deliveries.on_problem = unsettled.mark
         self.problems: ProblemCollector = ProblemCollector(
-            farm_sources(node, self.monitoring.problems),
-            UnsettledJobs(node.jobs, node.listeners, self._job_status),
+            farm_sources(node, self.monitoring.problems, self._drive_problems, self.watched_folders.problems),
+            unsettled,
             self.requests.statuses,
         )
         self.monitoring.checkups.all_problems = self.problems.collect
@@ -171,6 +177,9 @@ class NodeService:
 
     def _describe(self, status: JobStatus, mounts: Container[str] = ()) -> JobStatus:
         return self.problems.completed(self.previews.describe(self.deliveries.describe(status, mounts)))
+
+    def _drive_problems(self) -> list[Problem]:
+        return drive_problems((*self.requests.problems(), *self.deliveries.problems()))
 
     def _job_status(self, job: JobId) -> JobStatus | None:
         view = self._node.jobs.job(job, shares=False)

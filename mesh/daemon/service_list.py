@@ -58,4 +58,6 @@ def services_of(
     yield Service("delivery", api.deliveries.run)
     yield Service("writing to volumes", DirectWriter(node).run)
     for folder in config.watch if stays else ():  # a temporary node would not stay to write the frames
-        yield Service(f"watching {folder.folder}", FolderWatch(folder, node.event_log).run)
+        yield Service(
+            f"watching {folder.folder}", FolderWatch(folder, node.event_log, api.watched_folders).run
+        )

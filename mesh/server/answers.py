@@ -15,7 +15,10 @@ def answer_error(error: MeshError, status: int) -> JSONResponse:
 
 
 def _refusal(error: MeshError) -> dict[str, object]:
-    return {"error": str(error), "kind": error.kind, "exit_code": int(error.exit_code)}
+    refusal: dict[str, object] = {"error": str(error), "kind": error.kind, "exit_code": int(error.exit_code)}
+    if error.needs_person:
+        refusal["needs_person"] = True
+    return refusal
 
 
 class HeardOut:

@@ -128,6 +128,6 @@ def test_a_folder_whose_watcher_cannot_be_killed_is_shown_as_down_and_gets_no_se
     start = Mock(return_value=child)
     monkeypatch.setattr("mesh.services.watching.service.Child", start)
 
-    results, _ = supervised(Service("tests", FolderWatch(WatchConfig("/share"), Mock()).run), 3600)
+    results, _ = supervised(Service("tests", FolderWatch(WatchConfig("/share"), Mock(), Mock()).run), 3600)
     assert (results[0].severity, start.call_count) == (Severity.PROBLEM, 1)
     assert "/share is not being watched, because it has not answered" in results[0].message

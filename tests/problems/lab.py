@@ -6,7 +6,7 @@ import json
 import subprocess
 import time
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from itertools import count
 from pathlib import Path
 from typing import TypeVar
@@ -47,6 +47,10 @@ class Lab:
 
     def client(self, machine: str = DESK) -> Client:
         return self.farm.clients[machine]
+
+    def keep(self, context: AbstractContextManager[T]) -> T:
+        """Enter a context for as long as the farm lives."""
+        return self._stack.enter_context(context)
 
     def run(self, machine: str, *words: object) -> subprocess.CompletedProcess[str]:
         return run_mesh(self.farm.environment(machine), *words, timeout=_PATIENCE_SECONDS)

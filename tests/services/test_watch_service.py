@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import sys
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import trio
 import trio.testing
 
+from mesh.services.watching.conditions import WatcherState
 from mesh.services.watching.service import log_reports
 from mesh.system import processes
 from mesh.system.child import Child
@@ -23,11 +25,11 @@ def test_a_watcher_that_hangs_is_reported_and_killed_without_blocking_the_node()
 
     async def follow():
         with Child((sys.executable, "-S", "-c", program), keep_input_open=True) as child:
-            return child, await log_reports(child, SimpleNamespace(say=say))
+            return child, await log_reports(child, SimpleNamespace(say=say), Mock())
 
     child, reason = trio.run(follow, clock=clock)
     assert said == ["submitted"]
-    assert "has not answered for 60 s" in reason
+    assert reason is WatcherState.SILENT
     assert processes.was_killed(child.wait())
 
 
@@ -40,7 +42,7 @@ def test_windows_line_endings_and_the_output_of_libraries_do_no_harm():
 
     async def follow():
         with Child((sys.executable, "-S", "-c", f"import os; os.write(1, {output!r})")) as child:
-            return await log_reports(child, log)
+            return await log_reports(child, log, Mock())
 
-    assert "has exited" in trio.run(follow)
+    assert trio.run(follow) is WatcherState.EXITED
     assert (said, warned) == (["loading", "[]"], ["refused"])

@@ -16,6 +16,7 @@ from mesh.model.ids import JobId
 class FakeDeliveries:
     details: dict[JobId, DeliveryDetail] = field(default_factory=dict)
     asked: list[Destination] = field(default_factory=list)
+    forgotten: list[str] = field(default_factory=list)
     reports: list[WrittenFrames] = field(default_factory=list)
 
     def detail(self, job: JobId, _after: int) -> DeliveryDetail:
@@ -26,6 +27,9 @@ class FakeDeliveries:
 
     async def deliver(self, _job: JobId, destination: Destination) -> None:
         self.asked.append(destination)
+
+    async def forget_drive(self, mount: str) -> None:
+        self.forgotten.append(mount)
 
     async def inherit(self, job: JobId, source: JobId) -> None:
         if source in self.details:

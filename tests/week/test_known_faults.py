@@ -17,7 +17,6 @@ from mesh.media.settings import MovieSettings
 from mesh.model.status import ENDED, JobState
 from mesh.model.verdict import Verdict
 from tests.support.known_faults import expect, known_fault
-from tests.support.one_process.disks import small_disks
 from tests.week.farm import virtual_farm
 from tests.week.film import Film
 from tests.week.film_rules import settle
@@ -284,13 +283,3 @@ def test_a_movie_that_is_left_over_does_not_split_a_new_version(film):
     assert (film.folder / "v001/yard.mp4").exists()
     versions = [folder.name for folder in film.folder.glob("review/v*")]
     expect(len(versions) == 1, versions)
-
-
-@known_fault
-def test_an_update_fails_if_a_scene_is_larger_than_the_whole_disk(film):
-    film.save("hall.txt", "1" + " " * 3_000_000)
-
-    with small_disks({film.farm.nodes[DESK].home: 1_000_000}):
-        code, output = submit(film, ["hall", "van"], "--update", "--deliver")
-
-    expect(code != 0, output)

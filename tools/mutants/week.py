@@ -38,7 +38,7 @@ MUTANTS = (
     Mutant(
         "one-failure-blocks-the-command",
         "cli/following/follow",
-        "is_stuck=lambda job: stopped_by(client, job) is not None,",
+        "is_stuck=lambda job: bool(why_it_cannot_fit(job) or stopped_by(client, job)),",
         "is_stuck=lambda job: False,",
         f"{_WEEK} one_failure",
     ),

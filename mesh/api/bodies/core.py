@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import field
 from enum import StrEnum
 
 from mesh.api.bodies.missing import Source
@@ -408,6 +409,10 @@ class Refusal:
     """A stable name for programs to match on: see `MeshError.kind`."""
     exit_code: int
     """The exit code of a command that fails with this error."""
+    needs_person: bool = field(default=False, kw_only=True)
+    """True if waiting cannot help, although it does for other errors of this kind. It is left out otherwise."""
+
+    OMITTED_IF_EMPTY = ("needs_person",)
 
 
 @dataclass(frozen=True, slots=True)

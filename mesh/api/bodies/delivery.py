@@ -43,6 +43,14 @@ class DeliveryDetail:
 
 
 @dataclass(frozen=True, slots=True)
+class ForgetDrive:
+    """A drive that jobs should no longer wait for."""
+
+    mount: str
+    """Its mount point, as an absolute path."""
+
+
+@dataclass(frozen=True, slots=True)
 class FilesOnDisk:
     """What has happened to a job's files outside the farm. It does not change the job's verdict."""
 

@@ -16,6 +16,10 @@ class HeldShot:
     """It is only listed. The node never plans it."""
     blocker: BlockerKind
     message: str
+    cause: str = ""
+    """Refines `blocker`, as in `absent-drive`. The node ignores one that it does not know."""
+    mount: str = ""
+    """The mount point of the drive that is the cause."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -162,7 +162,10 @@ class BaseClient:
             self._connection.close()
             raise errors.NodeFailed(logs=self._paths.logs)
         answer = self._read(ErrorAnswer, response)
-        refusals = [errors.from_node(one.error, one.kind, one.exit_code) for one in answer.each or (answer,)]
+        refusals = [
+            errors.from_node(part.error, part.kind, part.exit_code, needs_person=part.needs_person)
+            for part in answer.each or (answer,)
+        ]
         raise refusals[0] if len(refusals) == 1 else SeveralErrors(refusals)
 
     def _exchange(

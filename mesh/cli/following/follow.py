@@ -25,7 +25,7 @@ from mesh.cli.following.following import (
 from mesh.cli.following.interrupting import continues
 from mesh.cli.following.remarks import remark_sentence, unreachable_sites
 from mesh.cli.following.report import Closing
-from mesh.cli.following.stuck import has_stopped_writing, newest, stopped_by
+from mesh.cli.following.stuck import has_stopped_writing, newest, stopped_by, why_it_cannot_fit
 from mesh.cli.shared.pipes import drop_output, ending_with_reader
 from mesh.control.client import Client
 from mesh.engines.output.writer_client import WriterClient
@@ -142,7 +142,7 @@ class _Run:
             following.look,
             existing=following.existing,
             until_job_ends=not following.selection,
-            is_stuck=lambda job: stopped_by(client, job) is not None,
+            is_stuck=lambda job: bool(why_it_cannot_fit(job) or stopped_by(client, job)),
         )
         place = destination_of(
             following.output, following.formats, following.look, following.existing, following.selection
@@ -274,6 +274,8 @@ def _what_remains(following: Following, job: JobStatus) -> str:
     if before is not None:
         ended = "has failed" if before.state is JobState.FAILED else "is cancelled"
         cause = f"{job.name} cannot start, because {before.name} ({before.short}) {ended}. "
+    elif reason := why_it_cannot_fit(job):
+        cause = f"{job.name}: {reason}. "
     if (
         remembered(client, job.job).left
         and Path(client.job(job.job).status.destination).parent == following.pattern.folder.absolute()

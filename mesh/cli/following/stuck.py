@@ -8,6 +8,7 @@ from mesh.api.errors import RefusedByNode
 from mesh.cli.following.delivering import remembered
 from mesh.control.client import Client
 from mesh.model.delivery import UNDER_WAY, DeliveryState
+from mesh.model.problems.kinds.requests import scene_too_large
 from mesh.model.problems.problem import Topic
 from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.model.status_problems import problem_of, ref_of
@@ -29,6 +30,11 @@ def stopped_by(client: Client, job: JobStatus) -> JobStatus | None:
         if awaited.state in stopped and not awaited.successor:
             return awaited
     return None
+
+
+def why_it_cannot_fit(job: JobStatus) -> str:
+    """Return the message of a request whose scene is too large for the disk, or an empty string."""
+    return next((problem.message for problem in job.problems if problem.kind == scene_too_large.name), "")
 
 
 def is_held(client: Client, job: JobStatus) -> bool:
@@ -72,6 +78,8 @@ def newest(client: Client, job: str) -> JobStatus:
 
 def why_stopped(client: Client, shot: JobStatus | None, *parts: JobStatus) -> str:
     """Describe the first job that has failed or was cancelled, among a shot, what it waits for, and `parts`."""
+    if shot and (reason := why_it_cannot_fit(shot)):
+        return reason
     for job in (*([stopped_by(client, shot) or shot] if shot else ()), *parts):
         if job.state is JobState.CANCELLED:
             return " ".join((f"{job.name} is cancelled.", *job.failures[:1]))

@@ -54,6 +54,11 @@ def is_out_of_space(error: MeshError) -> bool:
     return all(_kind(cause) in _OUT_OF_SPACE for cause in _causes(error))
 
 
+def can_never_fit(error: MeshError) -> bool:
+    """Whether the node would have no room for a scene even if all other jobs had ended."""
+    return is_out_of_space(error) and any(cause.needs_person for cause in _causes(error))
+
+
 def is_read_only(error: MeshError) -> bool:
     """A drive that was pulled out often comes back read-only, until its owner has repaired it."""
     os_errors = (cause.__cause__ for cause in _causes(error))

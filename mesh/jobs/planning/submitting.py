@@ -15,7 +15,7 @@ from mesh.api.client import ApiClient
 from mesh.api.convert import to_json
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.controls import controls_of
-from mesh.jobs.files.sending import Progress, is_out_of_space
+from mesh.jobs.files.sending import Progress, can_never_fit, is_out_of_space
 from mesh.jobs.kinds.movie.sources import job_frames
 from mesh.jobs.kinds.movie.submitting import submit_movie
 from mesh.jobs.planning.caller import StoredRequest
@@ -63,6 +63,8 @@ class PlanSubmission:
     may_defer: bool = True
     """Whether the node may update shots later. If not, they are put into `held`."""
     held: list[PlannedJob] = field(default_factory=list)
+    too_large: dict[PlannedJob, MeshError] = field(default_factory=dict)
+    """The shots that wait although their scenes can never fit on the disk."""
     may_exist: bool = False
     """Whether the node has been sent a job, even if it has not answered."""
     keep_folders: Callable[[], None] = lambda: None
@@ -141,6 +143,12 @@ class PlanSubmission:
                 raise
             waiting = self._update(job, replace(job.update, is_deferred=True), after, ids)
             self.shots[job] = replace(self.shots[job], reason="waits for disk space")
+            if can_never_fit(error):
+                self.too_large[job] = error
+                reason = "its scene is too large for the disk"
+                self.shots[job] = replace(
+                    self.shots[job], reason=reason, left=(str(error),), stays_stale=True
+                )
             return waiting
 
     def _update(

@@ -10,6 +10,7 @@ from functools import partial
 
 from mesh.api.bodies.plans import ShotPlan
 from mesh.api.client import ApiClient
+from mesh.errors import MeshError
 from mesh.jobs.files.sending import Progress
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.plan import PlannedJob, shot_plan
@@ -61,6 +62,7 @@ class Submitted:
     jobs: Sequence[SubmittedJob] = ()
     held: Sequence[PlannedJob] = ()
     shown: Sequence[JobId] = ()
+    too_large: Mapping[PlannedJob, MeshError] = field(default_factory=dict)
 
 
 def plan_and_submit(route: SubmitRoute) -> Submitted:
@@ -104,4 +106,6 @@ def _send_to_node(route: SubmitRoute, planner: Planner, plan: Sequence[PlannedJo
     )
     with route.sending(submission):
         submission.submit(plan)
-    return Submitted(plan, submission.shots, submission.jobs, submission.held, submission.shown)
+    return Submitted(
+        plan, submission.shots, submission.jobs, submission.held, submission.shown, submission.too_large
+    )

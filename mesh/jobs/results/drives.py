@@ -15,15 +15,30 @@ from pathlib import Path
 
 from mesh.blocks.record_file import RecordFile
 from mesh.config.paths import Paths
-from mesh.errors import NotMounted, OtherDrive, storage_error
+from mesh.errors import ExitCode, MeshError, NotMounted, OtherDrive, storage_error
 from mesh.jobs.results.outputs import name_key
 from mesh.jobs.results.versions import without_versions
-from mesh.system import commands, files, resources
+from mesh.model.problems.local_actions import forget_drive
+from mesh.system import files, resources
 from mesh.system.real_paths import is_mounted, real_path
 from mesh.system.storage_errors import is_storage_failure
 
 _MAX_FOLDERS = 1000
 """How many output folders of one mount point have their volume recorded."""
+
+
+class UnknownDrive(MeshError):
+    """No results were written to a drive at {mount}. `mesh drives` lists the mount points."""
+
+    kind = "UnknownDrive"
+    exit_code = ExitCode.USAGE
+
+
+class DriveIsMounted(MeshError):
+    """{mount} is mounted, so no job waits for it. To write somewhere else, use -o."""
+
+    kind = "DriveIsMounted"
+    exit_code = ExitCode.USAGE
 
 
 class Drives:
@@ -55,6 +70,21 @@ class Drives:
         """For the mount point of an earlier delivery."""
         if self._read(mount) is None:
             self.remember(mount)
+
+    def stop_waiting_for(self, path: str) -> None:
+        """Forget an absent drive, or accept the one that has taken its place. Raises UnknownDrive, DriveIsMounted and OSError."""
+        known = self.known()
+        mount = os.path.abspath(path)
+        if mount not in known and "\0" not in path:
+            mount = real_path(path)  # the mount point may have become a link
+        if mount not in known:
+            raise UnknownDrive(mount=path)
+        if not is_mounted(mount, mount):
+            self.forget(mount)
+        elif self.absent_folders(mount):
+            self.forget_folders(mount)
+        else:
+            raise DriveIsMounted(mount=mount)
 
     def forget(self, mount: str) -> None:
         """Raises OSError."""
@@ -170,4 +200,4 @@ def not_mounted(mount: str, folder: str | Path) -> NotMounted:
 
 
 def forget_command(mount: str) -> str:
-    return f"mesh drives --forget {commands.quote(mount)}"
+    return forget_drive(mount).placed_command

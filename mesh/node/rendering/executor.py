@@ -48,6 +48,7 @@ from mesh.node.monitoring.internal_errors import origin_of
 from mesh.node.rendering.attempt import RunningAttempt
 from mesh.node.rendering.devices import CardHistory, with_card
 from mesh.node.rendering.earlier_results import EarlierResults
+from mesh.node.rendering.input_space import why_inputs_never_fit
 from mesh.node.rendering.installed import Installed, announced_cards
 from mesh.node.rendering.merging import merge_sums
 from mesh.node.rendering.renderer_counts import Gauges, RendererCounts
@@ -359,13 +360,18 @@ class RenderExecutor:
         """Write the inputs of a post-processing step, or the source results that a unit reads, to files.
 
         An invalid input is left out, and the renderer renders that part again. If an input is lost or the
-        disk is full, the attempt fails so that the step is rescheduled.
+        disk is full, the attempt fails so that the step is rescheduled. If the inputs can never fit, this node leaves the job.
         """
         source, most = effect.manifest.inputs, effect.manifest.picture.payload_bytes
         if running.work is not None:
             most = max_sums_bytes(effect.manifest.picture)
         elif source is not None:
             most = MAX_INPUT_BYTES if source.picture.files else source.picture.payload_bytes
+            check = partial(why_inputs_never_fit, self._disk.store, effect.pieces, self._pixels, most)
+            if reason := await trio.to_thread.run_sync(check):
+                if self._running.pop(effect.attempt, None) is not None:
+                    self._answer(running.failed(reason, no_room=True))
+                return ()
         inputs: list[Path] = []
         for number, pixels in enumerate(effect.pieces):
             file = self._pixels / f"{effect.attempt}-{number}.piece"

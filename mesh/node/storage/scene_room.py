@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 
 import trio
 
-from mesh.blocks.errors import NoRoomToStore
+from mesh.blocks.errors import NoRoomToStore, SceneNeverFits
 from mesh.blocks.store import BlockStore
 from mesh.model.ids import Digest
 from mesh.model.scene_parts import FileSelection
@@ -53,7 +53,10 @@ class SceneRoom:
             evictable = store.evictable()
             room = max(0, usage.free + evictable - min(reserve, used - evictable))
             if needed > room:
-                raise NoRoomToStore(needed=size(needed), folder=store.folder, room=size(room))
+                # Other jobs may also have an unpacked copy of what they hold in the store.
+                at_best = min(usage.total, usage.free + used + (used - evictable))
+                error = SceneNeverFits if needed > at_best else NoRoomToStore
+                raise error(needed=size(needed), folder=store.folder, room=size(room))
             store.give_back_weak(needed - usage.free)
 
     async def admits_fetch(self, files: FileSelection, needed: int) -> bool:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from mesh.api.bodies.core import Nothing
-from mesh.api.bodies.delivery import DeliveryDetail, FilesOnDisk, WrittenFrames
+from mesh.api.bodies.delivery import DeliveryDetail, FilesOnDisk, ForgetDrive, WrittenFrames
 from mesh.config.web import WebPermission
 from mesh.model.delivery import Destination
 from mesh.model.status import JobStatus
@@ -28,6 +28,11 @@ async def deliver(call: Call) -> JobStatus:
 
 async def report_written(call: Call) -> Nothing:
     await call.service.deliveries.note_written(call.job(), call.body)
+    return Nothing()
+
+
+async def forget_drive(call: Call) -> Nothing:
+    await call.service.deliveries.forget_drive(call.body.mount)
     return Nothing()
 
 
@@ -70,6 +75,16 @@ DELIVERY_ROUTES = (
         report_written,
         Nothing,
         body=WrittenFrames,
+        web=Web.NEVER,
+    ),
+    Route(
+        "forget_drive",
+        "POST",
+        "/v1/drives/forget",
+        "Stop waiting for the drive that was mounted at a path, or accept the one that is there now.",
+        forget_drive,
+        Nothing,
+        body=ForgetDrive,
         web=Web.NEVER,
     ),
 )

@@ -5,7 +5,7 @@
     succession.py passes a destination on to a resubmitted job
     deliverer.py  one job's delivery: writes what is rendered, and reports to the other nodes
     progress.py   its state, from its record and what the farm has rendered
-    problems.py   its messages while it is held
+    problems.py   its problems while it is held
     earlier_files.py     which files of earlier versions an update replaces, and which it leaves
     guard.py      keeps a job from replacing files that were written while the node was off
     baselines.py  the files that a destination had when the user asked for frames there
@@ -25,6 +25,7 @@
     slots.py      the files on the volume by which the two agree
     hook.py       the user's command, which gets the paths of a delivered job
     former_packages.py   converts the records that release 0.3.0 kept of packages
+    stored_mounts.py     reads the drives of the stored records, for `mesh drives`
     threads.py    the threads that touch destinations, which may hang
     writers.py    the writer processes that all deliveries share
     host.py       what they need of the node

@@ -32,16 +32,18 @@ from mesh.jobs.results.remounts import yield_to_later_jobs
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.ids import JobId, short
+from mesh.model.problems.actions import JobRef
+from mesh.model.problems.problem import Problem
 from mesh.node.errors import HomeUnwritable
 from mesh.sched.events import EditJobRegister, ReportWarning, Watch
 from mesh.sched.ledger.delivery import delivery_words
-from mesh.services.delivery import problems
 from mesh.services.delivery.baselines import Baseline, Baselines
 from mesh.services.delivery.earlier_files import may_replace, orphans_warning
 from mesh.services.delivery.guard import RestartGuard, WrittenWhileOff
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.ownership import FileOwnership
 from mesh.services.delivery.place import Place
+from mesh.services.delivery.problems import DeliveryProblems
 from mesh.services.delivery.progress import DeliveryProgress
 from mesh.services.delivery.record import DeliveryRecord, PackageOrder, frames_in
 from mesh.services.delivery.sharing import SharedWriting
@@ -99,9 +101,9 @@ class Deliverer:
         self.frames = frames
         self.record = record
         self.due = record.due(frames)
-        self.problem = ""
-        """Why the destination cannot be written, and what to do about it."""
-        self.waiting = ""
+        self.problem: Problem | None = None
+        """Why the destination cannot be written."""
+        self.waiting: Problem | None = None
         """Why rendered frames cannot be fetched at the moment."""
         self.wake_at = 0.0
         """When `serve` has to be called even if the job does not change."""
@@ -135,12 +137,23 @@ class Deliverer:
         return DeliveryProgress(self._host.views, self._host.me, self.record, self.frames, self.due)
 
     @property
-    def reason(self) -> str:
+    def _problems(self) -> DeliveryProblems:
+        job = self.record.job
+        manifest = self._host.views.manifest(job)
+        ref = JobRef(job, manifest.name if manifest else short(job), is_own=not self.is_foreign)
+        return DeliveryProblems(ref, self.record, self.frames, self._host.role_to_write(ref))
+
+    @property
+    def is_silent(self) -> bool:
+        return time.monotonic() - self._calling_since > _SILENT_SECONDS
+
+    @property
+    def reason(self) -> Problem | None:
         """Why rendered frames are not being written."""
-        if time.monotonic() - self._calling_since > _SILENT_SECONDS:
-            return f"writing to {self.record.place.folder} has taken over a minute; check that its drive responds"
+        if self.is_silent:
+            return self._problems.drive_silent()
         if self.record.spared and not (self.problem or self.waiting):
-            return problems.spared(self.record, self.frames)
+            return self._problems.files_kept()
         return self.problem or self.waiting
 
     def change(self, record: DeliveryRecord) -> None:
@@ -149,7 +162,7 @@ class Deliverer:
         self._collector = self._guard = self._saved = None
         self._changes += 1
         self.packaging.cancel()
-        self.problem, self.waiting = "", ""
+        self.problem = self.waiting = None
         self._pause = self._retry_at = self.wake_at = 0.0
 
     def owners_changed(self) -> None:
@@ -310,7 +323,7 @@ class Deliverer:
 
     async def _try(self) -> None:
         began, record = trio.current_time(), self.record
-        problem, more = "", False
+        problem, more = None, False
         try:
             if self._progress.is_abandoned():
                 await self._release()
@@ -328,21 +341,21 @@ class Deliverer:
                 await self._verify()
                 more = True
             else:
-                self.problem, self.waiting, self._pause = "", "", 0.0
+                self.problem, self.waiting, self._pause = None, None, 0.0
                 await self._announce_takeover()
                 return
         except OSError as error:
-            problem = problems.cannot_write(self.record, disk_error(error, record.place.pattern.folder))
+            problem = self._problems.cannot_write(disk_error(error, record.place.pattern.folder))
         except OtherDrive as error:
-            problem = str(error)
+            problem = self._problems.other_drive(error)
         except NotMounted:
             more = await self._follow_moved_folder()
-            problem = "" if more else problems.waits_for_drive(self.record)
+            problem = None if more else self._problems.drive_absent()
         except MeshError as error:
-            problem = problems.cannot_write(self.record, error)
+            problem = self._problems.cannot_write(error)
         except Exception as error:  # a bug must stop neither the node nor other deliveries
             logger.exception("the frames of job %s cannot be written", short(record.job))
-            problem = problems.cannot_write(self.record, error)
+            problem = self._problems.cannot_write(error)
         if self.record.destination is not record.destination:
             return  # the outcome is that of a place that no longer applies
         self.problem = problem
@@ -382,14 +395,14 @@ class Deliverer:
             self._set(replace(self.record, place=replace(place, mount=mount)))
         return mount != place.mount
 
-    async def _write(self) -> tuple[str, bool]:
+    async def _write(self) -> tuple[Problem | None, bool]:
         """Writes frames for one turn. Returns what is wrong with any of them, and whether to continue at once."""
         job, place = self.record.job, self.record.place
         if not (self._has_checked_written or self.due <= self.record.own()):  # the job is unfinished
             await self._check_written()
         collector = self._collector = self._collector or self._new_collector()
         written: list[FrameWritten] = []
-        problem, changes, spared = "", self._changes, set[int]()
+        problem, changes, spared = None, self._changes, set[int]()
         held: set[int] = set()
         guard = await self._current_guard()
         try:
@@ -415,7 +428,7 @@ class Deliverer:
                         if await self._is_spared(collector, done):
                             spared.add(frame)
                 except NameTaken as error:
-                    problem = problem or problems.in_the_way(self.record, error)
+                    problem = problem or self._problems.in_the_way(error)
                 except WrittenWhileOff:
                     held.add(frame)
             await self._warn_of_old_files(written)
@@ -436,10 +449,9 @@ class Deliverer:
         problem = problem or self._why_held(guard)
         outstanding = collector.outstanding
         if not problem and (in_use := outstanding.file_in_use()):
-            problem = f"{in_use} This node keeps trying"
-        self.waiting = (
-            outstanding.words(None).rstrip(".") if outstanding.held or outstanding.off_hours else ""
-        )
+            problem = self._problems.file_in_use(in_use)
+        is_unavailable = outstanding.held or outstanding.off_hours
+        self.waiting = self._problems.frames_unavailable(outstanding.words(None)) if is_unavailable else None
         if not self.due:
             self._collector = self._guard = None
         return problem, bool(written or held or has_more or outstanding.coming or collector.ceded)
@@ -471,10 +483,10 @@ class Deliverer:
                 self._set(self.record.with_lost(lost))
                 self._collector = None
 
-    def _why_held(self, guard: RestartGuard) -> str:
+    def _why_held(self, guard: RestartGuard) -> Problem | None:
         if not (held := self.due.intersection(guard.blocking)):
-            return ""
-        return problems.written_while_off(self.record, self.frames, held, guard.blocking[min(held)])
+            return None
+        return self._problems.written_while_off(held, guard.blocking[min(held)])
 
     def _yield_to_later_jobs(self, record: DeliveryRecord, due: frozenset[int]) -> None:
         """It blocks. The drive may have had another mount point since the last turn."""
@@ -565,8 +577,8 @@ class Deliverer:
             may_replace=partial(may_replace, depot.records(), record) if record.destination.update else None,
         )
 
-    async def _check_package(self) -> str:
-        """Returns why the package in the folder must not be replaced, or an empty string."""
+    async def _check_package(self) -> Problem | None:
+        """Returns why the package in the folder must not be replaced, if there is a reason."""
         guard, frame = await self._current_guard(), self.frames[0]
         try:
             if guard.applies_to(frame):
@@ -574,13 +586,14 @@ class Deliverer:
         except WrittenWhileOff:
             self._hold(guard, self.frames)
             return self._why_held(guard)
-        return ""
+        return None
 
     async def _write_package(self) -> None:
         """A package is written whole, by a process that may need hours."""
 
         async def report(order: PackageOrder, progress: str) -> None:
-            self.record, self.waiting = replace(self.record, package=order), progress
+            self.record = replace(self.record, package=order)
+            self.waiting = self._problems.writing_package(progress)
             await self.try_to_save()
 
         changes, written = self._changes, None
@@ -588,7 +601,7 @@ class Deliverer:
             with trio.CancelScope() as self.packaging:
                 written = await self._host.write_package(self.record, report)
         finally:
-            self.waiting = ""
+            self.waiting = None
         if written:
             await self._depot.review_rivals(self, True)
         if written is not None and self._changes == changes:

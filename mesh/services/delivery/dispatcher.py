@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
@@ -14,6 +14,7 @@ import trio
 from mesh.errors import NotMounted
 from mesh.jobs.results.destination import LeadsOutside
 from mesh.model.ids import JobId, short
+from mesh.model.problems.problem import Problem
 from mesh.model.status import JobStatus
 from mesh.model.verdict import Verdict
 from mesh.services.delivery.deliverer import Deliverer, Depot
@@ -33,6 +34,8 @@ _WRITER_SECONDS = 60.0
 """How long an unused writer process is kept."""
 _CLEAN_UP_SECONDS = 60.0
 """The pause between attempts to clean up after a deleted job whose drive is not mounted."""
+_SILENCE_CHECK_SECONDS = 10.0
+"""A drive that hangs sends no news, so deliveries that are at work are checked this often."""
 
 
 class Dispatcher:
@@ -46,6 +49,7 @@ class Dispatcher:
         describe: Callable[[JobStatus], JobStatus],
         *,
         lost: LostDestinations,
+        on_problem: Callable[[JobId], None],
     ) -> None:
         self._host = depot.host
         self._depot = depot
@@ -55,6 +59,10 @@ class Dispatcher:
         self._verdicts = verdicts
         self._describe = describe
         self._lost = lost
+        self._on_problem = on_problem
+        self._unsettled: dict[JobId, Deliverer] = {}
+        """The deliverers that are at work, or whose last turn has ended with a problem."""
+        self._silent: set[JobId] = set()
         self._forgotten = ForgottenJobs(
             depot.host, deliverers, depot.baselines.receipts, takeovers.mark_forgotten_overwritten
         )
@@ -64,6 +72,10 @@ class Dispatcher:
         self._hooks: set[JobId] = set()
         """The jobs whose hook is running."""
         self._close_writers_at = math.inf
+
+    def problems(self) -> Iterator[Problem]:
+        """Yield the problems of the deliveries that are under way. It visits no other."""
+        return filter(None, (deliverer.reason for deliverer in self._unsettled.values()))
 
     async def run(self) -> None:
         """Serves until cancelled. It sleeps until the node's status changes or a retry is due, so an idle node pays nothing."""
@@ -79,13 +91,23 @@ class Dispatcher:
             nursery.start_soon(in_own_thread, partial(self._forget_unused, known))
             while True:
                 seen = revision.number
-                wake_at = self.dispatch(nursery)
+                wake_at = min(self.dispatch(nursery), self._check_silence())
                 if self._close_writers_at <= trio.current_time():
                     self._close_writers_at = math.inf
                     nursery.start_soon(in_own_thread, self._host.writers.close_idle)
                 await trio.sleep(_PAUSE_SECONDS)
                 with trio.move_on_at(min(wake_at, self._close_writers_at)):
                     await revision.wait_change(seen)
+
+    def _check_silence(self) -> float:
+        """Announce the deliveries whose drives have begun to hang, and return when to check again."""
+        silent = {job for job, deliverer in self._unsettled.items() if deliverer.is_silent}
+        for job in silent - self._silent:
+            self._on_problem(job)
+            self._host.revision.bump()
+        self._silent = silent
+        is_working = any(deliverer.is_serving for deliverer in self._unsettled.values())
+        return trio.current_time() + _SILENCE_CHECK_SECONDS if is_working else math.inf
 
     def _forget_unused(self, known: set[str]) -> None:
         self._depot.owners.forget_unused(known)
@@ -107,6 +129,7 @@ class Dispatcher:
                 continue
             if mark is None and (job in self._marks or deliverer.wake_at <= now):
                 self._marks.pop(job, None)
+                self._unsettled.pop(job, None)
                 deliverer.is_serving = True
                 nursery.start_soon(self._forget, deliverer)
             elif mark is not None and self._successions.is_due(job):
@@ -116,6 +139,7 @@ class Dispatcher:
                 self._marks[job] = mark
                 self._deliverers[job] = self._deliverers.pop(job)  # it goes to the end of the queue
                 deliverer.is_serving = True
+                self._unsettled[job] = deliverer
                 if deliverer.due:
                     self._busy.add(folder)
                 nursery.start_soon(self._serve, nursery, deliverer, folder if deliverer.due else None)
@@ -141,6 +165,10 @@ class Dispatcher:
         if folder is not None:
             self._depot.uptime.save_now_and_then()
         record = deliverer.record
+        if not deliverer.problem:
+            self._unsettled.pop(record.job, None)
+        if deliverer.reason:
+            self._on_problem(record.job)
         if record.hook_due and record.job not in self._hooks and self._is_current(deliverer):
             self._hooks.add(record.job)
             nursery.start_soon(self._run_hook, deliverer)
@@ -149,7 +177,9 @@ class Dispatcher:
             and not problem
             and (manifest := self._host.views.manifest(deliverer.record.job))
         ):
-            self._host.warn("delivery-held", f"{manifest.name} cannot be delivered: {deliverer.problem}")
+            self._host.warn(
+                "delivery-held", f"{manifest.name} cannot be delivered: {deliverer.problem.message}"
+            )
         self._host.revision.bump()
 
     def _is_current(self, deliverer: Deliverer) -> bool:

@@ -10,9 +10,12 @@ from mesh.api.client import ApiClient
 from mesh.blocks.store import BlockStore
 from mesh.config.delivery import DeliveryConfig
 from mesh.config.volumes import Volume
+from mesh.config.web import WebPermission
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.features import Feature
 from mesh.model.ids import JobId, NodeId
+from mesh.model.problems.actions import JobRef
+from mesh.model.problems.fix import FixRole
 from mesh.model.status import JobStatus
 from mesh.node.monitoring.revision import Revision
 from mesh.node.runtime import Node
@@ -46,12 +49,21 @@ class DeliveryHost:
     hook: DeliveryConfig = field(default_factory=DeliveryConfig)
     steers: Callable[[NodeId], bool] = lambda _submitter: True
     """Whether this node may change the jobs of that submitter."""
+    is_removed: Callable[[NodeId], bool] = lambda _node: False
     has_older_nodes: Callable[[], bool] = lambda: False
     """Whether any member cannot read the VERDICT register."""
     confirm: Confirm | None = None
     store: BlockStore | None = None
     listen: Callable[[Callable[[object], None]], None] = lambda _listener: None
     """Registers a function that gets the scheduler's notifications."""
+    web_may_write: bool = False
+    """Whether logins of the web page may choose where and how frames are written."""
+
+    def role_to_write(self, job: JobRef) -> FixRole:
+        """The lowest role that the delivery's route accepts."""
+        if not self.web_may_write:
+            return FixRole.OWNER
+        return FixRole.ARTIST if job.is_own else FixRole.ADMIN
 
     @classmethod
     def of(cls, node: Node, view: Callable[[JobId], JobView], write_package: PackageWriter) -> DeliveryHost:
@@ -72,6 +84,8 @@ class DeliveryHost:
             confirm=Confirmer(node).confirm,
             store=node.disk.store,
             listen=node.listeners.append,
+            is_removed=node.directory.is_removed,
+            web_may_write=WebPermission.FOLDERS in node.config.web.allow,
             has_older_nodes=lambda: any(
                 not (one.meta.features & Feature.VERDICTS or node.directory.is_removed(one.node))
                 for one in node.members.members()

@@ -10,11 +10,14 @@ from dataclasses import replace
 
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.ids import JobId
+from mesh.model.kinds import Kind
+from mesh.model.problems.kinds import deliveries as kinds
+from mesh.model.problems.problem import Topic
 from mesh.model.status import ENDED, JobStatus
+from mesh.model.status_problems import ref_of, with_problem
 from mesh.sched.events import EditJobRegister
 from mesh.sched.ledger.delivery import delivery_words
 from mesh.sched.notifications import JobChanged, JobEdited, JobKnown
-from mesh.services.delivery import problems
 from mesh.services.delivery.host import DeliveryHost
 from mesh.wire.jobs import EditName
 
@@ -40,8 +43,9 @@ class LostDestinations:
         has_frames_to_write = status.state not in ENDED or status.frames_delivered < status.frames_done
         is_replaced = status.successor or status.lost_files or status.delivery is DeliveryState.REPLACED
         if has_frames_to_write and not is_replaced:
-            return replace(status, delivery_waiting=problems.destination_is_lost(status))
-        return status
+            problem = kinds.destination_lost(ref_of(status), is_package=status.kind is Kind.PACKAGE)
+            return with_problem(status, Topic.DELIVERY, problem)
+        return with_problem(status, Topic.DELIVERY, None)
 
     def publish(self) -> None:
         """Check the jobs that have changed since the last call, and correct their reports."""

@@ -18,7 +18,7 @@ from mesh.api.bodies.delivery import DeliveredFrame, DeliveryDetail, FilesOnDisk
 from mesh.api.bodies.exports import ShotPackageRequest
 from mesh.config.paths import Paths
 from mesh.engines.protocol import Existing
-from mesh.errors import MeshError
+from mesh.errors import MeshError, storage_error
 from mesh.jobs.results.collection import FrameWritten, select_frames
 from mesh.jobs.results.destination import check_spares_originals
 from mesh.jobs.results.drives import Drives
@@ -27,9 +27,12 @@ from mesh.jobs.results.ownership import Owners, PendingWriter
 from mesh.jobs.results.recipes import Records
 from mesh.model.delivery import UNDER_WAY, DeliveryState, Destination
 from mesh.model.frames import format_frames
-from mesh.model.ids import JobId, short
+from mesh.model.ids import JobId, NodeId
 from mesh.model.manifest import Manifest
+from mesh.model.problems.actions import JobRef
+from mesh.model.problems.problem import Topic
 from mesh.model.status import ENDED, JobStatus
+from mesh.model.status_problems import with_problem
 from mesh.node.errors import HomeUnwritable
 from mesh.node.status.relations import without_review
 from mesh.packages.errors import BadPackageRequest
@@ -55,7 +58,7 @@ _LOSS = "the destination of a job is lost; set it again with `mesh collect JOB -
 
 
 class NotSubmittedHere(MeshError):
-    """Only the machine that submitted {name} can deliver it. Fetch its frames here with: mesh collect {job}"""
+    """Only the machine that submitted {name} can deliver it. Fetch its frames here with: {command}"""
 
     kind = "NotSubmittedHere"
 
@@ -76,6 +79,8 @@ class Deliveries:
         self._takeovers = Takeovers(host, self._deliverers, self.verdicts)
         self.requested_ns: Callable[[JobId], int] = lambda _shot: 0
         """When the user made the stored request that is submitting this shot's movie or package right now, or else 0."""
+        self.on_problem: Callable[[JobId], None] = lambda _job: None
+        """Called when a delivery has a problem. Its job may have ended long ago."""
         uptime = Uptime(paths)
         self._depot = Depot(
             host,
@@ -111,7 +116,9 @@ class Deliveries:
             self.verdicts,
             self.describe,
             lost=self._lost,
+            on_problem=self._announce_problem,
         )
+        self.problems = self._dispatcher.problems
 
     # --- reading --------------------------------------------------------------------------------------
 
@@ -128,11 +135,10 @@ class Deliveries:
             written = min(written, status.frames_done)
         place = deliverer.record.place
         return replace(
-            status,
+            with_problem(status, Topic.DELIVERY, deliverer.reason),
             destination=str(place.pattern),
             destination_drive=current_mount(place.real_folder, place.mount, mounts),
             frames_delivered=written,
-            delivery_waiting=deliverer.reason,
             overwritten=format_frames(deliverer.record.overwritten()),
         )
 
@@ -192,8 +198,8 @@ class Deliveries:
         OwnerNotRecorded, HomeUnwritable, ReplacesInput.
         """
         view = self._host.view(job)
-        if view.submitter != self._host.me and job not in self._deliverers:
-            raise NotSubmittedHere(name=view.manifest.name, job=short(job))
+        if not self._may_deliver(job, view.submitter):
+            raise NotSubmittedHere(name=view.manifest.name, command=JobRef(job, "").collect().placed_command)
         if (old := self._deliverers.get(job)) and old.record.package:
             await self._restore_package(old, old.record.package, overwrite=destination.overwrite)
             return
@@ -218,6 +224,17 @@ class Deliveries:
             if is_new_request:
                 await self._take_baseline(record, frames)
             await self._install(deliverer)
+
+    def _may_deliver(self, job: JobId, submitter: NodeId) -> bool:
+        """Any machine may take over from a submitter that was removed, because that one never writes the frames."""
+        return submitter == self._host.me or job in self._deliverers or self._host.is_removed(submitter)
+
+    async def forget_drive(self, mount: str) -> None:
+        """Does what `mesh drives --forget` does. Raises UnknownDrive, DriveIsMounted and StorageFailed."""
+        try:
+            await in_own_thread(partial(self._drives.stop_waiting_for, mount))
+        except OSError as error:
+            raise storage_error(error) from error
 
     async def deliver_package(self, record: DeliveryRecord, asked_ns: int = 0) -> None:
         """The caller has checked that the package may replace what is there. Raises what `deliver` raises."""
@@ -299,7 +316,7 @@ class Deliveries:
         record = replace(record, claimed=True)
         copy = Deliverer(self._depot, record, view.manifest.frames)
         await self._takeovers.review_rivals(copy)
-        if report.copy or (view.submitter != self._host.me and job not in self._deliverers):
+        if report.copy or not self._may_deliver(job, view.submitter):
             return
         if job not in self._deliverers and rendered:  # the user collects a job that was resubmitted earlier
             self._successions.pass_over(job)
@@ -441,6 +458,9 @@ class Deliveries:
     def dispatch(self, nursery: trio.Nursery) -> float:
         """One round of `run`."""
         return self._dispatcher.dispatch(nursery)
+
+    def _announce_problem(self, job: JobId) -> None:
+        self.on_problem(job)
 
     def _arrived(self, job: JobId, written: FrameWritten) -> None:
         files = tuple(file for file, _ in written.files)

@@ -9,7 +9,8 @@ from functools import partial
 
 import trio
 
-from mesh.model.ids import short
+from mesh.model.problems.actions import JobRef
+from mesh.model.problems.local_actions import deliver_elsewhere
 from mesh.model.status import ENDED
 from mesh.model.words import plural, size
 from mesh.sched.events import ReportWarning
@@ -99,7 +100,8 @@ def _check_space(
         rest = set(record.chosen(frames)).difference(written, pattern.listed(frames))
         needed, free = total * len(rest) // len(sample), resources.disk_usage(pattern.folder).free
         if needed > free:
+            command = deliver_elsewhere(JobRef(record.job, "")).placed_command
             warn(
                 f"after {plural(len(written), 'frame')}, the rest needed about {size(needed)} at the destination, which had {size(free)} "
-                f"free. Free some space there, or use another disk with: mesh collect {short(record.job)} --deliver -o FOLDER"
+                f"free. Free some space there, or use another disk with: {command}"
             )

@@ -28,6 +28,7 @@ from mesh.jobs.files.restrictions import runs_template
 from mesh.model.features import Feature
 from mesh.model.frames import format_frames
 from mesh.model.ids import Digest, JobId, NodeId, short
+from mesh.model.problems.actions import JobRef, look_at
 from mesh.node.errors import NotYourJob
 from mesh.node.runtime import Node
 from mesh.sched import events as sched
@@ -49,7 +50,7 @@ _AGAIN_SECONDS = 30.0
 
 
 class NotWaitedFor(MeshError):
-    """No frame of {name} is waiting for {path}. Run `mesh files {job}` to list the files that are missing."""
+    """No frame of {name} is waiting for {path}. Run `{command}` to list the files that are missing."""
 
     kind = "NotWaitedFor"
     exit_code = ExitCode.USAGE
@@ -227,7 +228,7 @@ class Supplier:
         coming = {path for one in uploads for path in one.files} | confirmed
         states.update({path: MissingState.UNCONFIRMED for path in allowed if path not in coming})
         if undecided := [path for path in frames if path in states]:
-            self._say(view.job, f"decide about {first_few(undecided)} with `mesh files {short(view.job)}`")
+            self._say(view.job, f"decide about {first_few(undecided)} with `{_files_command(view.job)}`")
         if not (uploads or absent):
             return False
         try:
@@ -311,9 +312,10 @@ class Supplier:
         older = {node for node, member in members if member and not member.meta.features & feature}
         _, results = self._views.results(view.job, 0, view.buckets_total * 2) if older else (0, ())
         if frames := sorted({result.unit.frame for result in results if result.renderer in older}):
+            rerender = JobRef(view.job, view.manifest.name).rerender(format_frames(frames))
             text = (
                 f"nodes of {releases} do not notice missing files, so some frames may lack a file that was added later. "
-                f"Render them again with `mesh rerender {short(view.job)} --frames {format_frames(frames)}`"
+                f"Render them again with `{rerender.placed_command}`"
             )
             self._node.feed(sched.ReportWarning(view.job, text))
 
@@ -333,7 +335,7 @@ def _waited_for(view: JobView, named: Collection[str], mistakes: Mistakes) -> li
         folder = system_paths.portable(name).rstrip("/")
         matching = [path for path in reported if folder and f"{path}/".startswith(f"{folder}/")]
         if not matching:
-            mistakes.add(NotWaitedFor(name=view.manifest.name, path=name, job=short(view.job)))
+            mistakes.add(NotWaitedFor(name=view.manifest.name, path=name, command=_files_command(view.job)))
         chosen.update(dict.fromkeys(matching))
     return list(chosen)
 
@@ -341,3 +343,7 @@ def _waited_for(view: JobView, named: Collection[str], mistakes: Mistakes) -> li
 def _share(path: str) -> str:
     """The server and share of a network path of Windows, or an empty string."""
     return (PureWindowsPath(path).drive.lower() or path) if path.startswith("\\\\") else ""
+
+
+def _files_command(job: JobId) -> str:
+    return look_at("files", short(job)).placed_command

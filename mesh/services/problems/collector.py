@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
-from mesh.api.older_nodes import job_with_problems
 from mesh.model.problems.problem import Problem, worst_first
 from mesh.model.status import JobStatus, farm_and_job_problems
+from mesh.model.status_problems import without_obsolete_problems
 from mesh.services.problems.unsettled_jobs import UnsettledJobs
 
 Source = Callable[[], Iterable[Problem]]
@@ -34,6 +34,5 @@ class ProblemCollector:
         return map(self.completed, self._requests())
 
     def completed(self, job: JobStatus) -> JobStatus:
-        """Call this once every service has added to a job's status. A message that a service has set without a problem
-        gets a general one, so that no view misses it."""
-        return job_with_problems(job)
+        """Call this once every service has added to a job's status."""
+        return without_obsolete_problems(job)

@@ -14,19 +14,21 @@ from mesh.api.errors import NoNode
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
 from mesh.engines.sandbox.launch import node_environment
-from mesh.errors import ExitCode, MeshError, NotMounted, OtherDrive
+from mesh.errors import ExitCode, MeshError, NotMounted
 from mesh.jobs.files.sending import is_out_of_space, is_temporary_failure
 from mesh.jobs.planning.caller import Caller, StoredRequest
 from mesh.jobs.planning.clashes import ReadsOldFrames
+from mesh.jobs.planning.error_causes import drive_blocker, known_blocker
 from mesh.jobs.planning.namesakes import AnotherShot
 from mesh.jobs.planning.needed_drives import reason_to_wait, result_paths
 from mesh.jobs.planning.plan import PlannedJob, note_lines
 from mesh.jobs.planning.press_guards import in_terms_of_the_panel
 from mesh.jobs.planning.spec_route import SpecRoute
 from mesh.jobs.planning.stored_guards import UpdateOvertaken
-from mesh.jobs.results.drives import Drives, forget_command
+from mesh.jobs.results.drives import Drives
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.blockers import Blocker
 from mesh.model.ids import JobId
 from mesh.model.kinds import Kind
 from mesh.model.requests import BlockerKind, RequestKind
@@ -34,7 +36,7 @@ from mesh.model.status import JobState
 from mesh.scenes.arrival import Arrival
 from mesh.services.requests.errors import AttemptObsolete
 from mesh.services.requests.lifecycle import NODE_IS_STARTING, Block, Defer, Event, Fail, Result, Skip, Start
-from mesh.services.requests.request import Blocker, Request
+from mesh.services.requests.request import Request
 from mesh.services.requests.specs import config_for
 from mesh.services.sound_check import check_sound_in_child
 from mesh.services.subtitle_check import read_subtitles_in_child
@@ -63,7 +65,7 @@ class RequestAttempt:
         try:
             self.check_current()
             if missing := self._missing_drive():
-                return Block(Blocker(BlockerKind.FILES, _waiting_for_drive(missing)))
+                return Block(drive_blocker(missing))
             with ApiClient.connect(self.paths) as client, temporary_scope():
                 summary = _AttemptRoute(self, client, spec).submit_and_summarize()
         except MeshError as error:
@@ -125,7 +127,7 @@ class RequestAttempt:
             return Fail(" ".join(str(in_terms_of_the_panel(part, self.request.name)) for part in error.each))
         is_final = any(isinstance(part, UpdateOvertaken | AnotherShot) for part in error.each)
         if is_temporary_failure(error) or (self.spec.wait_for_files and not is_final):
-            return Block(_blocker_of(error))
+            return Block(known_blocker(error, BlockerKind.ERROR) or _blocker_of(error))
         return Fail(str(error))
 
     def _after_success(self, summary: PlanSummary) -> Event:
@@ -154,19 +156,6 @@ class _AttemptRoute(SpecRoute):
 
     def confirm(self) -> None:
         self._attempt.check_current()
-
-
-def _waiting_for_drive(missing: NotMounted) -> str:
-    mount = missing.mount
-    if isinstance(missing, OtherDrive):
-        return (
-            f"it starts when its drive is back at {mount}, where another drive is now. "
-            f"To use that one instead, run: {forget_command(mount)}"
-        )
-    return (
-        f"it starts when the drive at {mount} is mounted. "
-        f"If its files have moved to another disk for good, run: {forget_command(mount)}"
-    )
 
 
 def _blocker_of(error: MeshError) -> Blocker:

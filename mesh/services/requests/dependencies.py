@@ -6,18 +6,22 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 
 from mesh.jobs.results.shots import shot_address
+from mesh.model.blockers import Blocker, BlockerCause
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.ids import JobId, short
+from mesh.model.problems.problem import Problem, Topic
 from mesh.model.requests import BlockerKind, RequestKind
 from mesh.model.status import JobState, JobStatus
+from mesh.model.status_problems import ref_of
 from mesh.model.verdict import Verdict
 from mesh.services.requests.host import Jobs
 from mesh.services.requests.lifecycle import Block, Fail
-from mesh.services.requests.request import Blocker, Request
+from mesh.services.requests.problems import waiting_problem
+from mesh.services.requests.request import Request
 from mesh.services.requests.views import destination_of, job_state
 
 FULL_ID = re.compile("[0-9a-f]{64}")
-_STOPPED = {JobState.CANCELLED: "was cancelled", JobState.FAILED: "has failed"}
+_STOPPED = {JobState.CANCELLED: BlockerCause.CANCELLED_JOB, JobState.FAILED: BlockerCause.FAILED_JOB}
 _UP_TO_THE_USER = (BlockerKind.FILES, BlockerKind.ERROR)
 
 
@@ -29,18 +33,20 @@ class Dependencies:
         """Why the request cannot be attempted now, if there is a reason."""
         if request.kind is RequestKind.PRESS:
             return self._earlier_press(request)
-        unfinished: list[tuple[str, JobState]] = []
+        unfinished: list[Blocker] = []
         for awaited in request.after:
             for found in map(self._newest, self._writers([awaited])):
                 if found is None:
                     if awaited not in request.satisfied:
                         return _after_deletion(request)
                 elif isinstance(found, Request):
-                    unfinished.append((found.name, job_state(found)))
+                    unfinished.append(
+                        _awaited(found.job, found.name, job_state(found), [waiting_problem(found)])
+                    )
                 elif found.state is not JobState.DONE or found.delivery in UNDER_WAY:
-                    unfinished.append((found.name, found.state))
+                    unfinished.append(_awaited(ref_of(found).id, found.name, found.state, found.problems))
         if unfinished:
-            return Block(Blocker(BlockerKind.JOBS, _waiting_for(request, unfinished)))
+            return Block(_worst(unfinished))
         return self._earlier_update(request)
 
     def newly_satisfied(self, request: Request) -> tuple[JobId, ...]:
@@ -160,24 +166,34 @@ def is_version(request: Request, name: str, destination: str) -> bool:
     return shot_address(request.name, own) == shot_address(name, destination)
 
 
-def _waiting_for(request: Request, unfinished: list[tuple[str, JobState]]) -> str:
-    for name, state in unfinished:
-        if state in _STOPPED:
-            return (
-                f"it waits for {name}, which {_STOPPED[state]}. It starts when {name} has been rendered again. "
-                f"To start it anyway, run `mesh edit {short(request.job)} --after none`"
-            )
-    name, state = unfinished[0]
-    if state is JobState.PAUSED:
-        return f"it starts when {name} is done, but that job is paused"
-    return f"it starts when {name} is done and its frames are written"
+def _awaited(job: JobId, name: str, state: JobState, problems: Iterable[Problem | None]) -> Blocker:
+    """Describe the wait for one unfinished job or request."""
+    if state in _STOPPED:
+        cause = _STOPPED[state]
+    elif state is JobState.PAUSED:
+        cause = BlockerCause.PAUSED_JOB
+    elif any(map(_holds_up, problems)):
+        cause = BlockerCause.BLOCKED_JOB
+    else:
+        return Blocker(BlockerKind.JOBS, f"it starts when {name} is done and its frames are written")
+    return Blocker(BlockerKind.JOBS, cause=cause, name=name, job=job)
+
+
+def _holds_up(problem: Problem | None) -> bool:
+    if problem is None or problem.topic not in (Topic.WAITING, Topic.DELIVERY):
+        return False
+    return problem.needs_person and not problem.is_routine
+
+
+def _worst(blockers: list[Blocker]) -> Blocker:
+    for causes in (_STOPPED.values(), [BlockerCause.BLOCKED_JOB]):
+        for blocker in blockers:
+            if blocker.cause in causes:
+                return blocker
+    return blockers[0]
 
 
 def _after_deletion(request: Request) -> Block | Fail:
     if request.kind is RequestKind.UPDATE:
         return Fail("a job that it has waited for was deleted. Run the update again")
-    message = (
-        "it cannot start, because a job that it comes after was deleted or has expired. "
-        f"To start it anyway, run `mesh edit {short(request.job)} --after none`"
-    )
-    return Block(Blocker(BlockerKind.ERROR, message))
+    return Block(Blocker(BlockerKind.ERROR, cause=BlockerCause.DELETED_JOB))

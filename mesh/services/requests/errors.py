@@ -18,7 +18,7 @@ class NotBegun(MeshError):
 
 
 class UpdateFailed(MeshError):
-    """{name} was refused before it became a job. `mesh show {job}` has the reason. Fix that, and submit it again."""
+    """{name} was refused before it became a job. `{command}` has the reason. Fix that, and submit it again."""
 
     kind = "UpdateFailed"
 

@@ -12,9 +12,10 @@ from mesh.api.bodies.edits import RequestEdits
 from mesh.api.bodies.plans import ShotPlan, UpdateAction
 from mesh.jobs.controls import changed_controls, controls_of
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.blockers import Blocker
 from mesh.model.ids import JobId
 from mesh.model.requests import BlockerKind, RequestState
-from mesh.services.requests.request import Blocker, Request
+from mesh.services.requests.request import Request
 
 # --- what the user does -----------------------------------------------------------------------------------
 

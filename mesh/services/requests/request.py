@@ -7,15 +7,9 @@ from mesh.api.bodies.edits import NO_EDITS, RequestEdits
 from mesh.api.bodies.plans import ShotPlan
 from mesh.api.terms import JobTerms
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.blockers import Blocker
 from mesh.model.ids import JobId
-from mesh.model.requests import BlockerKind, RequestKind, RequestState
-
-
-@dataclass(frozen=True, slots=True)
-class Blocker:
-    kind: BlockerKind
-    message: str
-    """For people. It names the files or jobs."""
+from mesh.model.requests import RequestKind, RequestState
 
 
 @dataclass(frozen=True, slots=True)

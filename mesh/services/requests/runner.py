@@ -17,6 +17,7 @@ import trio
 from mesh.api.bodies.core import PendingRequest
 from mesh.api.bodies.plans import ShotPlan
 from mesh.errors import MeshError
+from mesh.model.blockers import Blocker
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.ids import JobId, short
 from mesh.model.kinds import Kind
@@ -43,7 +44,7 @@ from mesh.services.requests.lifecycle import (
     Skip,
     Start,
 )
-from mesh.services.requests.request import Blocker, Request
+from mesh.services.requests.request import Request
 from mesh.services.requests.schedule import POLL_SECONDS, RETRY_SECONDS, AttemptSchedule
 from mesh.services.requests.store import RequestStore
 from mesh.services.requests.views import destination_of

@@ -16,6 +16,8 @@ from mesh.api.bodies.edits import NO_EDITS, RequestEdits
 from mesh.api.bodies.plans import Fulfilment, InboxOutcome, ShotPlan
 from mesh.model.frames import covers
 from mesh.model.ids import DIGEST_SIZE, JobId, short
+from mesh.model.problems.actions import look_at
+from mesh.model.problems.problem import Problem
 from mesh.model.requests import RequestKind, RequestState
 from mesh.model.status import JobStatus
 from mesh.node.errors import UnknownJob
@@ -32,6 +34,7 @@ from mesh.services.requests.errors import (
 )
 from mesh.services.requests.host import Jobs
 from mesh.services.requests.lifecycle import Amend, Block, Cancel, Create, Reorder, Repeat, Revise
+from mesh.services.requests.problems import waiting_problem
 from mesh.services.requests.request import Request, kind_of, ticket_of
 from mesh.services.requests.runner import RequestRunner
 from mesh.services.requests.store import RequestStore
@@ -86,6 +89,10 @@ class RequestService:
     def statuses(self) -> Iterator[JobStatus]:
         return map(self.status, self.all_listed())
 
+    def problems(self) -> Iterator[Problem]:
+        """Yield what the open requests wait for."""
+        return filter(None, map(waiting_problem, self._store.open_requests()))
+
     def is_version(self, request: Request, job: JobId) -> bool:
         status = self._jobs.status(job)
         if status is None or status.submitter_node != self._node.me.hex():
@@ -119,7 +126,7 @@ class RequestService:
         if request is None or request.is_open:
             return request
         if request.state is RequestState.FAILED:
-            raise UpdateFailed(name=request.name, job=short(request.job))
+            raise UpdateFailed(name=request.name, command=look_at("show", short(request.job)).placed_command)
         raise RequestCancelled(request, action)
 
     # --- submitting -----------------------------------------------------------------------------------

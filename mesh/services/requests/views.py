@@ -11,11 +11,13 @@ from mesh.model.controls import JobControls
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import covers, format_frames
 from mesh.model.ids import JobId, short
+from mesh.model.problems.problem import message_of
 from mesh.model.requests import RequestKind, RequestState
 from mesh.model.start_time import read_start
 from mesh.model.status import FrameStatus, JobState, JobStatus
 from mesh.node.status.job_subject import subject_fields
 from mesh.services.requests.host import Jobs
+from mesh.services.requests.problems import refusal, waiting_problem
 from mesh.services.requests.request import Request
 
 
@@ -37,6 +39,9 @@ def job_status(request: Request, requests: Mapping[JobId, Request], jobs: Jobs, 
     width, height = body.size or (0, 0)
     delivers = request.is_open and terms.destination is not None and terms.destination.deliver
     has_failed = request.state is RequestState.FAILED
+    waiting = waiting_problem(request)
+    is_superseded = _is_superseded(request, requests, jobs)
+    problem = None if is_superseded else waiting or refusal(request)
     return JobStatus(
         job=request.job.hex(),
         short=short(request.job),
@@ -46,7 +51,8 @@ def job_status(request: Request, requests: Mapping[JobId, Request], jobs: Jobs, 
         state=job_state(request),
         request_state=request.state,
         blocker=request.blocker.kind if request.blocker else None,
-        waiting=_waiting(request),
+        waiting=message_of(waiting),
+        problems=(problem,) if problem else (),
         engine=body.engine,
         frames=format_frames(body.frames),
         frames_total=len(body.frames),
@@ -76,7 +82,7 @@ def job_status(request: Request, requests: Mapping[JobId, Request], jobs: Jobs, 
         destination=destination_of(request),
         unlisted=terms.unlisted,
         **JobControls.of(terms, start_ms=_start_ms(terms.start_at)).as_fields(),
-        superseded=_is_superseded(request, requests, jobs),
+        superseded=is_superseded,
     )
 
 
@@ -116,9 +122,7 @@ def press_outcome(request: Request) -> InboxOutcome:
 
 
 def _waiting(request: Request) -> str:
-    if request.blocker:
-        return request.blocker.message
-    return "inspecting the scene" if request.is_open else ""
+    return message_of(waiting_problem(request))
 
 
 def _label(job: JobId, requests: Mapping[JobId, Request], jobs: Jobs) -> str:

@@ -9,13 +9,14 @@ from collections.abc import Callable, Iterable
 from mesh.api.bodies.edits import NO_EDITS
 from mesh.api.bodies.plans import ShotPlan, UpdateAction
 from mesh.api.bodies.watched import HeldShot, ReleasedShot, WatchedShot, WatchReport
+from mesh.model.blockers import Blocker, BlockerCause
 from mesh.model.ids import DIGEST_SIZE, JobId
 from mesh.model.requests import BlockerKind, RequestKind
 from mesh.node.journal.writer import unix_ms
 from mesh.services.requests.dependencies import FULL_ID
 from mesh.services.requests.host import Jobs
 from mesh.services.requests.lifecycle import Block, Repeat, Result, Skip, Start
-from mesh.services.requests.request import Blocker, Request
+from mesh.services.requests.request import Request
 from mesh.services.requests.store import RequestStore
 
 
@@ -55,7 +56,9 @@ class WatchedRequests:
         """If a paused shot were forgotten with its job file, it would render as soon as the file was back."""
         if report.is_missing and request.edits != NO_EDITS:
             message = f"its job file {report.file} is missing. Put the file back, or delete this job"
-            await self._store.apply(request.job, Block(Blocker(BlockerKind.FILES, message)))
+            await self._store.apply(
+                request.job, Block(Blocker(BlockerKind.FILES, message, BlockerCause.JOB_FILE))
+            )
         else:
             self._store.forget(request.job)
 
@@ -65,10 +68,13 @@ class WatchedRequests:
         )
         for request in requests:
             if not self._is_stopped(request):
-                await self._store.apply(request.job, Block(Blocker(BlockerKind.ERROR, message)))
+                await self._store.apply(
+                    request.job, Block(Blocker(BlockerKind.ERROR, message, BlockerCause.JOB_FILE))
+                )
 
     async def _hold(self, file: str, shot: HeldShot, request: Request | None) -> None:
-        blocker = Blocker(shot.blocker, shot.message)
+        cause = next((known for known in BlockerCause if known == shot.cause), None)
+        blocker = Blocker(shot.blocker, shot.message, cause, shot.mount)
         if request is None:
             job = JobId(os.urandom(DIGEST_SIZE))
             await self._store.add(

@@ -20,6 +20,7 @@ from mesh.model.litter import is_litter
 from mesh.model.status import ENDED, MeshStatus, NodeState
 from mesh.services.watching.attempt import Submitter, attempt, submit_in_child
 from mesh.services.watching.claims import LEASE_SECONDS, SeenClaim, current_claim
+from mesh.services.watching.conditions import FolderCondition
 from mesh.services.watching.status import (
     FileStatus,
     WatchState,
@@ -32,6 +33,7 @@ from mesh.services.watching.status import (
 
 _OTHER_TOML = ("mesh.toml", "pyproject.toml", "blender_manifest.toml")
 _MAX_RETRY_SECONDS = 300.0
+_MAX_REFUSED = 100
 
 
 class FolderScanner:
@@ -51,9 +53,18 @@ class FolderScanner:
         self._seen: dict[Path, tuple[object, float]] = {}
         """What each unsubmitted file looked like, and since when."""
         self._warnings: dict[Path, str] = {}
+        self._root_error = ""
+        self._refused: set[Path] = set()
+
+    @property
+    def condition(self) -> FolderCondition:
+        """As of the last scan."""
+        names = sorted(file.name for file in self._refused)
+        return FolderCondition(self._root_error, tuple(names[:_MAX_REFUSED]))
 
     def scan(self, now: float) -> None:
         """`now` is in seconds on a clock that only runs forward."""
+        self._root_error, self._refused = "", set()
         found = set(self._job_files(self._root, self._config.depth))
         self._seen = {file: seen for file, seen in self._seen.items() if file in found}
         self._check_listed_shots()
@@ -97,6 +108,8 @@ class FolderScanner:
                 folders = [entry.path for entry in entries if depth and entry.is_dir(follow_symlinks=False)]
         except OSError as error:
             self._warn(folder, f"{folder} cannot be scanned for job files: {error.strerror}")
+            if folder == self._root:
+                self._root_error = error.strerror or type(error).__name__
             return
         self._warnings.pop(folder, None)
         names = (entry.name for entry in entries)
@@ -117,6 +130,8 @@ class FolderScanner:
         is_unsaved = current is not None and current.modified == modified
         if current is not None and is_unsaved and current.state is not WatchState.SUBMITTING:
             stored = self._follow(file, current, mesh)
+            if current.state is WatchState.REFUSED:
+                self._refused.add(file)
             if current.state is not WatchState.WAITING:
                 return
         claim = current_claim(file)

@@ -18,10 +18,11 @@ from mesh.api.convert import from_json, to_json
 from mesh.blocks.errors import FileChanged
 from mesh.config.paths import Paths
 from mesh.errors import MeshError, Mistakes
-from mesh.jobs.files.sending import is_out_of_space, is_temporary_failure
+from mesh.jobs.files.sending import is_out_of_space, is_read_only, is_temporary_failure
 from mesh.jobs.inputs.job_files.reading import JobEntry, parse_job_file
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.clashes import not_yet_written
+from mesh.jobs.planning.error_causes import known_blocker
 from mesh.jobs.planning.job_files import plan_entries
 from mesh.jobs.planning.needed_drives import reason_to_wait
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob
@@ -33,6 +34,7 @@ from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.parts import subtitles_of
 from mesh.media.errors import UnusableSound
 from mesh.media.sound.plans import stem_files
+from mesh.model.blockers import Blocker, BlockerCause
 from mesh.model.ids import JobId
 from mesh.model.requests import BlockerKind
 from mesh.services.watching.history import FileHistory, JobIdentity
@@ -119,12 +121,18 @@ class WatchedRoute(SubmitRoute):
 
     def _hold_all(self, error: MeshError) -> None:
         """A file is submitted whole or not at all, so each entry without a job waits."""
-        blocker = BlockerKind.DISK_SPACE if is_out_of_space(error) else BlockerKind.FILES
-        message = f"it cannot start yet: {in_terms_of_keys(reason_to_wait(error.each[0])).rstrip('.')}"
+        blocker = known_blocker(error, BlockerKind.FILES) or self._blocker_of(error)
         for entry in self._waiting.entries:
-            if not (self._waiting.keep(entry, blocker, message) or self._history.jobs_of_entry(entry)):
+            if not (self._waiting.keep(entry, blocker) or self._history.jobs_of_entry(entry)):
                 with suppress(MeshError):  # the status has the errors of its keys
-                    self._waiting.hold(entry, None, blocker, message)
+                    self._waiting.hold(entry, None, blocker)
+
+    def _blocker_of(self, error: MeshError) -> Blocker:
+        message = f"it cannot start yet: {in_terms_of_keys(reason_to_wait(error.each[0])).rstrip('.')}"
+        if is_out_of_space(error):
+            return Blocker(BlockerKind.DISK_SPACE, message)
+        awaits_files = self._expects_files and not is_read_only(error)
+        return Blocker(BlockerKind.FILES, message, None if awaits_files else BlockerCause.OTHER_ERROR)
 
     def _status(
         self, state: WatchState, errors: Iterable[str], jobs: Sequence[WatchedJob] = ()
@@ -167,15 +175,16 @@ class WatchedRoute(SubmitRoute):
         self._waiting.add(entry, spec)
         if stopped := self._stopped_job(entry, spec):
             remedy = f"Save {Path(self._request.file).name} again to continue"
-            self._waiting.keep(entry, BlockerKind.JOBS, f"{stopped} has failed or was cancelled. {remedy}")
+            message = f"{stopped} has failed or was cancelled. {remedy}"
+            self._waiting.keep(entry, Blocker(BlockerKind.JOBS, message, BlockerCause.JOB_FILE))
             self._unfinished[entry] = stopped
             self._held[entry] = (
                 f"{entry.place}: {stopped} has failed or was cancelled. Save this file again to continue."
             )
             return []
         if other := self._awaited_job(spec, after):
-            if not self._waiting.keep(entry, BlockerKind.JOBS, _starts_after(other)):
-                self._waiting.hold(entry, None, BlockerKind.JOBS, _starts_after(other))
+            if not self._waiting.keep(entry, Blocker(BlockerKind.JOBS, _starts_after(other))):
+                self._waiting.hold(entry, None, Blocker(BlockerKind.JOBS, _starts_after(other)))
             self._unfinished[entry] = other
             self._held[entry] = (
                 f"{entry.place}: This job is submitted once the frames of {other} are written."
@@ -310,10 +319,17 @@ class WatchedRoute(SubmitRoute):
         entry, shot = self._entries[job.spec.ticket], submitted.shots.get(job)
         if job.update and shot and job in submitted.held and not shot.jobs:
             if job.update.is_deferred:
-                self._waiting.hold(entry, job.scene, BlockerKind.JOBS, f"it {shot.reason}")
+                self._waiting.hold(entry, job.scene, Blocker(BlockerKind.JOBS, f"it {shot.reason}"))
+            elif job in submitted.too_large:
+                too_large = Blocker(
+                    BlockerKind.DISK_SPACE,
+                    str(submitted.too_large[job]).rstrip("."),
+                    BlockerCause.SCENE_TOO_LARGE,
+                )
+                self._waiting.hold(entry, job.scene, too_large)
             else:
                 self._waiting.hold(
-                    entry, job.scene, BlockerKind.DISK_SPACE, "it waits for more room on the disk"
+                    entry, job.scene, Blocker(BlockerKind.DISK_SPACE, "it waits for more room on the disk")
                 )
             return
         own = [watched.job for watched in listed if watched.ticket == job.spec.ticket]

@@ -16,8 +16,8 @@ from mesh.jobs.planning.wishes import renderer_of
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.parts import terms_of
 from mesh.jobs.submission import submitter
+from mesh.model.blockers import Blocker
 from mesh.model.frames import parse_frames
-from mesh.model.requests import BlockerKind
 from mesh.model.words import harmless
 from mesh.services.watching.history import entry_digest
 from mesh.services.watching.request import WatchRequest
@@ -66,7 +66,7 @@ class WaitingShots:
             scene, prepared=replace(scene.prepared, terms=shot.edits.applied_to(scene.prepared.terms))
         )
 
-    def hold(self, entry: JobEntry, scene: InspectedScene | None, blocker: BlockerKind, message: str) -> None:
+    def hold(self, entry: JobEntry, scene: InspectedScene | None, blocker: Blocker) -> None:
         """Raises the errors of an invalid spec."""
         spec = self._specs[entry]
         request = PendingRequest(
@@ -81,12 +81,12 @@ class WaitingShots:
             terms=replace(terms_of(spec), after=()),
         )
         key = self._row(entry, scene)
-        self._held[key] = HeldShot(key, request, blocker, harmless(message))
+        self._held[key] = _held_shot(key, request, blocker)
 
-    def keep(self, entry: JobEntry, blocker: BlockerKind, message: str) -> bool:
+    def keep(self, entry: JobEntry, blocker: Blocker) -> bool:
         """Keep the rows that an entry has already, and return whether there are any."""
         own = self._rows(entry)
-        self._held |= {shot.key: HeldShot(shot.key, shot.request, blocker, harmless(message)) for shot in own}
+        self._held |= {shot.key: _held_shot(shot.key, shot.request, blocker) for shot in own}
         return bool(own)
 
     def release(self, entry: JobEntry, scene: InspectedScene, jobs: Iterable[str]) -> None:
@@ -109,3 +109,7 @@ class WaitingShots:
     def _row(self, entry: JobEntry, scene: InspectedScene | None) -> str:
         key = self._keys[entry]
         return key if scene is None or key in self._listed else key + scene.name
+
+
+def _held_shot(key: str, request: PendingRequest, blocker: Blocker) -> HeldShot:
+    return HeldShot(key, request, blocker.kind, harmless(blocker.message), blocker.cause or "", blocker.name)

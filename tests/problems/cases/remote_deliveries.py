@@ -11,9 +11,17 @@ from tests.problems.lab import Lab, until
 from tests.problems.registry import Situation, case
 from tests.week.model import DESK, RACK
 
-WITHOUT_CASE = {
-    "delivery-submitter-removed",
-}
+
+@case(kinds.submitter_removed)
+def the_submitter_is_removed_before_it_writes(lab: Lab) -> Situation:
+    lab.is_spent = True
+    job = lab.submit("--paused")
+    until(lambda: lab.client().job(job).status.durable, lab.client().jobs)
+    lab.stop(DESK)
+    lab.mesh("resume", job, on=RACK)
+    lab.wait_for_state(job, JobState.DONE, on=RACK)
+    lab.mesh("remove", DESK, on=RACK)
+    return Situation(job, seen_on=RACK)
 
 
 @case(kinds.held_elsewhere)

@@ -6,14 +6,19 @@ from __future__ import annotations
 
 from mesh.model.problems.actions import JobRef, look_at
 from mesh.model.problems.kind import Words, kind
+from mesh.model.problems.local_actions import delete
 from mesh.model.problems.problem import Outlook, Topic
 
 
 @kind("delivery-submitter-removed", Outlook.NEVER, Topic.DELIVERY)
 def submitter_removed(job: JobRef) -> Words:
-    """The machine that was to write the frames was removed from the farm."""
+    """The machine that was to write the frames was removed from the farm. If it was invited again, only it knows what it has written."""
     sentence = "the node that was to write its frames was removed"
-    return Words("No machine writes its frames", sentence, (job.collect().offer("Fetch them"),))
+    fetch, give_up = (
+        job.collect().offer("Fetch them"),
+        delete(job).offer("If you have them already, delete the job"),
+    )
+    return Words("No machine writes its frames", sentence, (fetch, give_up), f"{sentence}; {fetch.proposal}")
 
 
 @kind("delivery-submitter-off", Outlook.PASSES, Topic.DELIVERY)

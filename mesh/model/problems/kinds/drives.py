@@ -1,0 +1,73 @@
+"""Drives and watched folders of this machine."""
+
+# The subject and the facts go into the problem, even if the words do not use them.
+
+from __future__ import annotations
+
+from mesh.model.problems.fix import advice
+from mesh.model.problems.kind import Words, kind
+from mesh.model.problems.local_actions import accept_drive, forget_drive
+from mesh.model.problems.problem import Outlook, ProblemSubject, SubjectKind
+from mesh.model.words import listed, plural
+
+
+def drive_at(mount: str) -> ProblemSubject:
+    return ProblemSubject(SubjectKind.DRIVE, mount, mount)
+
+
+@kind("drive-absent", Outlook.NEEDS_PERSON)
+def absent(drive: ProblemSubject) -> Words:
+    """A drive that jobs wait for is not mounted."""
+    forget = forget_drive(drive.id).offer("If its files have moved to another disk for good, forget it")
+    fixes = (advice("Mount it"), forget)
+    return Words(f"Drive not mounted: {drive.name}", "it is not mounted, and jobs wait for it", fixes)
+
+
+@kind("drive-swapped", Outlook.NEEDS_PERSON)
+def swapped(drive: ProblemSubject) -> Words:
+    """Another drive is mounted in place of one that jobs wait for."""
+    fixes = (advice("Mount that drive"), accept_drive(drive.id).offer("Or use this one instead"))
+    return Words(
+        f"Wrong drive at {drive.name}", "jobs wait for another drive than the one that is here now", fixes
+    )
+
+
+@kind("drive-silent", Outlook.NEEDS_PERSON)
+def silent(drive: ProblemSubject) -> Words:
+    """A drive or a file server has not answered a delivery for over a minute."""
+    check = advice("Check its cable or its server")
+    return Words(f"Drive not responding: {drive.name}", "it has not answered for over a minute", (check,))
+
+
+@kind("watched-folder-unreadable", Outlook.NEEDS_PERSON)
+def folder_unreadable(folder: ProblemSubject, *, reason: str) -> Words:
+    """A watched folder is missing or cannot be read."""
+    fix = advice(
+        "Mount or restore the folder, or correct `folder` under [[watch]] in mesh.toml and restart the node"
+    )
+    sentence = f"this watched folder cannot be scanned for job files: {reason}"
+    return Words(f"Cannot read watched folder {folder.name}", sentence, (fix,))
+
+
+@kind("watched-folder-silent", Outlook.NEEDS_PERSON)
+def folder_silent(folder: ProblemSubject) -> Words:
+    """The server of a watched folder has stopped answering."""
+    sentence = "this watched folder has not answered for over a minute"
+    fix = advice("Check its server, and watching resumes by itself")
+    return Words(f"Watched folder hangs: {folder.name}", sentence, (fix,))
+
+
+@kind("watched-folder-restarting", Outlook.PASSES)
+def folder_restarting(folder: ProblemSubject) -> Words:
+    """The process that watches a folder has exited, and the node starts it again."""
+    return Words(f"Not watching {folder.name} for now", "its watcher has exited, and is started again")
+
+
+@kind("watched-files-refused", Outlook.NEEDS_PERSON)
+def files_refused(folder: ProblemSubject, *, files: tuple[str, ...]) -> Words:
+    """Job files in a watched folder have errors."""
+    count = len(files)
+    names = listed(files) if count <= 3 else f"{', '.join(files[:3])} and others"
+    sentence = f"{plural(count, 'job file')} in this watched folder cannot be submitted: {names}"
+    fix = advice("Fix the errors that the .status.json beside each file lists, and save the file again")
+    return Words(f"{plural(count, 'job file')} refused in {folder.name}", sentence, (fix,))
