@@ -44,8 +44,11 @@ export const farm = {
   /** @type {Api.LiveStatus[]} */
   liveSessions: [],
   framesPerMinute: 0,
-  /** Why no other node answers, if some should. */
-  alone: "",
+  /**
+   * The problems of everything but jobs, worst first.
+   * @type {Api.Problem[]}
+   */
+  problems: [],
   /** If the connection is lost, the Unix time in milliseconds of the last report. Otherwise 0. */
   staleSince: 0,
 };
@@ -199,7 +202,7 @@ function apply(message) {
   farm.events = [...farm.events, ...message.events].sort((a, b) => a.unix_ms - b.unix_ms).slice(-MAX_EVENTS);
   farm.name = message.farm.name;
   farm.framesPerMinute = message.farm.frames_a_minute;
-  farm.alone = message.farm.alone;
+  farm.problems = message.farm.problems;
   farm.liveSessions = message.farm.live;
   farm.loaded = true;
   farm.complete ||= complete;

@@ -6,6 +6,7 @@ import { h } from "./lib/dom.js";
 import { capitalised, count, duration, number } from "./lib/format.js";
 import { Throttle } from "./lib/throttle.js";
 import { badge, progress } from "./lib/widgets.js";
+import { session } from "./session.js";
 
 const MAX_QUEUES = 3;
 
@@ -37,6 +38,16 @@ export function hasEnded(job) {
 }
 
 /**
+ * Whether a login may touch the job at all. On an admin's node, an artist's login is limited to that node's own jobs.
+ * @param {Api.JobStatus} job
+ * @param {Api.WebSession["role"]} role
+ */
+export function reaches(job, role = session.role) {
+  if (role !== "artist") return role === "admin";
+  return farm.nodes[0]?.role !== "admin" || [session.node, ""].includes(job.submitter_node);
+}
+
+/**
  * Whether lists leave the job out, as they do with the add-on's finished single frames. A movie's row stands for
  * its segments too.
  * @param {Api.JobStatus} job
@@ -47,7 +58,7 @@ export function isHidden(job) {
 }
 
 /**
- * The state, progress and reason for waiting that people see. Those of a movie cover both of its jobs.
+ * The state and progress that people see. Those of a movie cover both of its jobs.
  * @param {Api.JobStatus} job
  */
 export function shown(job) {
@@ -84,7 +95,7 @@ export function queueLabel(job) {
 export function queueText({ queue }) {
   if (!queue) return "";
   const left = queue.queue_seconds_left;
-  const end = left === null ? "" : `, which ends in about ${duration(Math.ceil(left))}`;
+  const end = left ? `, which ends in about ${duration(Math.ceil(left))}` : "";
   return `${queue.place} of ${queue.length} in its queue${end}`;
 }
 
@@ -100,14 +111,6 @@ export function drawQueueEnds(jobs) {
     const end = `the queue of ${count(job.queue?.length ?? 0, "job")} ends in about ${time}`;
     return h("p.muted", { key: `queue-${job.job}` }, `${distinctName(job)} goes first, and ${end}.`);
   });
-}
-
-/**
- * A job can be outdated before it is done. The reasons of the other verdicts are about something else.
- * @param {Api.JobStatus} job
- */
-export function whyOutdated(job) {
-  return ["outdated", "waiting", "running", "paused", "failed"].includes(job.verdict) ? job.verdict_reason : "";
 }
 
 /**
@@ -146,7 +149,8 @@ export function timeText(job) {
   if (hasEnded(job)) return job.elapsed_seconds ? `took ${duration(job.elapsed_seconds)}` : "";
   const left =
     job.queue && (job.queue.place > 1 || job.eta_seconds === null) ? job.queue.seconds_left : job.eta_seconds;
-  return left === null ? "" : `${duration(Math.ceil(left))} left`;
+  // The estimate stays at zero while a frame is overdue.
+  return left ? `${duration(Math.ceil(left))} left` : "";
 }
 
 /**

@@ -163,16 +163,16 @@ def test_the_page_offers_the_fixes_that_a_login_may_use(farm, pages):
     submit(farm, "paged")
     path = f"/jobs/{status(farm, 'paged').job}"
     page = pages.open(farm.link("viewer"), path, width=PHONE)
-    expect(page.get_by_label("Machines for this job")).to_contain_text("--mix-builds")
-    expect(page.get_by_label("Machines for this job").get_by_role("button")).to_have_count(0)
+    expect(page.locator(".fix", has_text="An admin can do this on desk")).not_to_have_count(0)
+    expect(page.locator(".fix").get_by_role("button")).to_have_count(0)
     check_accessibility(page)
 
     page = pages.visit("/jobs?q=paged")
     expect(page.locator("tbody")).to_contain_text("1 of 3 machines")
     go(page, path)
-    buttons = page.get_by_label("Machines for this job").get_by_role("button")
-    expect(buttons).to_have_text(["Install Blender 4.5.9", "Use Blender 4.5.3", "Mix Builds"])
-    choose(page, "Mix Builds").get_by_role("button", name="Resubmit").click()
+    buttons = page.locator(".fix").get_by_role("button")
+    expect(buttons).to_have_text(["Install Blender 4.5.9", "Use Blender 4.5.3", "Mix Builds", "Resume"])
+    choose(page, "Mix Builds").get_by_role("button", name="Mix Builds").click()
     expect(page.locator(".job-header")).to_contain_text("3 of 3 frames")
     assert status(farm, "paged").mix_builds
 
@@ -203,13 +203,13 @@ def test_blender_is_installed_from_the_page_and_by_the_proposed_command(farm, pa
     expect(page.locator("main")).to_contain_text("Blender 5.0.1 is installed")
     submit(farm, "newer", "--blender", "5.0", "--on", "desk,pc", "--mix-builds")
     go(page, f"/jobs/{status(farm, 'newer').job}")
-    machines = page.get_by_label("Machines for this job")
+    machines = page.locator("main")
 
     mirror.flowing.clear()
-    choose(page, "Install Blender 5.0.1").get_by_role("button", name="Install").click()
+    choose(page, "Install Blender 5.0.1")
     expect(machines).to_contain_text("pc: downloading Blender 5.0.1")
     expect(machines).to_contain_text("is being installed on pc")
-    expect(machines.get_by_role("progressbar")).to_be_visible()
+    expect(machines.get_by_role("progressbar", name="Download")).to_be_visible()
     check_accessibility(page)
     mirror.flowing.set()
     expect(machines).to_contain_text("2 of 3 machines")

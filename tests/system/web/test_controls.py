@@ -30,7 +30,7 @@ def test_a_submitted_job_waits_for_the_browser_s_evening(farm, pages):
     page.get_by_role("button", name="Submit job").click()
     page.get_by_role("link", name="Open the job").click()
 
-    expect(page.locator("main")).to_contain_text("Waiting: it starts at")
+    expect(page.locator("main")).to_contain_text("It starts at")
     job, start = farm.client.job("scouted").status, datetime.fromisoformat(f"{EVENING}+09:00")
     assert (job.scout, job.frame_timeout, job.max_nodes, job.start_ms) == (
         3,
@@ -110,11 +110,11 @@ def test_a_shot_that_waits_for_its_files_takes_the_buttons_of_a_job(farm, pages,
     farm.mesh("submit", tmp_path / "awaited.sh", *words.split())
     request = farm.client.job("awaited").status.job
     page = pages.open(farm.link(), f"/jobs/{request}")
-    expect(page.locator("main")).to_contain_text("it starts when a file is there")
+    expect(page.locator("main")).to_contain_text("starts when a file is there")
 
     choose(page, "Pause")
     farm.wait_for_job(request, lambda job: job.state == "paused")
-    expect(page.locator("main")).to_contain_text("it starts when a file is there")
+    expect(page.locator("main")).to_contain_text("starts when a file is there")
     choose(page, "Edit…")
     page.get_by_label("Priority", exact=True).fill("7")
     page.get_by_role("button", name="Save").click()

@@ -111,7 +111,7 @@ def test_the_overview_leads_to_frames_that_look_wrong_and_one_click_renders_them
         "naturalWidth", 0
     )
     expect(page.locator(".site")).to_contain_text(["berlin", "paris"])
-    problem = page.locator(".callout", has_text="2 frames look wrong")
+    problem = page.locator(".callout", has_text="2 frames flagged")
     expect(problem).to_be_visible()
     check_accessibility(page)
 
@@ -233,7 +233,7 @@ def test_a_failed_frame_shows_why(farm, pages, tmp_path):
 def test_a_waiting_job_says_why(farm, pages):
     job = farm.submit("choosy", tags=("nowhere",))
     page = pages.visit(f"/jobs/{job}")
-    expect(page.locator(".callout", has_text="Waiting:")).to_contain_text("nowhere")
+    expect(page.locator(".callout", has_text="No machine can render it")).to_contain_text("nowhere")
     farm.client.act(job, JobAction.CANCEL)
 
 

@@ -37,6 +37,19 @@ export function actionBar(actions, items) {
   return [offered.filter((action) => action.icon).map(button), rest.length > 0 && menu(rest.map(button))];
 }
 
+/**
+ * Reports what machines have answered to an order. Throws an ApiError if none has taken it.
+ * @param {Api.OrderResults["results"]} results
+ */
+export function reportOrders(results) {
+  const failed = results.filter(({ outcome }) => ["refused", "too-old", "impossible"].includes(outcome));
+  const taken = results.filter((result) => !failed.includes(result));
+  const [good, bad] = [taken, failed].map((some) => lines(some.map((result) => result.message)));
+  if (!good) throw new ApiError(bad, 0);
+  notify("good", good);
+  if (bad) notify("bad", bad);
+}
+
 /** @param {unknown} error */
 export function showFailure(error) {
   if (!(error instanceof ApiError)) throw error;

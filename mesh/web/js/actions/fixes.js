@@ -1,55 +1,147 @@
-/** Carries out the fixes that a job's status proposes. */
+/** Shows a fix as a button, a link, a command or advice, and sends the request of a button. */
 
-import { post } from "../lib/api.js";
+import { farm } from "../farm.js";
+import { reaches } from "../job_status.js";
+import { ApiError, post } from "../lib/api.js";
 import { ask } from "../lib/dialog.js";
 import { h } from "../lib/dom.js";
 import { capitalised } from "../lib/format.js";
 import { notify } from "../lib/notices.js";
-import { href } from "../lib/router.js";
-import { allMachines } from "../machine_status.js";
-import { act, manages } from "./jobs.js";
-import { canInstall, installBlender } from "./machines.js";
+import { href, place } from "../lib/router.js";
+import { may, session } from "../session.js";
+import { reportOrders, showFailure } from "./bar.js";
+
+/** @type {Record<Api.Fix["role"], string>} */
+const WHO = {
+  viewer: "Anyone",
+  worker: "A worker",
+  artist: "An artist",
+  admin: "An admin",
+  owner: "The machine's own user",
+};
 
 /**
- * Returns what the fix's button does, or undefined if the fix is only advice or the login lacks the right.
- * @param {Api.JobStatus} job
- * @param {Api.Fix} fix
- * @returns {(() => Promise<unknown>) | undefined}
+ * The views that show the same details as a command.
+ * @type {Map<string, string>}
  */
-export function fixAction(job, fix) {
-  if (!fix.allowed) return undefined;
-  if (fix.action === "install") {
-    const machines = allMachines().filter(
-      (machine) => canInstall(machine) && (fix.nodes.length === 0 || fix.nodes.includes(machine.node)),
-    );
-    return machines.length > 0 ? () => installBlender(machines, fix.build) : undefined;
-  }
-  /** @type {Record<string, () => Promise<unknown>>} */
-  const actions = {
-    mix: () => startAgain(job, fix, { mix_builds: true }),
-    switch: () => startAgain(job, fix, { build: fix.build }),
-    include: () => act([job], "change", "Changed", { include: fix.nodes }),
-    edit: () => act([job], "change", "Changed", fix.arguments.includes("--on") ? { on: [] } : { tags: [] }),
-    retry: () => act([job], "retry", "Retrying"),
-  };
-  return manages(job) ? actions[fix.action] : undefined;
+const VIEWS = new Map([
+  ["jobs", "/jobs"],
+  ["machine list", "/machines"],
+  ["nodes", "/machines"],
+  ["sites", "/sites"],
+]);
+
+/**
+ * @param {Api.Fix} fix
+ * @param {Api.ProblemSubject} subject
+ */
+export function drawFix(fix, subject) {
+  return h("div.fix", { key: `${fix.action} ${fix.text}` }, describeFix(fix, subject));
 }
 
 /**
- * @param {Api.JobStatus} job
  * @param {Api.Fix} fix
- * @param {object} changes
+ * @param {Api.ProblemSubject} subject
  */
-function startAgain(job, fix, changes) {
+function describeFix(fix, subject) {
+  const { request } = fix;
+  const role = neededRole(fix);
+  // A job that waits for another one offers that job's fixes too.
+  const job = changedJob(fix);
+  const target = job ? { kind: "job", id: job.job, name: job.name } : subject;
+  const text = target.id === subject.id ? `${fix.text}.` : `${fix.text} (${target.name}).`;
+  if (request && isButton(fix)) {
+    const onclick = () => press(fix, request, target).catch(showFailure);
+    return [h("button", { type: "button", onclick }, fix.label), h("span", {}, text)];
+  }
+  if (request && role !== "owner") {
+    return h("span", {}, `${text} `, h("span.muted", {}, `${WHO[role]} can do this on ${session.node_name}.`));
+  }
+  if (!fix.command) return h("span", {}, withCode(`${fix.text}.`));
+  const view = viewOf(fix, subject);
+  if (view) return h("a", { href: view }, fix.text);
+  const replace = fix.asks && `, with your own value for ${fix.asks}`;
+  const where = `Run this in a terminal on ${fix.where || session.node_name}${replace}:`;
+  return [h("span", {}, `${fix.text}. `, h("span.muted", {}, where)), h("pre.command", {}, fix.command)];
+}
+
+/**
+ * Whether the page can carry out the fix, and the login may.
+ * @param {Api.Fix} fix
+ */
+export function isButton(fix) {
+  const role = neededRole(fix);
+  return Boolean(fix.request) && role !== "owner" && may(role);
+}
+
+/**
+ * An artist's login does not reach every job that its node may manage.
+ * @param {Api.Fix} fix
+ */
+function neededRole(fix) {
+  const job = changedJob(fix);
+  return fix.role === "artist" && job && !reaches(job, "artist") ? "admin" : fix.role;
+}
+
+/** @param {Api.Fix} fix */
+function changedJob({ request }) {
+  const [, , table, id] = request?.path.split("/") ?? [];
+  return table === "jobs" ? farm.jobs.find((job) => job.job === id) : undefined;
+}
+
+/** @param {Api.ProblemSubject} subject */
+function jobOf({ kind, id }) {
+  return kind === "job" ? farm.jobs.find((job) => job.job === id) : undefined;
+}
+
+/**
+ * The link that replaces a command which only shows details, if there is one.
+ * @param {Api.Fix} fix
+ * @param {Api.ProblemSubject} subject
+ */
+function viewOf(fix, subject) {
+  if (fix.role !== "viewer" || fix.where) return undefined;
+  if (fix.action === "logs" && jobOf(subject)?.frames_failed) return href(`/jobs/${subject.id}`, { show: "failed" });
+  const path = VIEWS.get(fix.arguments.join(" "));
+  return path && href(path);
+}
+
+/**
+ * Advice marks the names of settings with backticks.
+ * @param {string} text
+ */
+function withCode(text) {
+  return text.split(/`([^`]+)`/).map((part, index) => (index % 2 ? h("code", {}, part) : part));
+}
+
+/**
+ * @param {Api.Fix} fix
+ * @param {Api.FixRequest} request
+ * @param {Api.ProblemSubject} subject
+ */
+function press(fix, request, subject) {
+  const submit = () => send(fix, request, subject);
+  if (!request.confirm) return submit();
   return ask({
-    title: `Resubmit ${job.name}?`,
-    draw: () => h("p", {}, `${fix.text}. A new job replaces this one, and renders every frame.`),
-    confirm: "Resubmit",
-    async submit() {
-      /** @type {Api.Resubmission} */
-      const { status, notes } = await post(`jobs/${job.job}/resubmit`, changes);
-      for (const note of notes) notify("bad", capitalised(note));
-      location.hash = href(`/jobs/${status.job}`);
-    },
+    title: `${subject.name}: ${fix.label}?`,
+    draw: () => h("p.text", {}, `${fix.text}. ${request.confirm}`),
+    confirm: fix.label,
+    submit,
   });
+}
+
+/**
+ * @param {Api.Fix} fix
+ * @param {Api.FixRequest} request
+ * @param {Api.ProblemSubject} subject
+ */
+async function send(fix, request, subject) {
+  if (!request.path.startsWith("/v1/")) throw new ApiError("This page cannot carry out that fix.", 0);
+  /** @type {Partial<Api.OrderResults & Api.Resubmission> | null} */
+  const answer = await post(request.path.slice("/v1/".length), request.body);
+  if (answer?.results) return reportOrders(answer.results);
+  notify("good", `${subject.name}: “${fix.label}” was accepted.`);
+  for (const note of answer?.notes ?? []) notify("bad", capitalised(note));
+  const successor = answer?.status?.job;
+  if (successor && successor !== subject.id && place.path !== "/") location.hash = href(`/jobs/${successor}`);
 }

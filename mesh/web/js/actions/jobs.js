@@ -1,30 +1,24 @@
 /** What users can do to jobs. */
 
 import { farm } from "../farm.js";
-import { hasEnded } from "../job_status.js";
+import { hasEnded, reaches } from "../job_status.js";
 import { get, post } from "../lib/api.js";
 import { ask } from "../lib/dialog.js";
 import { h } from "../lib/dom.js";
 import { capitalised } from "../lib/format.js";
 import { notify, report } from "../lib/notices.js";
 import { href, place } from "../lib/router.js";
-import { may, session } from "../session.js";
+import { session } from "../session.js";
 import { actionBar, applyToEach, nameList, subject } from "./bar.js";
 import { CONTROLS } from "./controls.js";
 import { canArchive, canPackage, makeArchive, makePackage } from "./exports.js";
 import { checkField, choiceField, settingFields, textField, textOf, words } from "./fields.js";
+import { isButton } from "./fixes.js";
 import { canMakeMovie, makeMovie } from "./movie.js";
 import { continueStills } from "./stills.js";
 
 /** @typedef {Api.JobStatus} Job */
 
-/**
- * Whether the login may touch the job at all. On an admin's node, a lesser login is limited to that node's own jobs.
- * @param {Job} job
- */
-const reaches = (job) =>
-  may("admin") ||
-  (may("artist") && (farm.nodes[0]?.role !== "admin" || [session.node, ""].includes(job.submitter_node)));
 /** @param {Job} job */
 export const manages = (job) => reaches(job) && !job.steered_on;
 /** @param {Job} job */
@@ -68,9 +62,10 @@ const ACTIONS = [
   {
     label: "Retry",
     icon: "again",
-    // A job that waits for offline machines proposes the command, and any artist may run it.
+    // Any artist may retry a job that waits for offline machines, which only its problem shows.
     applies: (job) =>
-      (canChange(job) && job.frames_failed > 0) || (reaches(job) && job.waiting.includes(`mesh retry ${job.short}`)),
+      (canChange(job) && job.frames_failed > 0) ||
+      fixButtons(job).some((fix) => fix.request?.path === `/v1/jobs/${job.job}/retry`),
     run: (jobs) => act(jobs, "retry", "Retrying"),
   },
   {
@@ -107,6 +102,23 @@ const ACTIONS = [
  */
 export function jobActions(jobs) {
   return actionBar(ACTIONS, jobs);
+}
+
+/**
+ * The same for a job's own page, without the buttons that stand beside its problems.
+ * @param {Job} job
+ */
+export function jobPageActions(job) {
+  const labels = fixButtons(job).map((fix) => fix.label);
+  return actionBar(
+    ACTIONS.filter((action) => !labels.includes(action.label)),
+    [job],
+  );
+}
+
+/** @param {Job} job */
+function fixButtons(job) {
+  return job.problems.flatMap((problem) => problem.fixes.filter(isButton));
 }
 
 /**

@@ -1,14 +1,14 @@
 /** What users can do to machines. */
 
 import { farm } from "../farm.js";
-import { ApiError, post } from "../lib/api.js";
+import { post } from "../lib/api.js";
 import { ask } from "../lib/dialog.js";
 import { h } from "../lib/dom.js";
 import { notify } from "../lib/notices.js";
 import { href, place } from "../lib/router.js";
 import { callout } from "../lib/widgets.js";
 import { may } from "../session.js";
-import { actionBar, applyToEach, lines, nameList, subject } from "./bar.js";
+import { actionBar, applyToEach, nameList, reportOrders, subject } from "./bar.js";
 import { showFindings } from "./checks.js";
 import { checkField, choiceField, settingFields, textField, textOf, words } from "./fields.js";
 
@@ -19,7 +19,7 @@ const isOwn = (machine) => Boolean(machine.status?.is_me) && may("worker");
 /** @param {Machine} machine */
 const obeys = (machine) => isOwn(machine) || (may("admin") && machine.remote_control);
 /** @param {Machine} machine */
-export const canInstall = (machine) => obeys(machine) && machine.can_install;
+const canInstall = (machine) => obeys(machine) && machine.can_install;
 /** @param {Machine} machine */
 const isEnding = ({ live, pending }) =>
   live?.hold === "stopping" ||
@@ -121,12 +121,7 @@ export function checkMachines(machines) {
 async function order(kind, machines, options = {}) {
   /** @type {Api.OrderResults} */
   const { results } = await post(`machines/${kind}`, { names: machines.map((machine) => machine.node), ...options });
-  const failed = results.filter(({ outcome }) => ["refused", "too-old", "impossible"].includes(outcome));
-  const taken = results.filter((result) => !failed.includes(result));
-  const [good, bad] = [taken, failed].map((some) => lines(some.map((result) => result.message)));
-  if (!good) throw new ApiError(bad, 0);
-  notify("good", good);
-  if (bad) notify("bad", bad);
+  reportOrders(results);
 }
 
 /**
@@ -190,7 +185,7 @@ function usualBlender() {
  * @param {Machine[]} machines
  * @param {string} version The one to propose.
  */
-export function installBlender(machines, version) {
+function installBlender(machines, version) {
   const effect =
     "Each machine downloads it from PyPI, blender.org or its owner's mirror, and keeps its other versions.";
   return ask({

@@ -17,13 +17,13 @@ import {
   VERDICTS,
   verdictAge,
   verdictBadge,
-  whyOutdated,
 } from "../job_status.js";
 import { h } from "../lib/dom.js";
 import { capitalised, count, moment, number } from "../lib/format.js";
 import { icon } from "../lib/icons.js";
 import { href, place, setQuery } from "../lib/router.js";
 import { empty } from "../lib/widgets.js";
+import { drawTroubleLine, outlookText } from "../problems.js";
 import { may } from "../session.js";
 import { List, twoLines } from "./list.js";
 
@@ -103,18 +103,15 @@ function listedJobs() {
 /** @param {Api.JobStatus} job */
 function drawName(job) {
   const src = latestThumbnailUrl(shotOf(job) ?? job);
-  const message =
-    (!queueLabel(job) && shown(job).waiting) ||
-    job.preparing ||
-    job.delivery_waiting ||
-    job.sending ||
-    (whyOutdated(job) && `outdated: ${job.verdict_reason}`);
+  // The badge already shows a pause and a place in the queue.
+  const routine = job.state === "paused" || queueLabel(job) ? undefined : job.problems[0];
+  const message = routine?.sentence || job.preparing || job.sending;
   const shot = shotOf(job);
   const frames = shot ? `Movie of ${shot.name}, frames ${shown(job).frames}` : `Frames ${shown(job).frames}`;
   const plain = [job.folded && "Older version", frames, job.reuse_summary, machinesText(job)]
     .filter(Boolean)
     .join(" · ");
-  const detail = message && (job.state !== "paused" || job.scouting?.finished) ? capitalised(message) : plain;
+  const detail = drawTroubleLine(job.problems) || (message && job.state !== "paused" ? capitalised(message) : plain);
   return h(
     "a.subject",
     { href: href(`/jobs/${job.job}`) },
@@ -125,7 +122,11 @@ function drawName(job) {
 
 /** @param {Api.JobStatus} job */
 function drawState(job) {
-  const notes = [job.frames_flagged > 0 && `${number(job.frames_flagged)} flagged`, verdictAge(job)];
+  const notes = [
+    outlookText(job.problems),
+    job.frames_flagged > 0 && `${number(job.frames_flagged)} flagged`,
+    verdictAge(job),
+  ];
   return [twoLines(verdictBadge(job), notes.filter(Boolean).join(" · ")), h("div.narrow-only", {}, jobProgress(job))];
 }
 

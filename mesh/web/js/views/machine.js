@@ -5,7 +5,7 @@ import { farm } from "../farm.js";
 import { hasEnded, latestThumbnailUrl } from "../job_status.js";
 import { get } from "../lib/api.js";
 import { h } from "../lib/dom.js";
-import { bytes, capitalised, count, duration, moment, number, percent } from "../lib/format.js";
+import { bytes, count, duration, moment, number, percent } from "../lib/format.js";
 import { Resource } from "../lib/resource.js";
 import { href } from "../lib/router.js";
 import { callout, card, empty, facts, progress } from "../lib/widgets.js";
@@ -19,6 +19,7 @@ import {
   machineBadge,
   remark,
 } from "../machine_status.js";
+import { drawProblem, machineProblems } from "../problems.js";
 
 /** @import { Child } from "../lib/dom.js" */
 /** @import { Machine } from "../machine_status.js" */
@@ -51,8 +52,7 @@ export function open(signal, id) {
       const title = h("div.row.title", {}, h("h1", {}, machine.name), machineBadge(machine));
       return [
         h("div.row.machine-header", {}, title, h("div.row", {}, machineActions([machine]))),
-        status?.distrusted.map((text) => callout("bad", text)),
-        status?.key_trouble && callout("warn", capitalised(status.key_trouble)),
+        machineProblems(machine.node).map((problem) => drawProblem(problem, machine.node)),
         remark(machine) && callout("idle", `${remark(machine)}.`),
         install && callout(INSTALL_TONES[install.state] ?? "busy", drawInstall(install)),
         status && !status.offline && drawFigures(status, Boolean(machine.live)),

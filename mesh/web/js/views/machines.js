@@ -16,6 +16,7 @@ import {
   STATES,
   stateOf,
 } from "../machine_status.js";
+import { drawTroubleLine, machineProblems } from "../problems.js";
 import { may } from "../session.js";
 import { List, twoLines } from "./list.js";
 
@@ -118,7 +119,7 @@ function drawName({ node, name, tags, status }) {
   return h(
     "a.subject",
     { href: href(`/machines/${node}`) },
-    twoLines(h("strong", {}, name), labels.filter(Boolean).join(" · ")),
+    twoLines(h("strong", {}, name), drawTroubleLine(machineProblems(node)) || labels.filter(Boolean).join(" · ")),
   );
 }
 

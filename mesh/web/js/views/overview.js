@@ -1,6 +1,5 @@
 /** The first view: the farm in one line, the latest frame, running jobs, machines, and what needs attention. */
 
-import { attention } from "../attention.js";
 import { farm } from "../farm.js";
 import {
   distinctName,
@@ -19,9 +18,10 @@ import { h } from "../lib/dom.js";
 import { count, moment, number, siteName } from "../lib/format.js";
 import { href } from "../lib/router.js";
 import { Throttle } from "../lib/throttle.js";
-import { callout, card, empty } from "../lib/widgets.js";
+import { card, empty } from "../lib/widgets.js";
 import { drawLiveSessions } from "../live_status.js";
 import { STATES, stateOf } from "../machine_status.js";
+import { allTrouble, drawProblem } from "../problems.js";
 import { may } from "../session.js";
 import { Picture } from "./job/picture.js";
 
@@ -41,17 +41,13 @@ export function open() {
   let allProblems = false;
 
   function drawAttention() {
-    const problems = attention();
+    const problems = allTrouble();
     const hidden = allProblems ? 0 : Math.max(0, problems.length - MAX_PROBLEMS);
     return (
       problems.length > 0 &&
       card(
         "Needs attention",
-        problems
-          .slice(0, problems.length - hidden)
-          .map(({ tone, subject, path, text }) =>
-            callout(tone, h("a", { href: `#${path}` }, h("strong", {}, subject)), ": ", text),
-          ),
+        problems.slice(0, problems.length - hidden).map((problem) => drawProblem(problem)),
         hidden > 0 && h("button", { onclick: () => (allProblems = true) }, `Show ${number(hidden)} more`),
       )
     );

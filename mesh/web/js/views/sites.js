@@ -4,11 +4,12 @@ import { showFindings } from "../actions/checks.js";
 import { farm } from "../farm.js";
 import { get, post } from "../lib/api.js";
 import { h } from "../lib/dom.js";
-import { bytes, capitalised, count, duration, number, siteName } from "../lib/format.js";
+import { bytes, count, duration, number, siteName } from "../lib/format.js";
 import { icon } from "../lib/icons.js";
 import { Resource } from "../lib/resource.js";
 import { href } from "../lib/router.js";
 import { badge, callout, card, empty, facts, progress } from "../lib/widgets.js";
+import { drawProblem, networkProblems } from "../problems.js";
 import { may } from "../session.js";
 
 /** @import { Child } from "../lib/dom.js" */
@@ -30,7 +31,7 @@ export function open(signal) {
       const check = may("worker") && h("button", { onclick: checkSites }, icon("check"), "Check connections");
       return [
         h("div.row", {}, h("h1.grow", {}, "Sites"), check),
-        farm.alone && callout("warn", capitalised(farm.alone)),
+        networkProblems().map((problem) => drawProblem(problem)),
         sites.error && !farm.staleSince && callout("bad", sites.error),
         status ? drawSites(status) : empty("Loading…"),
       ];

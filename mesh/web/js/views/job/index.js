@@ -1,19 +1,8 @@
 /** One job: its state and actions, and below them the tab that the URL names. */
 
-import { jobActions } from "../../actions/jobs.js";
+import { jobPageActions } from "../../actions/jobs.js";
 import { farm } from "../../farm.js";
-import {
-  framesText,
-  jobProgress,
-  queueLabel,
-  queueText,
-  shotOf,
-  shown,
-  timeText,
-  verdictAge,
-  verdictBadge,
-  whyOutdated,
-} from "../../job_status.js";
+import { framesText, jobProgress, queueText, shotOf, timeText, verdictAge, verdictBadge } from "../../job_status.js";
 import { get, url } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { moment } from "../../lib/format.js";
@@ -21,6 +10,7 @@ import { icon } from "../../lib/icons.js";
 import { Resource } from "../../lib/resource.js";
 import { href, place } from "../../lib/router.js";
 import { callout, tabs } from "../../lib/widgets.js";
+import { drawProblem } from "../../problems.js";
 import { exportList } from "../exports.js";
 import { drawDetails } from "./details.js";
 import { FrameView } from "./frame.js";
@@ -73,9 +63,10 @@ export function open(signal, id) {
       sheet.follow(job);
       return [
         drawHeader(job),
+        job.problems.map((problem) => drawProblem(problem, job.job)),
         drawMessages(job),
         drawDisk(job),
-        drawMachines(job),
+        drawMachines(job, job.problems),
         drawRelatives(job),
         drawExports((one) => one.jobs.includes(job.job)),
         sheet.error && callout("bad", sheet.error),
@@ -108,7 +99,7 @@ function drawHeader(job) {
       "div.row",
       {},
       h("div.row.title", {}, h("h1", {}, job.name), verdictBadge(job)),
-      h("div.row", {}, jobActions([job]), job.frames_done > 0 && download),
+      h("div.row", {}, jobPageActions(job), job.frames_done > 0 && download),
     ),
     jobProgress(job),
     h(
@@ -155,14 +146,11 @@ function drawMessages(job) {
   const lost = job.overwritten && ` (frames ${job.overwritten})`;
   /** @type {[import("../../lib/widgets.js").Tone, string, string][]} */
   const messages = [
-    ["warn", "Outdated", whyOutdated(job)],
     ["idle", "Replaced", job.verdict === "replaced" ? job.verdict_reason + lost : ""],
     ["idle", `As of ${verdictAge(job)}`, verdictAge(job) && "the machine that submitted this job is off"],
     ["idle", "Queue", job.queue ? `job ${queueText(job)}` : ""],
-    [job.awaits_turn ? "idle" : "warn", "Waiting", queueLabel(job) ? "" : shown(job).waiting],
     ["busy", "Preparing", job.preparing],
     ["busy", "Network", job.sending],
-    ["warn", "Not saved yet", job.delivery_waiting],
     ["bad", "Last failure", job.frames_failed ? (job.failures.at(-1) ?? "") : ""],
     [job.frames_reused ? "good" : "idle", "Reuse", job.reuse_summary],
     ["warn", "Warning", job.warnings.join("\n")],

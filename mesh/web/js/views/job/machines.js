@@ -1,7 +1,6 @@
 /** Why some machines cannot render a job, with the buttons that change that. */
 
-import { showFailure } from "../../actions/bar.js";
-import { fixAction } from "../../actions/fixes.js";
+import { drawFix } from "../../actions/fixes.js";
 import { h } from "../../lib/dom.js";
 import { capitalised } from "../../lib/format.js";
 import { callout } from "../../lib/widgets.js";
@@ -14,38 +13,29 @@ export function lacksMachines({ machines }) {
   return Boolean(machines?.unable.length || machines?.unreachable);
 }
 
-/** @param {Api.JobStatus} job */
-export function drawMachines(job) {
+/**
+ * @param {Api.JobStatus} job
+ * @param {Api.Problem[]} shown The problems above this section. It leaves out what they contain.
+ */
+export function drawMachines(job, shown = []) {
   if (!job.machines || !lacksMachines(job)) return null;
-  const { summary, unable, fixes } = job.machines;
-  const lacking = new Set(unable.flatMap((one) => (["engine", "build"].includes(one.reason) ? one.nodes : [])));
+  const { summary, unable } = job.machines;
+  const offered = new Set(shown.flatMap((problem) => problem.fixes.map((fix) => fix.command || fix.text)));
+  const fixes = job.machines.fixes.filter((fix) => !offered.has(fix.command || fix.text));
+  const hasReasons = shown.some((problem) => typeof problem.facts.reasons === "string");
+  const lacking = new Set(unable.flatMap((group) => (["engine", "build"].includes(group.reason) ? group.nodes : [])));
   const installs = allMachines().flatMap((machine) => {
     const install = lacking.has(machine.node) && lastInstall(machine);
     return install && install.state !== "done" ? [drawInstall(install, `${machine.name}: ${install.message}`)] : [];
   });
+  if (hasReasons && fixes.length + installs.length === 0) return null;
+  const reasons = unable.map((group) => h("li", { title: group.names.join(", ") }, `${group.text}.`));
   const content = h(
     "section.job-machines",
     { "aria-label": "Machines for this job" },
-    h("strong", {}, capitalised(summary)),
-    h(
-      "ul.plain",
-      {},
-      unable.map((one) => h("li", { title: one.names.join(", ") }, `${one.text}.`)),
-    ),
-    fixes.map((fix) => drawFix(job, fix)),
+    !hasReasons && [h("strong", {}, capitalised(summary)), h("ul.plain", {}, reasons)],
+    fixes.map((fix) => drawFix(fix, { kind: "job", id: job.job, name: job.name })),
     installs.slice(0, MAX_INSTALLS),
   );
-  return callout(lacking.size > 0 ? "warn" : "idle", content);
-}
-
-/**
- * @param {Api.JobStatus} job
- * @param {Api.Fix} fix
- */
-function drawFix(job, fix) {
-  const run = fixAction(job, fix);
-  const text = fix.command && !run ? `${fix.text}: \`${fix.command}\`` : `${fix.text}.`;
-  const parts = text.split("`").map((part, index) => (index % 2 ? h("code", {}, part) : part));
-  const button = run && h("button", { onclick: () => run().catch(showFailure) }, fix.label);
-  return h("div.row", { key: fix.text }, button, h("span", {}, parts));
+  return callout("idle", content);
 }
