@@ -43,7 +43,7 @@ from mesh.model.builds import shares_its_frame, why_unmixable
 from mesh.model.features import Feature, feature_names
 from mesh.model.legacy import RenderSettings
 from mesh.model.look import Look
-from mesh.model.needs import unmet
+from mesh.model.needs import GPU, unmet
 from mesh.model.status import MeshStatus, NodeState
 from mesh.model.traits import Picture
 from mesh.scenes.pack import SceneFile as LocalFile
@@ -415,9 +415,10 @@ def unmet_needs(
     hints = dict.fromkeys(engine.without(options, (need,)) for need in blamed)
     words = [word for need in blamed for word in engine.fallback(need)]
     is_enough = words and is_met([need for need in needs if not engine.fallback(need)])
+    lacking = ["a graphics card" if need == GPU else need for need in blamed]
     return NoBuild(
         engine=engine.name,
-        which=f" with {' and '.join(blamed)}",
+        which=f" with {' and '.join(lacking)}",
         hint=" ".join(hints),
         remedies=[tuple(words)] if is_enough else [],
     )

@@ -25,9 +25,9 @@ from mesh.addon.render_mesh.farm import Farm
 from mesh.addon.render_mesh.frames import buckets_of, frame_set, frames_left, output_pattern
 from mesh.addon.render_mesh.history import History
 from mesh.addon.render_mesh.node import Node, NoNode, Refused
+from mesh.addon.render_mesh.option_names import SETTINGS
 from mesh.addon.render_mesh.program import Installation
 from mesh.addon.render_mesh.words import (
-    SETTINGS,
     at_words,
     cut_short_words,
     delivery_words,
@@ -41,7 +41,6 @@ from mesh.addon.render_mesh.words import (
     listed_shots,
     options_in,
     row_end,
-    verdict_notes,
     with_commands,
 )
 from mesh.api.bodies.core import JobDetail
@@ -50,7 +49,6 @@ from mesh.api.bodies.plans import InboxOutcome, ShotPlan, UpdateAction
 from mesh.api.convert import to_json
 from mesh.cli.local.addon import own_program
 from mesh.config.paths import Paths
-from mesh.model.controls import ScoutStatus
 from mesh.model.delivery import DeliveryState
 from mesh.model.ids import JobId
 from mesh.model.status import JobState
@@ -116,16 +114,7 @@ def test_the_mesh_is_told_in_a_line() -> None:
         ({"done": 3}, "3 of 24 frames rendered, 1:35 left"),
         ({"done": 0, "total": 1}, "rendering"),
         ({"done": 0, "preparing": "ada is fetching the scene: 1 MB"}, "ada is fetching the scene: 1 MB"),
-        ({"waiting": "no node has the tag gpu"}, "no node has the tag gpu"),
-        ({"state": JobState.PAUSED, "waiting": "go on with: mesh resume 7f3a"}, "paused"),
-        (
-            {"waiting": "it starts at 19:00; start it now with: mesh edit 7f3a --start-at now"},
-            "it starts at 19:00; to start now, clear “Start At” and render it again",
-        ),
-        (
-            {"scouting": ScoutStatus((1,), 1, 0, True, summary="an estimate")},
-            "paused for review: an estimate",
-        ),
+        ({"done": 3, "eta_seconds": 0.2}, "3 of 24 frames rendered"),
     ],
 )
 def test_a_job_tells_what_it_is_at(changes: dict[str, Any], words: str) -> None:
@@ -170,7 +159,6 @@ def test_only_a_current_job_has_a_check_mark(changes: dict[str, Any], icon: str,
     job = to_json(job_status(done=24, delivery="delivered", frames_delivered=24, **changes))
     assert job_icon(job) == icon
     assert word in ended_words(job, 0)
-    assert list(verdict_notes(job, 0)) == (["Outdated: bg was rendered again"] if icon == "ERROR" else [])
 
     of_older_node = {key: value for key, value in job.items() if not key.startswith("verdict")}
     assert (job_icon(of_older_node) == "CHECKMARK") == (icon == "CHECKMARK")

@@ -25,20 +25,19 @@ NOT_IN_THE_PANEL = {
     *("Add Library Folder", "Remove Library Folder", "Cancel Frame on the Farm", "Choose for an Add-on"),
     *("Decide About a Missing File", "Include in the Batch", "Manage Job", "Update Animation on the Farm"),
     *("Show Frame from the Farm Instead of Rendering", "Ask", "Job", "Progressive"),
-    # fixes for which the panel has no button
-    *(
-        "Allow All Frames",
-        "Raise Priority",
-        "Render Again",
-        "Resume Rendering",
-        "Skip the Review",
-        "Start Anyway",
-        "Start Now",
-    ),
     # these follow the word "All"
     *("Cameras", "Scenes", "View Layers"),
     # states, a tooltip, a default value and the name of an image
-    *("Denoising", "Paused", "Updating", "Render on Apple GPUs", "Producer", "Mesh Render"),
+    *(
+        "Denoising",
+        "Outdated",
+        "Paused",
+        "Waiting",
+        "Updating",
+        "Render on Apple GPUs",
+        "Producer",
+        "Mesh Render",
+    ),
 }
 
 

@@ -70,12 +70,12 @@ def press(label, **typed):
 
 def unfolded():
     """Return the panel's text with all notes unfolded."""
-    texts = {given["text"] for label, _, given in panel().buttons if label == "Details"}
-    for text in texts:
-        bpy.ops.render_mesh.details(text=text)
+    arrows = {tuple(given.items()) for label, _, given in panel().buttons if label == "Details"}
+    for given in arrows:
+        bpy.ops.render_mesh.details(**dict(given))
     whole = panel().text
-    for text in texts:
-        bpy.ops.render_mesh.details(text=text)
+    for given in arrows:
+        bpy.ops.render_mesh.details(**dict(given))
     return whole
 
 
@@ -176,10 +176,11 @@ def waiting():
     """The node has two shots that wait for their files."""
     wait(lambda: mesh.farm.status and len(mesh.farm.status["jobs"]) == 2)
     mesh.selected = request = mesh.farm.status["jobs"][0]["job"]
-    facts = {"waiting": shown("it starts when")}
+    facts = {"waiting": unfolded()}
     press("Move to Front")
     press("Pause")
-    facts["paused"] = shown("once resumed")
+    wait(lambda: panel().button("Resume"))
+    facts["paused"] = unfolded()
     press("Resume")
     press("Cancel…")
     wait(lambda: mesh.farm.job(request)["state"] == "cancelled")

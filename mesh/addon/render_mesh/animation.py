@@ -14,8 +14,9 @@ from .farm import AGAIN
 from .frames import frame_files, frames_left
 from .inbox import Request
 from .node import NoNode, Refused
+from .option_names import SETTINGS, UPDATE
 from .system import created_seconds
-from .words import ENDED, SETTINGS, UNDER_WAY, UPDATE, cut_short_words, delivery_words
+from .words import ENDED, UNDER_WAY, cut_short_words, delivery_words
 
 _STALE = "Some files are not up to date. The notes below name them, and say why."
 _CHANGED = "have changed since the job was sent. To replace them, press Render Animation."
@@ -92,8 +93,8 @@ class Animation(Sending):
         if shot["action"] == "failed":
             return shot["reason"]
         reason = shot["reason"]
-        if reason and outcome["job"]:  # the note outlasts its cause
-            reason = f"sent because {reason.partition('; continues ')[0]}"
+        if reason and outcome["job"] and shot["action"] == "submit":  # the note outlasts its cause
+            reason = f"sent because {reason}"
         for text in filter(None, (*outcome["notes"], reason, *shot["left"])):
             self._add_note(text)
         self._stale = _STALE if shot["stays_stale"] else ""

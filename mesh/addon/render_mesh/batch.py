@@ -6,8 +6,9 @@ import os
 import bpy
 
 from . import session, ticks
+from .option_names import SETTINGS
 from .widgets import SubPanel, write
-from .words import SETTINGS, counted
+from .words import counted
 
 
 class RENDER_MESH_OT_tick(bpy.types.Operator):

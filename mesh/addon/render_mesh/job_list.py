@@ -7,12 +7,11 @@ from functools import partial
 
 import bpy
 
-from . import machines, session, writes
+from . import machines, problem_rows, problems, session, writes
 from .animation import frames_due
 from .missing_files import draw_missing
 from .widgets import Dialog, SubPanel, explain, message, note, progress, write
 from .words import (
-    at_words,
     counted,
     delivery_words,
     ended_words,
@@ -21,6 +20,7 @@ from .words import (
     leading_job,
     listed_jobs,
     listed_shots,
+    progress_words,
     row_end,
     verdict_notes,
     verdict_of,
@@ -189,13 +189,15 @@ def _draw_job(context, layout, job: dict) -> None:
     frames = "frame" if job["frames_total"] == 1 else "frames"
     title = job["name"] if job.get("movie") else f"{job['name']}, {frames} {job['frames']}"
     note(context, column, title, job_icon(job))
-    _draw_buttons(column, job)
+    drawn = _draw_buttons(column, job)
     if job.get("subject"):
         note(context, column, ", ".join(job["subject"]), "BLANK1")
     if state in ("done", "cancelled"):
         write(context, column, ended_words(job, time.time()), icon="BLANK1")
     elif state != "failed":
-        progress(context, column, job["fraction"], at_words(job))
+        progress(context, column, job["fraction"], progress_words(job))
+    for problem in problems.of_job(job):
+        problem_rows.draw(context, column, problem, drawn=drawn)
     above = [session.session.refusal, *(sending.trouble for sending in session.session.reported)]
     for failure in map(for_blender, job["failures"][:2] if state not in ("done", "cancelled") else ()):
         if not any(failure in text for text in above):
@@ -211,13 +213,6 @@ def _draw_job(context, layout, job: dict) -> None:
     draw_warnings(context, column, job)
     if words := delivery_words(job):
         write(context, column, words, icon="BLANK1")
-    if job.get("delivery_waiting"):
-        note(
-            context,
-            column,
-            for_blender(job["delivery_waiting"]),
-            "ERROR" if job["delivery"] == "held" else "INFO",
-        )
     if job.get("destination") and not job.get("part_of"):  # it tells shots of one name apart
         note(context, column, os.path.dirname(job["destination"]), "BLANK1")
     if job.get("destination") and job["frames_delivered"]:
@@ -225,22 +220,26 @@ def _draw_job(context, layout, job: dict) -> None:
         opener.filepath = os.path.dirname(job["destination"])
 
 
-def _draw_buttons(layout, job: dict) -> None:
-    row, state = layout.row(), job["state"]
+def _draw_buttons(layout, job: dict) -> list[str]:
+    """Returns the paths that the buttons post to."""
+    row, state, actions = layout.row(), job["state"], []
     if state in _ACTIONS and _takes_commands(job):
         action, label, icon = _ACTIONS[state]
         button = row.operator("render_mesh.act", text=label, icon=icon)
         button.job, button.action = job["job"], action
+        actions.append(action)
     elif state == "waiting":  # Pause will appear here
         row.label(text="")
     if state in ("waiting", "running", "paused"):
         row.operator("render_mesh.cancel", text="Cancel…", icon="X").job = job["job"]
+        actions.append("cancel")
     elif _can_continue(job):
         label = "Render All Frames Again" if _parts(job) else RENDER_MESH_OT_remaining.bl_label
         row.operator("render_mesh.remaining", text=label, icon="PLAY").job = job["job"]
     if _may_be_behind(job):
         button = layout.operator("render_mesh.act", text="Move to Front", icon="TRIA_UP_BAR")
         button.job, button.action = job["job"], "first"
+    return [f"/v1/jobs/{job['job']}/{action}" for action in actions]
 
 
 def draw_warnings(context, layout, job: dict) -> None:

@@ -3,7 +3,7 @@
 
 import bpy
 
-from . import encoder, internet, joining, session, widgets
+from . import encoder, internet, joining, problem_rows, problems, session, widgets
 from .errands import Running
 from .words import blender_words, counted, for_blender
 
@@ -40,22 +40,31 @@ def _draw_installs(context, layout, machine):
 
 
 def draw_for_job(context, layout, job):
-    """Draw how many machines can render a job, why the others cannot, and the buttons that change that."""
+    """Draw how many machines can render a job, why the others cannot, and the buttons that change that.
+
+    It leaves out what the job's problems contain.
+    """
     machines = job.get("machines")
     if not machines:
         return
-    buttons = [fix for fix in machines["fixes"] if _is_button(fix)]
-    texts = [one["text"] for one in (*machines["unable"], *machines["fixes"]) if one not in buttons]
-    details = [for_blender(text) for text in texts]
-    widgets.note(
-        context, layout, machines["summary"], "DESKTOP" if machines["able"] else "ERROR", details=details
-    )
+    shown = problems.of_job(job)
+    offered = {fix["command"] or fix["text"] for problem in shown for fix in problem["fixes"]}
+    fixes = [fix for fix in machines["fixes"] if (fix["command"] or fix["text"]) not in offered]
+    buttons = [fix for fix in fixes if _is_button(fix)]
+    if not any(isinstance(problem["facts"].get("reasons"), str) for problem in shown):
+        details = [group["text"] for group in machines["unable"]]
+        details += [for_blender(fix["text"]) for fix in fixes if fix not in buttons]
+        icon = "DESKTOP" if machines["able"] else "ERROR"
+        widgets.note(context, layout, machines["summary"], icon, details=details)
     if unable := {node for group in machines["unable"] for node in group["nodes"]}:
         for machine in [one for one in _machines() if one["node"] in unable and one.get("installs")][:3]:
             _draw_installs(context, layout, machine)
     for fix in buttons:
-        button = layout.operator("render_mesh.fix", text=f"{fix['label']}…")
-        button.job, button.text = job["job"], fix["text"]
+        if fix.get("request"):
+            problem_rows.draw_fixes(context, layout, [fix], job["job"])
+        else:  # nodes up to 0.5.0 offer only a command
+            button = layout.operator("render_mesh.fix", text=f"{fix['label']}…")
+            button.job, button.text = job["job"], fix["text"]
 
 
 def _draw_invite(context, layout, code):
@@ -174,6 +183,7 @@ class RENDER_PT_mesh_machines(widgets.SubPanel, bpy.types.Panel):
             _draw_installs(context, column, machine)
         if machines[SHOWN:]:
             column.label(text=f"{len(machines) - SHOWN} more are on the web page", icon="BLANK1")
+        problem_rows.draw_of_farm(context, layout, routine=True)
         column = layout.column(align=True)
         column.operator("render_mesh.invite", icon="ADD")
         internet.draw_button(context, column)

@@ -18,12 +18,14 @@ from . import (
     job_list,
     joining,
     missing_links,
+    problem_rows,
     session,
     ticks,
 )
+from .option_names import SETTINGS, UPDATE
 from .settings import checkbox
 from .widgets import SubPanel, message, note, write
-from .words import SETTINGS, UPDATE, counted, farm_words, listed_jobs, unsaved_words
+from .words import counted, farm_words, listed_jobs, unsaved_words
 
 
 class RENDER_PT_mesh(bpy.types.Panel):
@@ -62,8 +64,7 @@ class RENDER_PT_mesh(bpy.types.Panel):
         column.operator("render_mesh.share", text="Share a Link…", icon="LINKED")
         baking.draw(context, column)
         busy_switch.draw(layout)
-        if status and (alone := status.get("alone")):
-            note(context, layout, alone[0].upper() + alone[1:], "ERROR")
+        problem_rows.draw_of_farm(context, layout, routine=False)
         if mesh.refusal:
             message(context, layout, mesh.refusal, "ERROR")
         if mesh.word:

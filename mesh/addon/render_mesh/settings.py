@@ -11,7 +11,7 @@ import bpy
 from . import libraries, session, ticks
 from .frames import frame_set
 from .identity import scene_name
-from .words import SETTINGS
+from .option_names import SETTINGS
 
 DEVICES = (
     ("scene", "Scene Setting", "Use the device that is set in the scene"),

@@ -6,7 +6,7 @@ from contextlib import suppress
 from .errands import Sending
 from .frames import buckets_of
 from .node import NoNode, Refused
-from .words import at_words, duration
+from .words import at_words, left_words
 
 MAX_SHARES_IN_LINE = 4
 _STOPPED_BY = {"user": "finished early", "time": "time limit reached", "noise": "noise level reached"}
@@ -79,6 +79,6 @@ def stage_words(job):
         return at_words(job)
     if still["stage"] != "sampling":
         return f"{figures(still)} · finishing"
-    left = "" if job["eta_seconds"] is None else f", {duration(job['eta_seconds'])} left"
+    left = left_words(job["eta_seconds"])
     machines = ", ".join(" ".join(share) for share in shares(still)[:MAX_SHARES_IN_LINE])
     return f"{figures(still)}{left} · {machines}"

@@ -5,8 +5,16 @@ from itertools import zip_longest
 
 import bpy
 
+from .option_names import ON_PROCESSORS
 from .settings import checkbox
-from .words import LIBRARIES, ON_PROCESSORS, folded_lines, lines_of, options_in, with_commands
+from .words import (
+    LIBRARIES,
+    folded_lines,
+    lines_of,
+    options_in,
+    with_commands,
+    without_backticks,
+)
 
 LETTER = 6.5
 """Pixels of an average letter, to break lines: labels do not do that themselves."""
@@ -58,13 +66,29 @@ def explain(layout, text, icon="INFO"):
 def message(context, layout, text, icon, folder=""):
     """Draw a whole message, the checkboxes that it names, and a button for each command that it proposes."""
     words, commands = with_commands(text, folder)
-    write(context, layout, words, icon)
+    write(context, layout, without_backticks(words), icon)
     _draw_checkboxes(context, layout, text)
     for command in commands:
         label = f"Copy “{command}”"
         if command not in words or (len(label) > _columns(context) and not commands[1:]):
             label = "Copy Command"
         layout.operator("render_mesh.copy", text=label, icon="COPYDOWN").command = command
+
+
+def advice(context, layout, text):
+    """Draw a text and the checkboxes that it names."""
+    write(context, layout, text)
+    _draw_checkboxes(context, layout, text)
+
+
+def heading(context, layout, text, icon, key, tooltip):
+    """Draw a text with an arrow, and return whether it is unfolded. It stays so while `key` is the same."""
+    row = layout.row(align=True)
+    _lines(row, text, icon, _columns(context) - 3)
+    arrow = "DOWNARROW_HLT" if key in _unfolded else "RIGHTARROW"
+    button = row.operator("render_mesh.details", text="", icon=arrow, emboss=False)
+    button.key, button.text = key, tooltip
+    return key in _unfolded
 
 
 def progress(context, layout, fraction, text):
@@ -80,6 +104,7 @@ def progress(context, layout, fraction, text):
 def note(context, layout, text, icon="INFO", folder="", details=()):
     """Draw a few lines, and the checkboxes that they name. If there is more, an arrow unfolds the message and its `details`."""
     words, commands = with_commands(text, folder)
+    words = without_backticks(words)
     lines = folded_lines(words, _columns(context) - 3, NOTE_LINES)
     is_cut = commands or "".join("".join(lines).split()) != "".join(words.split())
     rest = [text, *details] if is_cut else details
@@ -128,13 +153,14 @@ class RENDER_MESH_OT_details(bpy.types.Operator):
     bl_options = {"INTERNAL"}
 
     text: bpy.props.StringProperty()
+    key: bpy.props.StringProperty(options={"SKIP_SAVE"})
 
     @classmethod
     def description(cls, _context, properties):
-        return properties.text
+        return without_backticks(properties.text)
 
     def execute(self, _context):
-        _unfolded.symmetric_difference_update({self.text})
+        _unfolded.symmetric_difference_update({self.key or self.text})
         return {"FINISHED"}
 
 

@@ -6,50 +6,15 @@ import re
 import textwrap
 import time
 
-from . import system
+from . import problems, system
 from .frames import frames_left
+from .option_names import CHECKBOXES, with_panel_names
 
-SETTINGS = {
-    "--allow-scripts": "Run Scripts",
-    "--no-scripts": "Ignore Scripts",
-    "--allow-missing": "Allow Missing Files",
-    "--allow-outside": "Allow Outside Files",
-}
-"""What options of `mesh submit` are called in the panel."""
-_CHECKBOXES = {**SETTINGS, "--progressive": "Progressive"}
-UPDATE = "Update"
-"""The button for `--update`."""
 LIBRARIES = "Library Folders"
 _LIBRARIES_LINE = re.compile(
     r'To allow such library folders for every scene, add this line at the top of .*?: libraries = \[(".*?")\]'
 )
 """Releases that ignore the add-on's list word it differently, so their advice is shown as it is."""
-ON_PROCESSORS = "set Options > Device to “Processors”"
-_BUTTONS = {
-    "No node has the renderer blender with gpu.": "No machine has a graphics card that Blender can use.",
-    "is busy until its user frees it": "has “Render for the Farm” turned off",
-    " (see `mesh machine list`)": "",
-    "run `mesh invite` on an admin's machine and `mesh join --code` here": (
-        "ask one of its admins for an invite code and press “Join a Farm”"
-    ),
-    "run `mesh join --create`": "press “Start a New Farm”",
-    "use --overwrite in place of --update": "press Render Animation with Output > Overwrite enabled",
-    "--skip-existing keeps": "Output > Overwrite is off, which keeps",
-    "--skip-existing leaves": "Output > Overwrite is off, which leaves",
-    "Give -o a folder, in which frames are named after their job, or submit the scenes one by one with different folders": (
-        "Give each its own output path"
-    ),
-    "Choose another with --name": "Choose another under “Name”",
-    "--update": f"“{UPDATE}”",
-    "use --device cpu": ON_PROCESSORS,
-    "--device any": "Options > Device set to “Any Device”",
-    "--device gpu": "Options > Device set to “Graphics Cards”",
-    " and --mix-builds": " and “Mix Builds”",
-    "--no-split": "“Keep Frames Whole”",
-    "--frame-timeout": "“Frame Timeout”",
-    "--start-at": "“Start At”",
-}
-_START_NOW = "to start now, clear “Start At” and render it again"
 ENDED = ("done", "failed", "cancelled")
 UNDER_WAY = ("pending", "held")
 """The states of a delivery in which a node still has frames to write."""
@@ -68,25 +33,16 @@ _ICONS = {
 
 
 def for_blender(text):
-    """Replace the options and commands in a message of the program by the panel's checkboxes and buttons."""
+    """Replace the options, commands and settings in an error, a note or advice by the panel's checkboxes and buttons."""
     text = _LIBRARIES_LINE.sub(
         rf"To allow them for every scene, add \1 under “{LIBRARIES}” in this add-on's preferences.", text
     )
-    for advice, button in _BUTTONS.items():
-        text = _replace_outside_commands(text, advice, button)
-    for option, name in _CHECKBOXES.items():
-        text = _replace_outside_commands(text, option, f"“{name}”")
-    return text
-
-
-def _replace_outside_commands(text: str, old: str, new: str) -> str:
-    """A command in backticks is meant for a terminal, so it keeps its options."""
-    return re.sub(rf"({re.escape(old)})|`mesh [^`]*`", lambda found: new if found[1] else found[0], text)
+    return with_panel_names(text)
 
 
 def options_in(text):
     """Those whose checkboxes such a sentence names."""
-    return [option for option, name in _CHECKBOXES.items() if f"“{name}”" in text]
+    return [option for option, name in CHECKBOXES.items() if f"“{name}”" in text]
 
 
 def with_commands(text, folder=""):
@@ -96,6 +52,11 @@ def with_commands(text, folder=""):
     if not re.fullmatch(r"""ffmpeg ([\w @%+=:,./-]|'[^']*'|"'")+""", command):
         return text, re.findall(r"`(mesh [\w ,.-]+)`", text)
     return f"{words} with this command:", [system.in_folder(folder, command) if folder else command]
+
+
+def without_backticks(text):
+    """Labels have no markup."""
+    return re.sub(r"`([^`]+)`", r"“\1”", text)
 
 
 def lines_of(text, width):
@@ -206,18 +167,24 @@ def farm_words(status):
 
 
 def at_words(job):
-    """What a job is at, and how long it takes."""
-    if (job.get("scouting") or {}).get("finished"):
-        return f"paused for review: {job['scouting']['summary']}"
-    if job.get("missing") and job["state"] != "paused":
-        return "waiting for a file, see the Render Mesh panel"
-    if job.get("awaits_turn") and (queue := job["queue"]) and queue["waits"]:
-        left = queue["seconds_left"]
-        return queue["label"] if left is None else f"{queue['label']}, {duration(left)} left"
-    if job.get("request_state") and job["state"] == "paused":
-        return f"paused; once resumed, {for_blender(job['waiting'])}"
-    if job["waiting"] and job["state"] != "paused":  # that sentence names a command, and here is a button
-        return re.sub("start it now with: .*", _START_NOW, for_blender(job["waiting"]))
+    """One line for the render window, with the reason if the job waits."""
+    wait = problems.wait_of(job)
+    if wait is None:
+        return progress_words(job)
+    if not wait["is_routine"]:
+        return without_backticks(wait["sentence"])
+    return wait["short"][:1].lower() + wait["short"][1:] + _left_in_queue(job)
+
+
+def _left_in_queue(job):
+    return left_words(job["queue"]["seconds_left"]) if job.get("awaits_turn") and job["queue"] else ""
+
+
+def progress_words(job):
+    """How far a job is, and how long it takes. Its problems explain why it waits."""
+    if problems.wait_of(job):
+        rendered = f"{job['frames_done']} of {counted(job['frames_total'], 'frame')} rendered"
+        return rendered + _left_in_queue(job) if job["frames_total"] else job["state"]
     if job.get("preparing"):  # nodes of 0.1.0 do not report it
         return job["preparing"]
     if job["state"] != "running":
@@ -227,9 +194,13 @@ def at_words(job):
         if job["frames_total"] > 1
         else "rendering"
     )
-    if job["eta_seconds"] is not None:
-        done += f", {duration(job['eta_seconds'])} left"
+    done += left_words(job["eta_seconds"])
     return f"{done}; {job['sending']}" if job.get("sending") else done
+
+
+def left_words(seconds):
+    """The estimate stays at zero while a frame is overdue."""
+    return f", {duration(seconds)} left" if seconds and round(seconds) else ""
 
 
 def verdict_of(job):
@@ -242,9 +213,7 @@ def verdict_of(job):
 
 
 def verdict_notes(job, now):
-    """Yield what the icon does not show: why the job is outdated, and the age of the verdict."""
-    if job.get("verdict_reason") and job["verdict"] in ("outdated", "waiting", "running", "paused", "failed"):
-        yield f"Outdated: {for_blender(job['verdict_reason'])}"
+    """Yield what the icon does not show: the age of the verdict."""
     if job.get("verdict_ms"):
         yield f"As of {_moment(job['verdict_ms'], now)}. The machine that submitted it is off"
 
@@ -312,10 +281,11 @@ def row_end(shot, leading, jobs=()):
         text = f"{'frames' if newest['frames_total'] > 1 else 'frame'} {newest['frames']} current"
     if newest.get("awaits_turn") and (newest["queue"] or {}).get("waits"):
         text = newest["queue"]["label"]
-    problems = [verdict_of(job) for job in older if job_icon(job) == "ERROR"]
-    if verdicts := problems or [verdict_of(job) for job in older if job["state"] != "done"]:
+    troubled = [verdict_of(job) for job in older if job_icon(job) == "ERROR"]
+    if verdicts := troubled or [verdict_of(job) for job in older if job["state"] != "done"]:
         text += f", {verdicts.count(verdicts[0])} {verdicts[0]}"
-    return text, "ERROR" if problems else "NONE"
+    is_stuck = job_icon(leading) != "ERROR" and any(map(problems.needs_attention, problems.of_job(leading)))
+    return text, "ERROR" if troubled or is_stuck else "NONE"
 
 
 def job_icon(job):

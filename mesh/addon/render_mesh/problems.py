@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Reads the problems in the node's status. The node supplies the words and the fixes, so the add-on knows no kind of problem.
+
+It does not use Blender.
+"""
+
+import json
+from collections.abc import Iterator
+from typing import Any
+
+from . import older_nodes
+
+Json = dict[str, Any]
+
+
+def of_farm(status: Json) -> list[Json]:
+    """Return the problems of everything but jobs, worst first."""
+    problems: list[Json] = status["problems"] if "problems" in status else older_nodes.farm_problems(status)
+    return problems
+
+
+def of_job(job: Json) -> list[Json]:
+    problems: list[Json] = job["problems"] if "problems" in job else older_nodes.job_problems(job)
+    return problems
+
+
+def wait_of(job: Json) -> Json | None:
+    """Return the problem that keeps a job from rendering."""
+    return next((problem for problem in of_job(job) if problem["topic"] == "waiting"), None)
+
+
+def needs_attention(problem: Json) -> bool:
+    return not problem["is_routine"] and problem["outlook"] != "passes"
+
+
+def offer_key(fix: Json) -> str:
+    """Identify a fix by what it does. Its position and its text may change before the user has confirmed it."""
+    return json.dumps([fix["request"]["path"], fix["request"]["body"]], sort_keys=True)
+
+
+def offered_fix(status: Json | None, key: str) -> Json | None:
+    """Return the fix with this key, if the node still offers it."""
+    fixes = _all_fixes(status) if status else ()
+    return next((fix for fix in fixes if fix.get("request") and offer_key(fix) == key), None)
+
+
+def _all_fixes(status: Json) -> Iterator[Json]:
+    for problem in of_farm(status):
+        yield from problem["fixes"]
+    for job in status["jobs"]:
+        for problem in of_job(job):
+            yield from problem["fixes"]
+        yield from (job.get("machines") or {}).get("fixes", ())

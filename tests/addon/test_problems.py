@@ -1,0 +1,140 @@
+"""How the panel shows problems that the cases in tests/problems do not reach, and what its buttons refuse."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+
+import pytest
+
+from mesh.addon.render_mesh.problems import offer_key
+from mesh.addon.render_mesh.words import at_words, for_blender, row_end
+from mesh.api.convert import to_json
+from mesh.model.problems.fix import Action, FixRequest, FixRole
+from mesh.model.problems.kinds import job_controls, job_machines
+from mesh.model.problems.problem import Outlook, Problem, ProblemSubject, Topic
+from mesh.model.status import JobState
+from mesh.model.status_problems import ref_of, with_problem
+from tests.support.panel_stand_in import Panel
+from tests.support.statuses import job_status, mesh_status
+
+FORGET = Action(
+    "forget",
+    "Forget",
+    ("drives", "--forget", "/usb"),
+    FixRole.OWNER,
+    FixRequest("/v1/x", {"a": 1}, "It is lost."),
+)
+
+
+def drive_problem(*fixes):
+    subject = ProblemSubject("drive", "/usb", "usb")
+    return Problem("unknown", subject, Outlook.NEEDS_PERSON, "Unplugged", "see `seeds`", "", fixes=fixes)
+
+
+def panel_of(status, answer=None):
+    posted = []
+    return Panel(status, lambda *request: posted.append(request) or answer), posted
+
+
+def waiting(kind, **facts):
+    job = job_status(done=0, state=JobState.WAITING)
+    return to_json(with_problem(job, Topic.WAITING, kind(ref_of(job), **facts)))
+
+
+def test_an_unknown_kind_has_its_words_and_a_button_that_asks_first():
+    panel, posted = panel_of(to_json(mesh_status(problems=(drive_problem(FORGET.offer("Forget it")),))))
+
+    assert panel.draw().lines == ["Unplugged (usb)"]
+    assert panel.unfolded().lines == ["Unplugged (usb)", "See “seeds”. This needs you."]
+    ((label, given),) = panel.draw().of("apply_fix")
+    panel.run("apply_fix", **vars(given))
+    assert (label, panel.dialogs, posted) == ("Forget…", ["Forget it. It is lost."], [("/v1/x", {"a": 1})])
+
+
+@pytest.mark.parametrize("request_sent", [["/v1/x", {"a": 2}], ["/v1/leave", {"a": 1}], None])
+def test_the_operator_sends_nothing_that_the_node_does_not_offer(request_sent):
+    panel, posted = panel_of(to_json(mesh_status(problems=(drive_problem(FORGET.offer("Forget it")),))))
+
+    assert panel.run("apply_fix", offer=json.dumps(request_sent)) == {"CANCELLED"}
+    assert posted == []
+
+
+@pytest.mark.parametrize("later", [to_json(mesh_status()), None])
+def test_a_fix_that_was_withdrawn_is_not_sent(later):
+    panel, posted = panel_of(later)
+
+    assert panel.run("apply_fix", offer=offer_key(to_json(FORGET.offer("")))) == {"CANCELLED"}
+    assert posted == [] and "no longer offers" in panel.reports[0]
+
+
+def test_a_machine_that_refuses_an_order_is_reported():
+    results = [
+        {"outcome": "accepted", "message": "ada does"},
+        {"outcome": "refused", "message": "bob refuses"},
+    ]
+    fix = FORGET.offer("Forget it")
+    panel, _ = panel_of(to_json(mesh_status(problems=(drive_problem(fix),))), {"results": results})
+
+    panel.run("apply_fix", offer=offer_key(to_json(fix)))
+
+    assert panel.session.word == "bob refuses"
+
+
+def test_a_fix_that_asks_for_a_value_shows_its_command():
+    move = Action("move", "", ("move", "FOLDER"), FixRole.OWNER, asks="FOLDER").offer("Move it")
+    drawn = panel_of(to_json(mesh_status(problems=(drive_problem(move),))))[0].draw()
+
+    assert drawn.lines[1:] == [
+        "Move it. Run this in a terminal, with your own value for FOLDER:",
+        move.command,
+    ]
+    assert [given.command for _, given in drawn.of("copy")] == ["mesh move FOLDER"]
+
+
+def test_a_button_that_changes_another_job_names_it():
+    before, behind = job_status("before", 0), job_status("behind", 0)
+    before = replace(before, job="ab" * 32)
+    inherited = replace(job_machines.machines_removed(ref_of(before)), subject=ref_of(behind).subject)
+    jobs = before, with_problem(behind, Topic.WAITING, inherited)
+
+    drawn = panel_of(to_json(mesh_status(jobs=jobs)))[0].draw(behind.job)
+
+    assert [label for label, _ in drawn.of("apply_fix")] == ["Allow Any Machine (before)"]
+
+
+def test_a_row_and_the_render_window_tell_trouble_from_routine():
+    stuck, queued = waiting(job_machines.machines_removed), waiting(job_controls.queued, place="queued, 2nd")
+
+    assert (row_end([stuck], stuck)[1], row_end([queued], queued)[1]) == ("ERROR", "NONE")
+    assert at_words(stuck) == "it may run only on nodes that were removed from the mesh"
+    assert at_words(queued) == "queued, 2nd"
+
+
+def test_the_messages_of_a_node_without_problems_are_shown_with_their_commands():
+    job = job_status(
+        done=0,
+        waiting="it starts at 19:00; start it now with: mesh edit 7f3a --start-at now",
+        delivery="held",
+        delivery_waiting="replace a.png with `mesh collect 7f3a --overwrite`, or with: mesh jobs $(id)",
+    )
+    status = to_json(mesh_status(jobs=(job,), alone="nobody answers"))
+    del status["problems"], status["jobs"][0]["problems"]
+    panel, _ = panel_of(status)
+
+    drawn = panel.unfolded(job.job)
+
+    assert "It starts at 19:00" in drawn.text and "Its frames cannot be written" in drawn.lines
+    assert [given.command for _, given in drawn.of("copy")] == [
+        "mesh edit 7f3a --start-at now",
+        "mesh collect 7f3a --overwrite",
+    ]
+    assert "Nobody answers" in panel.unfolded().text
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["shot--update.blend", "/film/--name/a", "--updated", "run it with: mesh edit 7f3a --start-at now"],
+)
+def test_only_a_whole_option_outside_a_command_gets_the_name_of_its_control(text):
+    assert for_blender(f"Use --update for {text}") == f"Use “Update” for {text}"
