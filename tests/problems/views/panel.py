@@ -1,0 +1,71 @@
+"""Blender's panel: the add-on's own drawing code and operators, with a stand-in for `bpy`."""
+
+from mesh.addon.render_mesh.problems import offer_key
+from mesh.api.bodies.core import Nothing
+from mesh.api.convert import to_json
+from mesh.model.problems.problem import SubjectKind
+from tests.problems.matching import without_amounts
+from tests.support.panel_stand_in import Panel
+
+
+def _panel(lab, machine):
+    client = lab.client(machine)
+
+    def post(path, body):
+        client._post(Nothing, path, body or {})
+
+    return Panel(to_json(client.status()), post)
+
+
+def _job(problem):
+    return problem.subject.id if problem.subject.kind == SubjectKind.JOB else ""
+
+
+def _arrows(layout, problem):
+    key = f"{problem.kind} {problem.subject.id}"
+    return [given for _label, given in layout.of("details") if getattr(given, "key", "") == key]
+
+
+def _buttons(layout, fix):
+    """The buttons that send the fix's request. A job's own row has those that resume, retry and cancel it."""
+    own = [
+        ("apply_fix", given)
+        for label, given in layout.of("apply_fix")
+        if label.startswith(fix.label) and given.offer == offer_key(to_json(fix))
+    ]
+    for name in ("act", "cancel"):
+        for _label, given in layout.of(name):
+            if fix.request.path == f"/v1/jobs/{given.job}/{getattr(given, 'action', name)}":
+                own.append((name, given))
+    return own
+
+
+def _plain(text):
+    return without_amounts(text).lower().translate(str.maketrans("", "", "`“”"))
+
+
+def shows(lab, machine, problem):
+    panel = _panel(lab, machine)
+    folded, unfolded = panel.draw(_job(problem)), panel.unfolded(_job(problem))
+    assert len(_arrows(folded, problem)) == 1
+    assert any(_plain(line).startswith(_plain(problem.short)) for line in folded.lines), folded.lines
+    assert problem.subject.kind == SubjectKind.FARM or problem.subject.name in folded.text
+    assert _plain(problem.sentence).removesuffix(".") in _plain(unfolded.text)
+    assert "`" not in unfolded.text
+    for fix in problem.fixes:
+        if fix.request:
+            assert len(_buttons(folded, fix)) == 1, fix
+            assert fix.command not in unfolded.text
+        else:
+            assert fix.command in unfolded.text and fix.where in unfolded.text
+
+
+def lacks(lab, machine, problem):
+    assert not _arrows(_panel(lab, machine).draw(_job(problem)), problem)
+
+
+def press(lab, machine, problem, fix):
+    panel = _panel(lab, machine)
+    ((operator, given),) = _buttons(panel.draw(_job(problem)), fix)
+    assert panel.run(operator, **vars(given)) == {"FINISHED"}, panel.reports
+    assert panel.dialogs or not fix.request.confirm
