@@ -187,6 +187,10 @@ class Plan(Generic[Options]):
     """Inputs that no output of the job may replace, such as the clips of an edit."""
     earlier_faults: Mapping[str, str] = field(default_factory=dict, hash=False, kw_only=True)
     """Why the releases up to 0.5.0 may have rendered this scene wrongly, by `FaultCondition`. `--update` replaces such results."""
+    implied_options: Mapping[str, str] = field(default_factory=dict, hash=False, kw_only=True)
+    """The values that the scene gives to options which a request leaves out, by flag. Stating one changes no result."""
+    still_notes: tuple[str, ...] = field(default=(), kw_only=True)
+    """Those `notes` that no longer apply if `DependsOnFrames` makes a single frame part of an animation."""
 
 
 # --- in the renderer process ------------------------------------------------------------------------------

@@ -13,8 +13,8 @@ options, from the command line or from another node, gets only values within it.
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable
-from typing import Any, TypeVar
+from collections.abc import Callable, Sequence
+from typing import Any, Protocol, TypeVar, runtime_checkable
 
 from mesh.errors import MeshError
 from mesh.model.extensible import feature_metadata
@@ -103,3 +103,12 @@ def unpack(kind: type[Options], data: bytes, engine: str) -> Options:
         return decode_record(kind, data, MAX_OPTIONS, strict=True)
     except BadMessage as error:
         raise BadOptions(engine=engine, reason=error) from None
+
+
+@runtime_checkable
+class DependsOnFrames(Protocol):
+    """An engine has this method if its planned options depend on the requested frames."""
+
+    def for_frames(self, options: Any, frames: Sequence[int]) -> Any:
+        """Return the options for these frames of a job. Some of the job's own frames must still look as they did."""
+        ...

@@ -41,7 +41,8 @@ class Payloads:
         The submitter of an ended job needs only the scene's table, because a movie or a package reads no evicted file.
         """
         manifest = view.manifest
-        holders = dict.fromkeys((view.submitter, *view.durable_on))
+        # A restored data folder has forgotten where it stored the scene, but the nodes that have rendered it may have it.
+        holders = dict.fromkeys((view.submitter, *view.durable_on, *(share.node for share in view.shares)))
         others = tuple(holder for holder in holders if holder != self._node.me)
         reason = await self._node.blob_waiters.fetch(manifest.scene_root, others)
         may_lack_files = view.state in ENDED and view.submitter == self._node.me

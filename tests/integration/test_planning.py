@@ -474,6 +474,24 @@ def test_an_update_gives_a_package_its_new_mix_and_reports_that_it_lacks_a_retou
     assert "does not show your changes" in client.submit_spec(spec).shots[0].left[-1]
 
 
+def test_a_new_title_writes_the_package_again_from_the_encoded_frames(node, client):
+    def update(*options):
+        spec = IMF | {"update": True, "output": "bg/", "package": [*IMF["package"], *options]}
+        (shot,) = client.submit_spec(spec).shots
+        for job in shot.jobs:
+            delivered(client, job)
+        return shot
+
+    package = update("title=Draft").jobs[-1]
+
+    assert update("title=Sunrise").jobs == (package,)
+
+    (playlist,) = Path("film").glob("CPL_*.xml")
+    assert "Sunrise" in playlist.read_text()
+    assert update("title=Sunrise").reason == "up to date"
+    assert package not in update("title=Sunrise", "lossless").jobs
+
+
 def test_encoding_a_folder_that_a_job_is_still_writing_names_that_job(node, client):
     (shot,) = client.submit_spec(
         BG_SPEC | {"frames": "2-3", "output": "bg/", "deliver": True, "paused": True}

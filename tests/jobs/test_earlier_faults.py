@@ -18,8 +18,8 @@ from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.file_states import Comparison
 from mesh.jobs.planning.planner import Planner
 from mesh.jobs.planning.submitting import draft_recipe
-from mesh.jobs.results.freshness import are_alike
-from mesh.jobs.results.recipes import JobRecipe, Records
+from mesh.jobs.results.recipes import Input, JobRecipe, Records
+from mesh.jobs.results.version_rule import are_one_version
 from mesh.jobs.spec.json_specs import spec_from_json
 from tests.jobs.test_updating import update
 
@@ -126,7 +126,7 @@ def test_updates_notes_and_warnings_agree_on_the_farms_systems(
 
     assert any("keeps outdated files" in note.text for note in skipping.notes) == is_stale
     assert any("mixes new files with old ones" in note.text for note in mixing.notes) == is_stale
-    assert are_alike(records, old_shot.job, NEW) != is_stale
+    assert are_one_version(records, old_shot.job, NEW) != is_stale
     # The first of these updates takes the scan of the new job.
     for frames in ("1-2", "1-3"):
         assert planned(frames=frames, update=True).update.is_stale == is_stale
@@ -182,6 +182,7 @@ def test_a_condition_of_a_later_release_applies(records):
 
 @pytest.mark.parametrize(("kind", "is_alike"), [("volume", False), ("spelling", True)])
 def test_wrong_and_corrected_frames_are_two_versions(records, kind, is_alike):
-    records.save(OLD, RENDERED)
-    records.save(NEW, today(kind))
-    assert are_alike(records, OLD, NEW) == are_alike(records, NEW, OLD) == is_alike
+    inputs = (Input("shot.blend", "/shot.blend", digest="1"),)
+    records.save(OLD, replace(RENDERED, inputs=inputs))
+    records.save(NEW, replace(today(kind), inputs=inputs))
+    assert are_one_version(records, OLD, NEW) == are_one_version(records, NEW, OLD) == is_alike

@@ -13,6 +13,7 @@ from mesh.services.exports import package_tasks
 
 def test_a_package_is_compared_with_the_sound_that_it_was_written_with(tmp_path, monkeypatch):
     client, record = MagicMock(paths=Paths(tmp_path, tmp_path)), MagicMock(job=bytes(32))
+    record.package.request.recipe = ""
     job, sound, stub = record.job.hex(), tmp_path / "mix.wav", MagicMock()
     for name in ("check_within", "request_of", "replace", "format_frames", "unpack"):
         monkeypatch.setattr(package_tasks, name, stub)

@@ -336,7 +336,7 @@ def test_frames_whose_receipts_were_lost_with_a_restored_data_folder_are_no_reto
 
     code, output = update_at(film, film.drive.mount)
 
-    assert code == 1 and "may have written them" in output, output
+    assert code == 1 and "restored from a backup" in output, output
 
 
 @pytest.mark.parametrize("flags", [("--update",), ()])

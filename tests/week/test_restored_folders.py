@@ -240,7 +240,7 @@ def test_an_update_does_not_send_the_user_to_the_machine_that_it_runs_on(film, h
     code, output = submit(film, ["hall"], "--update")
 
     assert (code, film.files()) == (1, newer)
-    assert "data folder has no record of them" in output and "use --overwrite" in output, output
+    assert "restored from a backup" in output and "use --overwrite" in output, output
     assert "there" not in output
     assert submit(film, ["hall"], "--overwrite")[0] == 0
     assert submit(film, ["hall"], "--update") == (0, "hall: up to date\n")

@@ -194,6 +194,8 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         consulted=(*colors.sources, *addons.sources),
         patterns=sent.patterns,
         earlier_faults=faults,
+        implied_options=_implied_options(facts),
+        still_notes=tuple(carried_notes) if len(frames) == 1 else (),
         movie=MovieExport(
             partial(scene_movie, scanner, wish, frames) if facts["movie"] else None,
             next((note for note in notes if note.startswith(IS_MOVIE)), ""),
@@ -391,3 +393,10 @@ def _output_notes(facts: Any, job: str, frames: Sequence[int]) -> Iterator[str]:
         yield movie_note(job, frames, facts)
     elif facts["unknown_format"]:
         yield "Blender does not support the file's output format, so the frames are PNG. Choose another with --file-format"
+
+
+def _implied_options(facts: Any) -> dict[str, str]:
+    """Without --scene, Blender renders the scene that was open when the file was saved."""
+    scenes = facts["scenes"]
+    scene = scenes[0] if len(scenes) == 1 else facts.get("open_scene")
+    return {"scene": scene} if scene else {}

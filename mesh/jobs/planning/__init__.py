@@ -19,12 +19,17 @@ shot_recipes   today's recipes of a shot, its movies and its package
 shot_requests  the request and the version that a recipe records
 file_states    compares the files in a destination with those
 recognising    gives receipts to files whose content proves their origin
-updating       `--update`: decides what one shot needs
-update_work    what it has found out so far
+updating       `--update`: decides what one shot needs, in these steps:
+update_files   the state of each file
+update_jobs    which jobs and requests give way, and which provide frames
+update_parts   which movies and packages have to be made
+update_work    what those have found out so far
+known_jobs     what they ask the node
 earlier_names  finds a shot that was first submitted together with other files
 shot_locks     lets one update at a time submit a shot
 namesakes      refuses it if another scene has the same name and destination
 left_files     names the files that it leaves
+other_shots    the stale files of shots that it does not plan
 update_order   has shots wait for those whose files they read
 update_submitting   continues identical jobs, and defers shots
 job_files      plans the entries of job files, in the order of their dependencies

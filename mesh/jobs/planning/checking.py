@@ -17,11 +17,12 @@ from mesh.jobs.inputs.job_files.reading import BadJobFile, JobEntry, parse_job_f
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.job_files import plan_entries
 from mesh.jobs.planning.needed_drives import SceneNotMounted
-from mesh.jobs.planning.plan import PlannedJob, shot_plan
+from mesh.jobs.planning.plan import PlannedJob, remarks_on, shot_plan
 from mesh.jobs.planning.planner import Planner
 from mesh.jobs.planning.probing import DriveHangs, ProbedDrives
 from mesh.jobs.planning.recorded_scenes import ShotNotComparable, plan_recorded
 from mesh.jobs.planning.shot_requests import history_of_planned
+from mesh.jobs.results.drives import Drives
 from mesh.jobs.shots.facts import ShotAddress, ShotRecords, frames_in
 from mesh.jobs.shots.history import ShotHistory, history_of
 from mesh.jobs.shots.loading import ShotLoader
@@ -75,7 +76,7 @@ class ShotCheck:
         rows: dict[ShotAddress, _Row] = {}
         for file, shots in self._with_changed_film(histories).items():
             rows |= {row[0].address: row for row in self._rows_of_changed_film(file, shots)}
-        others = [history for history in histories if history.address not in rows]
+        others = [shot for shot in histories if shot.address not in rows and not self._is_deleted(shot)]
         found = self._together([*rows.values(), *map(self._recorded_row, others)])
         return self._statuses(row for row in found if name in ("", row[0].name))
 
@@ -153,6 +154,18 @@ class ShotCheck:
 
     # --- recorded options -----------------------------------------------------------------------------
 
+    def _is_deleted(self, history: ShotHistory) -> bool:
+        """Whether nothing is left of a shot but its records: no job, no scene and no output folder."""
+        take = history.newest_job
+        if take is None or take.recipe is None or any(other.status for other in history.takes):
+            return False
+        places = [*{other.folder for other in history.takes}, *(file.path for file in take.recipe.inputs[:1])]
+        try:
+            self._drives.wait_for(places)
+        except DriveHangs:
+            return False
+        return not (Drives(self._caller.paths).missing(places) or any(map(os.path.exists, places)))
+
     def _recorded_row(self, history: ShotHistory) -> _Row:
         try:
             return history, plan_recorded(self._planner_for(history), history)
@@ -197,7 +210,8 @@ class ShotCheck:
         update, prepared = job.update, job.scene.prepared
         assert update is not None, "a check plans only updates"
         destination = os.path.abspath(job.pattern.folder / job.pattern.stem)
-        found = ShotFinding(shot_plan(job, update), time.time_ns() // 1_000_000)
+        remark = "; ".join(remarks_on(job, update, is_current=True))
+        found = ShotFinding(shot_plan(job, update), time.time_ns() // 1_000_000, remark=remark)
         if update.missing_drive:
             details = (f"Mount the drive at {update.missing_drive}.",)
             found = ShotFinding(obstacle=_ABSENT, details=details, is_unreachable=True)

@@ -11,24 +11,19 @@ from pathlib import Path
 from typing import NamedTuple
 
 from mesh.engines.payloads.complete import is_complete
-from mesh.jobs.results.freshness import differences, earlier_fault, frame_files, late_inputs, trace
+from mesh.jobs.results.freshness import differences, frame_files, late_inputs, trace, why_outdated
 from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.receipts import FileReceipt, is_below, real_file
 from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.results.resaves import Resave
 from mesh.jobs.results.shots import is_same_scene
+from mesh.jobs.results.version_rule import earlier_fault
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.litter import is_litter
 from mesh.model.status import ENDED, JobStatus
 from mesh.model.words import listed
 from mesh.system.real_paths import real_path
 
-UNKNOWN_ORIGIN = "this machine has no record of rendering"
-"""The reason of a protected file without a record."""
-_FORGOTTEN = "this machine's data folder has no record of"
-"""The reason of a file that only a shared volume remembers as this machine's, as after a restore."""
-STILL_COMING = "is going to write"
-"""Ends the reason of a file that another shot's unfinished job has claimed."""
 _MAX_REASONS = 3
 
 
@@ -42,14 +37,34 @@ class State(Enum):
     """It may be stale, but is not an unchanged file of the same shot."""
 
 
+class Protection(Enum):
+    """Why an update may not replace a file."""
+
+    UNKNOWN = auto()
+    """No record says where it comes from."""
+    UNRECORDED = auto()
+    """This machine has written a file of this name, but has no receipt for this content."""
+    OTHER_MACHINE = auto()
+    OTHER_SHOT = auto()
+    CLAIMED = auto()
+    """An unfinished job of another shot is going to write it."""
+
+
 class FileState(NamedTuple):
     frame: int
     path: str
     state: State
     reason: str = ""
+    """Why it is stale, for the user."""
     receipt: FileReceipt | None = None
     foreign: FileReceipt | None = None
     """Set if another machine has written the file."""
+    protection: Protection | None = None
+    other_job: str = ""
+    """The name of the other shot's job that has written or claimed it, if that is known."""
+
+    def protected(self, protection: Protection, other_job: str = "") -> FileState:
+        return self._replace(state=State.PROTECTED, reason="", protection=protection, other_job=other_job)
 
 
 class Comparison:
@@ -76,8 +91,8 @@ class Comparison:
         self._records, self._jobs, self.today, self._look, self._shot = records, jobs, today, look, shot
         self._reasons: dict[str, str] = {}
 
-    def is_version(self, job: str) -> bool:
-        """Whether a job of this machine has the same name."""
+    def has_its_name(self, job: str) -> bool:
+        """An update may have renamed a job's shot, so its recipe decides."""
         known = self._records.recipe(job) or self._jobs.get(job)
         return known is not None and known.name == self.today.name
 
@@ -101,7 +116,7 @@ class Comparison:
             unseen := set(self._retouched).difference(file.path for file in recipe.inputs)
         ):
             return f"{os.path.basename(min(unseen))} was retouched"
-        return status.outdated.partition(";")[0] if status and not status.outdated_source else ""
+        return why_outdated(status) if status and not status.outdated_source else ""
 
     def _differences(self, job: str, recipe: JobRecipe) -> Sequence[str]:
         found: list[str] = []
@@ -155,10 +170,14 @@ class Comparison:
             return FileState(frame, path, State.MISSING, (own and self.why_stale(own.job)) or "", own)
         newest = own if is_held else records.receipts.newest(path)
         if own is None or newest is None or newest.digest != own.digest:
-            if newest and records.receipts.names_this_node(newest):
-                return FileState(frame, path, State.PROTECTED, _FORGOTTEN)
-            reason = "another machine has written" if newest else UNKNOWN_ORIGIN
-            return FileState(frame, path, State.PROTECTED, reason, foreign=newest)
+            file = FileState(frame, path, State.PROTECTED)
+            if newest is None:
+                return file.protected(Protection.UNKNOWN)
+            if records.receipts.names_this_node(
+                newest
+            ):  # only a shared volume remembers it, as after a restore
+                return file.protected(Protection.UNRECORDED)
+            return file._replace(foreign=newest).protected(Protection.OTHER_MACHINE)
         why = self.why_stale(own.job) or ("" if own.look == self._look else "the view or the format changed")
         if not is_held and (earlier := records.restored(path)):
             own, is_held, why = (
@@ -169,14 +188,15 @@ class Comparison:
         # A package that was changed is damaged.
         if not why and (is_held or not (os.path.isdir(path) or self._has_missed_rerender(path, own))):
             return FileState(frame, path, State.CURRENT if is_held else State.RETOUCHED, "", own)
+        file = FileState(frame, path, State.PROTECTED, receipt=own)
         if not is_held:
-            return FileState(frame, path, State.PROTECTED, "somebody has changed", own)
+            return file.protected(Protection.UNRECORDED)
         if (recipe := records.recipe(own.job)) is None:
-            return FileState(frame, path, State.PROTECTED, UNKNOWN_ORIGIN, own)
+            return file.protected(Protection.UNKNOWN)
         if recipe.name != self.today.name:
-            return FileState(frame, path, State.PROTECTED, f"the job {recipe.name} has written", own)
+            return file.protected(Protection.OTHER_SHOT, recipe.name)
         if self._shot is not None and records.shot_name(recipe) != self._shot.today.name:
-            return FileState(frame, path, State.PROTECTED, "another shot or command has written", own)
+            return file.protected(Protection.OTHER_SHOT)
         return FileState(frame, path, State.STALE, why, own)
 
     def _has_missed_rerender(self, path: str, own: FileReceipt) -> bool:
@@ -193,8 +213,8 @@ class Comparison:
         """
         wanted = set(frames)
         states = [self.state(frame, path) for frame, path in frame_files(pattern, sorted(wanted))]
-        known, others = {name_key(one.path) for one in states}, list[FileState]()
-        needed = {one.frame for one in states if one.state in (State.MISSING, State.STALE)}
+        known, others = {name_key(file.path) for file in states}, list[FileState]()
+        needed = {file.frame for file in states if file.state in (State.MISSING, State.STALE)}
         for path, receipt in self._written(real_path(pattern.folder), known):
             frame, why = receipt.frame, self.why_stale(receipt.job)
             is_todays = frame in wanted and not why
@@ -218,13 +238,13 @@ class Comparison:
         """A scan has found these files current. Record it, so that the next update needs none, and knows a new name."""
         for job in (job for job, reason in self._reasons.items() if not reason):
             self._records.confirm(job, self.today)
-        frames = {one.frame for one in states}
-        for job in {one.receipt.job for one in states if one.receipt and one.state is State.CURRENT}:
+        frames = {file.frame for file in states}
+        for job in {file.receipt.job for file in states if file.receipt and file.state is State.CURRENT}:
             # The node may have added inputs during the scan.
             if old := self._records.recipe(job, reread=True):
                 is_renamed = old.name != self.today.name
                 files = self._records.written_by(old.folder, old.name).values() if is_renamed else ()
-                if any(one.job == job and one.frame not in frames for one in files):
+                if any(file.job == job and file.frame not in frames for file in files):
                     continue  # a request for some of a shot's frames does not take over the others
                 inputs = (*self._records.with_digests(self.today.inputs), *late_inputs(old, self.today))
                 new = replace(self.today, inputs=inputs)
@@ -235,6 +255,8 @@ class Comparison:
                 resaved = self.resaved_files(job)
                 # `Resave` compares the frame range with that of the rendered version, and not with this scan's.
                 scan = self.today.scan | {"has_other_frames": not self._has_same_frames(job, old)}
+                if old.options != self.today.options:  # they agree only through what this save implies
+                    scan["has_other_options"] = True
                 self._records.save(
                     job, replace(old, name=self.today.name, inputs=inputs, scan=scan, resaved=resaved)
                 )

@@ -16,7 +16,7 @@ from mesh.engines.payloads.complete import is_complete
 from mesh.jobs.planning.file_states import Comparison
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.planning.shot_recipes import shot_recipe
-from mesh.jobs.results.freshness import frame_files
+from mesh.jobs.results.freshness import frame_files, why_outdated
 from mesh.jobs.results.mixed_frames import mixed_frames_text
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.receipts import is_below
@@ -62,7 +62,7 @@ def kept_frame_notes(
                 )
                 name, reason = (
                     status.name,
-                    status.outdated.partition(";")[0] or "they were written before a rerender",
+                    why_outdated(status) or "they were written before a rerender",
                 )
         if reason and (kept := stale & skipped):
             text = f"--skip-existing keeps outdated files of {name} ({frames_in_words(kept)}): {reason}. Use --update instead to replace them"

@@ -5,28 +5,57 @@ from __future__ import annotations
 import json
 import os
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
 
-from mesh.jobs.planning.file_states import STILL_COMING, UNKNOWN_ORIGIN, FileState, State
-from mesh.jobs.planning.plan import PlannedJob
+from mesh.jobs.planning.file_states import FileState, Protection, State
+from mesh.jobs.planning.plan import LeftNote, PlannedJob
+from mesh.jobs.planning.shot_requests import states_whole_shot
+from mesh.jobs.planning.update_work import ShotWork
 from mesh.jobs.results.outputs import name_key
-from mesh.jobs.results.receipts import is_below
-from mesh.jobs.results.recipes import Input, JobRecipe, Records
-from mesh.jobs.results.resaves import Resaves
+from mesh.jobs.results.recipes import Records
 from mesh.model.frames import frames_in_words
-from mesh.model.status import ENDED, JobStatus, MeshStatus
+from mesh.model.status import MeshStatus
 from mesh.model.words import harmless, listed
 from mesh.system import commands
 from mesh.system.real_paths import real_path
 
-OR_OVERWRITE = ", or use --overwrite in place of --update to render everything again"
-"""It ends a note, unless `in_update_order` finds that such a request would be refused."""
 _NAMED_FILES = 3
 _MAX_HOST = 64
 
 
-def by_machine(files: Iterable[FileState], mesh: MeshStatus | None) -> dict[str, list[FileState]]:
+def left_notes(work: ShotWork, mesh: MeshStatus | None, records: Records) -> Iterator[LeftNote]:
+    yield from map(LeftNote, _foreign_notes(work, mesh))
+    groups: dict[tuple[Protection | None, str], list[FileState]] = defaultdict(list)
+    for file in work.kept():
+        if not file.foreign:
+            groups[file.protection, file.other_job].append(file)
+    for files in groups.values():
+        yield _kept_note(work.job, files, mesh, records)
+    yield from map(LeftNote, (*_leftover_notes(work), *_old_movie_notes(work, records)))
+    for output in work.outputs:
+        if (files := work.retouches(output)) and not work.shown_retouches(output):
+            yield LeftNote(
+                f"{output.name} is made from the farm's frames, so it does not show your changes to {file_names(files)}"
+            )
+    if source := work.outdated_source:
+        yield LeftNote(
+            f"it stays outdated, because it was made from {source}, which is outdated. Update that shot too"
+        )
+
+
+def rendered_on(work: ShotWork, mesh: MeshStatus | None) -> tuple[str, ...]:
+    """See `ShotUpdate.rendered_on`."""
+    protected = [file for file in work.kept() if file.state is State.PROTECTED]
+    if work.has_own_frames or not protected:
+        return ()
+    if all(file.foreign for file in protected):
+        return tuple(_by_machine(protected, mesh))
+    is_unknown = all(file.protection is Protection.UNKNOWN for file in protected)
+    return _likely_writers(work.job.name, mesh) if is_unknown else ()
+
+
+def _by_machine(files: Iterable[FileState], mesh: MeshStatus | None) -> dict[str, list[FileState]]:
     """Group the files that other machines have written by the machines' names. A receipt outlives its job."""
     groups: dict[str, list[FileState]] = defaultdict(list)
 
@@ -44,7 +73,7 @@ def by_machine(files: Iterable[FileState], mesh: MeshStatus | None) -> dict[str,
     return groups
 
 
-def likely_writers(shot: str, mesh: MeshStatus | None) -> tuple[str, ...]:
+def _likely_writers(shot: str, mesh: MeshStatus | None) -> tuple[str, ...]:
     """The other machines that have rendered a job of this name. Only a volume in `[[paths]]` has their receipts."""
     if mesh is None:
         return ()
@@ -52,60 +81,42 @@ def likely_writers(shot: str, mesh: MeshStatus | None) -> tuple[str, ...]:
     return tuple(node.name for node in mesh.nodes if node.node in submitters and not node.is_me)
 
 
-def foreign_notes(groups: Mapping[str, Sequence[FileState]], *, is_split: bool) -> Iterator[str]:
-    """If the shot `is_split`, this machine has written some of its frames too, so no machine can update all of them."""
+def _foreign_notes(work: ShotWork, mesh: MeshStatus | None) -> Iterator[str]:
     advice = "Only that machine knows whether the shot is up to date, so run the update there"
-    if is_split:
+    if work.has_own_frames and any(file.foreign for file in work.states):
         advice = "This machine has written other frames. Only one machine can update a shot, so choose one and submit it there with --overwrite"
-    for machine, files in groups.items():
+    for machine, files in _by_machine((*work.kept(), *work.leftovers), mesh).items():
         yield f"--update does not replace {file_names(files)}, because {machine} has written {_them(files)}. {advice}"
 
 
-def left_notes(
-    job: PlannedJob,
-    kept: Iterable[FileState],
-    leftovers: Sequence[FileState],
-    rendered: set[int],
-    mesh: MeshStatus | None,
-    records: Records,
-) -> Iterator[str]:
-    groups: dict[str, list[FileState]] = defaultdict(list)
-    for one in kept:
-        if not one.foreign:
-            groups[one.reason].append(one)
-    for reason, files in groups.items():
-        if reason:
-            yield f"--update does not replace {file_names(files)}, because {reason} {_them(files)}. {_remedy(job, files, mesh, records)}"
-        else:
-            yield f"--update keeps {file_names(files)}, because somebody has changed {_them(files)}"
-    if files := [file for file in leftovers if file.state is State.PROTECTED and not file.foreign]:
-        yield f"--update is not allowed to replace {file_names(files)}. If the new version writes {_them(files)} too, the shot stays stale until you delete {_them(files)} and update again"
-    leftovers = [file for file in leftovers if file.state is not State.PROTECTED]
-    for is_old, what in (
-        (True, f"from an earlier version of {job.name}"),
-        (False, "from an earlier request"),
-    ):
-        if files := [one for one in leftovers if one.frame not in rendered and bool(one.reason) is is_old]:
-            if is_old and job.spec.frames:
-                yield f"{_unwritten(files, what)}. If you do, update the shot without --frames"
-            else:
-                yield _unwritten(files, what)
-
-
-def _remedy(job: PlannedJob, files: Sequence[FileState], mesh: MeshStatus | None, records: Records) -> str:
-    """`files` have the same reason. Those of unknown origin may be a colleague's, so it does not propose deleting them."""
-    them = _them(files)
-    if files[0].reason == UNKNOWN_ORIGIN:
-        writer = listed(likely_writers(job.name, mesh)) or "another machine"
-        return f"If {writer} has written {them}, run the update there. Otherwise move {them} away and update again{OR_OVERWRITE}"
-    if files[0].reason.endswith(STILL_COMING):
-        return "Choose another output for one of the two shots"
-    if name := _former_name(job, files[0], records):
-        option = (
-            f"--name {commands.quote(name)} (in a job file, name = {json.dumps(name, ensure_ascii=False)})"
+def _kept_note(
+    job: PlannedJob, files: Sequence[FileState], mesh: MeshStatus | None, records: Records
+) -> LeftNote:
+    """`files` have the same protection. Those of unknown origin may be a colleague's, so it does not propose deleting them."""
+    first, them = files[0], _them(files)
+    if first.protection is None:
+        return LeftNote(f"--update keeps {file_names(files)}, because somebody has changed {them}")
+    start = f"--update does not replace {file_names(files)}, because"
+    if first.protection is Protection.CLAIMED:
+        return LeftNote(
+            f"{start} the job {first.other_job} is going to write {them}. Choose another output for one of the two shots"
         )
-        return f"If this is the same shot under a new name, update it alone with {option}. Otherwise choose another output"
-    return f"Move or delete {them} and update again{OR_OVERWRITE}"
+    remedy = f"Move or delete {them} and update again"
+    if first.protection is Protection.OTHER_SHOT:
+        writer = f"the job {first.other_job}" if first.other_job else "another shot or command"
+        start = f"{start} {writer} has written {them}"
+        if name := _former_name(job, first, records):
+            option = f"--name {commands.quote(name)} (in a job file, name = {json.dumps(name, ensure_ascii=False)})"
+            return LeftNote(
+                f"{start}. If this is the same shot under a new name, update it alone with {option}. Otherwise choose another output"
+            )
+        return LeftNote(f"{start}. {remedy}", yields_to_overwrite=True)
+    # The records cannot tell a restore from somebody else's work, so all these cases have the same words.
+    start = f"{start} this machine has no record of rendering {them}. Somebody has changed or written {them}, or the data folder was restored from a backup"
+    if first.protection is Protection.UNKNOWN:
+        writer = listed(_likely_writers(job.name, mesh)) or "another machine"
+        remedy = f"If {writer} has written {them}, run the update there. Otherwise move {them} away and update again"
+    return LeftNote(f"{start}. {remedy}", yields_to_overwrite=True)
 
 
 def _former_name(job: PlannedJob, file: FileState, records: Records) -> str:
@@ -117,106 +128,45 @@ def _former_name(job: PlannedJob, file: FileState, records: Records) -> str:
     return name.removesuffix(suffix) if name != job.name and name.endswith(suffix) else ""
 
 
-def notes_on_other_shots(
-    jobs: Sequence[PlannedJob], farm: Iterable[JobStatus], records: Records
-) -> dict[PlannedJob, list[str]]:
-    """Stale files of the same scene file that no shot of the request writes, as after a camera of a batch is renamed."""
-    names = {job.name for job in jobs} | {job.name for job in farm if job.state not in ENDED}
-    shots: dict[tuple[str, str], PlannedJob] = {}
-    requested: dict[str, set[str]] = defaultdict(set)
-    for job in jobs:
-        if job.update and (today := job.update.recipe).inputs:
-            folder = real_path(job.pattern.folder)
-            shots.setdefault((folder, today.inputs[0].path), job)
-            stems = map(job.pattern.file_name, job.scene.frames)
-            requested[folder].update(name_key(stem + end) for stem in stems for end in job.pattern.endings)
-    others: dict[PlannedJob, list[str]] = defaultdict(list)
-    for folder, known in requested.items():
-        for name in filter(is_below, set(records.receipts.names(folder)) - known):
-            receipt = records.receipts.newest(path := os.path.join(folder, name))
-            old = records.recipe(receipt.job) if receipt else None
-            if old and old.inputs and old.name not in names and (folder, old.inputs[0].path) in shots:
-                others[shots[folder, old.inputs[0].path]].append(path)
-    stale = OtherShots(records, Resaves(records)).stale
-    return {
-        job: [_unwritten(files, origin) for origin, files in stale(paths, job.name).items()]
-        for job, paths in others.items()
-    }
+def _leftover_notes(work: ShotWork) -> Iterator[str]:
+    if files := [file for file in work.leftovers if file.state is State.PROTECTED and not file.foreign]:
+        them = _them(files)
+        yield f"--update is not allowed to replace {file_names(files)}. If the new version writes {them} too, the shot stays stale until you delete {them} and update again"
+    staying = [
+        file for file in work.leftovers if file.state is not State.PROTECTED and file.frame not in work.needed
+    ]
+    if files := [file for file in staying if file.reason]:
+        note = unwritten_note(files, f"from an earlier version of {work.job.name}")
+        yield f"{note}. If you do, update the shot without --frames" if work.job.spec.frames else note
+    if files := [file for file in staying if not file.reason]:
+        yield unwritten_note(files, "from an earlier request")
 
 
-class OtherShots:
-    """Finds stale files of shots that are not planned, from their recorded inputs. It checks each input once."""
-
-    def __init__(self, records: Records, resaves: Resaves) -> None:
-        self._records, self._resaves = records, resaves
-        # Sources may be archived, so missing ones do not count.
-        self._has_changed = cache(lambda file: os.path.exists(file.path) and not records.is_unchanged(file))
-
-    def notes_on_inputs(self, today: JobRecipe) -> Iterator[str]:
-        """Name those that a shot reads, like the plates of a renamed view layer."""
-        for origin, files in self.stale((file.path for file in today.inputs), today.name).items():
-            yield f"it reads {file_names(files)} {origin}. Update the shot of that file. If that shot has become shorter or its files have new names, change the frames or the path here, and delete the files that it no longer writes"
-
-    def reads_leftovers(self, today: JobRecipe) -> bool:
-        """Whether a shot reads stale files that the current version of their own shot has left beside its files.
-
-        An old version in a folder of its own does not count, because the user may have chosen it.
-        """
-        stale = self.stale((file.path for file in today.inputs), today.name)
-        receipts = {
-            file.path: self._records.receipts.newest(file.path) for files in stale.values() for file in files
-        }
-        places = {(os.path.dirname(path), receipt.job) for path, receipt in receipts.items() if receipt}
-        return any(self._has_current_version(folder, job) for folder, job in places)
-
-    def _has_current_version(self, folder: str, old_job: str) -> bool:
-        old = self._records.recipe(old_job)
-        if old is None or old.shot:
-            return False
-        jobs = {receipt.job for receipt in self._records.written_by(folder, old.name).values()}
-        recipes = ((job, self._records.recipe(job)) for job in sorted(jobs))
-        return any(
-            recipe and recipe.unix_ms > old.unix_ms and not self._first_change(job, recipe)
-            for job, recipe in recipes
-        )
-
-    def stale(self, paths: Iterable[str], own_name: str) -> dict[str, list[FileState]]:
-        """Group them by the first input that has changed. A file that somebody has replaced may well be current."""
-        records = self._records
-        written: dict[str, list[FileState]] = defaultdict(list)
-        for path in paths:
-            if receipt := records.receipts.newest(path):
-                written[receipt.job].append(FileState(receipt.frame, path, State.STALE))
-        stale: dict[str, list[FileState]] = defaultdict(list)
-        for job, files in sorted(written.items()):
-            recipe = records.recipe(job)
-            render = recipe.shot if recipe and recipe.shot else job
-            shot = records.recipe(render)
-            changed = self._first_change(render, shot) if shot and shot.name != own_name else None
-            if changed and (unedited := [file for file in files if records.holder(file.path)]):
-                stale[f"from an earlier version of {os.path.basename(changed.path)}"] += unedited
-        return stale
-
-    def _first_change(self, job: str, shot: JobRecipe) -> Input | None:
-        changed = next(filter(self._has_changed, shot.inputs), None)
-        if changed is None:
-            return None
-        today = self._resaves.as_on_disk(shot)
-        resave = self._resaves.compare(job, shot, today)
-        if resave is None or resave.changes.reasons:
-            return changed
-        return next(filter(self._has_changed, today.inputs), None)
+def _old_movie_notes(work: ShotWork, records: Records) -> Iterator[str]:
+    """A scene's own movie has its frame range in its name, so a new range leaves the old movie beside the new one."""
+    job = work.job
+    if job.spec.movie or not job.movies:
+        return
+    folder, planned = real_path(job.pattern.folder), {name_key(output.name) for output in work.outputs}
+    frames = {name_key(os.path.basename(file.path)) for file in work.states}
+    for name, recipe in records.parts_in(folder, frames):
+        if not recipe.options or name in planned or records.shot_name(recipe) != job.name:
+            continue
+        # A request for some frames does not outdate the movie of all frames.
+        is_outdated = states_whole_shot(job.spec) or work.shot.why_stale(recipe.shot)
+        if is_outdated and os.path.isfile(path := os.path.join(folder, name)):
+            yield f"--update keeps {path}, an earlier movie of {job.name}. This request does not write it, so remove it if you no longer need it"
 
 
-def _unwritten(files: Sequence[FileState], origin: str) -> str:
+def unwritten_note(files: Sequence[FileState], origin: str) -> str:
     frames = "" if files[_NAMED_FILES:] else f" ({frames_in_words({file.frame for file in files})})"
     return f"--update keeps {file_names(files)}{frames} {origin}. This request does not write {_them(files)}, so remove {_them(files)} if you no longer need {_them(files)}"
 
 
 def file_names(files: Sequence[FileState]) -> str:
-    paths = sorted(one.path for one in files)
+    paths = sorted(file.path for file in files)
     names = [paths[0], *(os.path.relpath(path, os.path.dirname(paths[0])) for path in paths[1:_NAMED_FILES])]
-    more = frames_in_words({one.frame for one in files})
+    more = frames_in_words({file.frame for file in files})
     return listed([*names, f"{len(paths) - _NAMED_FILES} more ({more})"] if paths[_NAMED_FILES:] else names)
 
 

@@ -160,6 +160,18 @@ class Continued(NamedTuple):
     """Whether its node is going to write them anyway."""
 
 
+class LeftNote(NamedTuple):
+    """About files that an update leaves as they are."""
+
+    text: str
+    yields_to_overwrite: bool = False
+
+    def words(self, *, may_overwrite: bool) -> str:
+        if self.yields_to_overwrite and may_overwrite:
+            return f"{self.text}, or use --overwrite in place of --update to render everything again"
+        return self.text
+
+
 @dataclass(frozen=True, slots=True)
 class ShotUpdate:
     """What `--update` has decided for a shot, besides the frames, movies and package that it submits."""
@@ -179,7 +191,9 @@ class ShotUpdate:
     """An identical job that has all frames, for new movies and packages."""
     writer: str = ""
     """A job that has written current frames."""
-    left: tuple[str, ...] = ()
+    left: tuple[LeftNote, ...] = ()
+    may_overwrite: bool = True
+    """False if the request has a comp. Only an update lets one shot wait for the files of another."""
     is_protected: bool = False
     """Whether a requested file may be stale, and may not be replaced."""
     is_stuck: bool = False
@@ -317,16 +331,19 @@ def shot_plan(job: PlannedJob, update: ShotUpdate) -> ShotPlan:
     reasons += dict.fromkeys(text for _, controls in update.controls for text in controls_in_words(controls))
     if update.rendered_on and not reasons:
         reasons = [f"rendered from {listed(update.rendered_on)}, so update it there"]
+    is_current = not (reasons or update.stays_stale)
     reason = "; ".join(reasons) or ("stays stale" if update.stays_stale else "up to date")
-    if update.resaved and not (reasons or update.stays_stale):
-        reason += f" (only saved: no change in {listed(update.resaved)} reaches the picture)"
+    reason += "".join(f" ({remark})" for remark in remarks_on(job, update, is_current=is_current))
+    left = tuple(note.words(may_overwrite=update.may_overwrite) for note in update.left)
+    return ShotPlan(job.name, action, reason, format_frames(frames), left, update.stays_stale, tuple(jobs))
+
+
+def remarks_on(job: PlannedJob, update: ShotUpdate, *, is_current: bool) -> Iterator[str]:
+    """What the user should know about frames that are not rendered again."""
+    if update.resaved and is_current:
+        yield f"only saved: no change in {listed(update.resaved)} reaches the picture"
     if update.other_build and not job.frames:
-        reason += (
-            f" (rendered with {job.scene.engine.name} {update.other_build}, which the farm no longer has)"
-        )
-    return ShotPlan(
-        job.name, action, reason, format_frames(frames), update.left, update.stays_stale, tuple(jobs)
-    )
+        yield f"rendered with {job.scene.engine.name} {update.other_build}, which the farm no longer has"
 
 
 def shots_of(jobs: Sequence[PlannedJob]) -> tuple[ShotPlan, ...]:

@@ -14,7 +14,7 @@ from mesh.api.bodies.plans import NoteKind, PlanNote
 from mesh.api.errors import RefusedByNode
 from mesh.engines.contract import Wish
 from mesh.errors import ExitCode, MeshError, Mistakes
-from mesh.jobs.kinds.movie.wish import OVERWRITE_IT
+from mesh.jobs.kinds.movie.wish import MovieExists
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.clashes import (
     check_originals,
@@ -32,7 +32,7 @@ from mesh.jobs.planning.kept_frames import (
 from mesh.jobs.planning.movies import known_movies, plan_movie
 from mesh.jobs.planning.needed_drives import NeededDrives
 from mesh.jobs.planning.packages import checked_package, with_package
-from mesh.jobs.planning.plan import InspectedScene, PlannedJob, scene_notes
+from mesh.jobs.planning.plan import InspectedScene, LeftNote, PlannedJob, scene_notes
 from mesh.jobs.planning.resources import PlanResources
 from mesh.jobs.planning.shot_locks import locked_shots
 from mesh.jobs.planning.shot_recipes import has_new_files
@@ -59,7 +59,7 @@ from mesh.model.frames import parse_frames
 from mesh.model.ids import JobId
 from mesh.model.kinds import Kind
 from mesh.model.requests import RequestKind
-from mesh.system.real_paths import ignores_case
+from mesh.system.real_paths import ignores_case, real_path
 
 if TYPE_CHECKING:  # most requests update nothing
     from mesh.jobs.planning.updating import Updater
@@ -125,7 +125,7 @@ class Planner:
         with self.caller.working("Waiting for another update to finish submitting."):
             self._locks.enter_context(locked_shots(self.caller.paths, names))
             parts = (part.name for job in jobs if job.name in names for part in job.parts)
-            if not self._updater.has_missed_submission({*names, *parts}):
+            if not self._updater.jobs.has_missed_submission({*names, *parts}):
                 return jobs
         self._discard_plan()
         self._versions.clear()
@@ -172,7 +172,12 @@ class Planner:
             with mistakes:
                 check_no_namesakes(jobs, self.records)
             jobs = in_update_order(
-                jobs, self._updater.jobs, self._resources.update_client, self.records, self.drives, mistakes
+                jobs,
+                self._updater.jobs.by_id,
+                self._resources.update_client,
+                self.records,
+                self.drives,
+                mistakes,
             )
         check_together(jobs, mistakes)
         return list(jobs)
@@ -253,48 +258,67 @@ class Planner:
             )
         return self._updater
 
-    def _update(self, scene: InspectedScene) -> PlannedJob | None:
-        """A scene that is known from an earlier job is scanned only if something has to be submitted."""
+    def _update(self, scene: InspectedScene) -> PlannedJob:
         missing = self.drives.missing(scene.spec, self._output(scene))
         if missing and (self.caller.stored or self.caller.is_foreign or not scene.can_wait):
             raise missing
-        self._updater = self.updater(scene.spec)
+        updater = self._updater = self.updater(scene.spec)
         stored = self.caller.stored
         if not (stored and stored.kind is RequestKind.UPDATE):  # that one has its name already
-            scene = with_earlier_name(scene, partial(self._has_shot, self._updater, scene.name))
+            scene = with_earlier_name(scene, partial(self._has_shot, updater, scene.name))
         if missing:
-            output = self._output(scene)
-            unplaced = PlannedJob(
-                scene, self._pattern(scene, output), (), output, self._destination(scene, output)
+            job = updater.wait_for_drive(self._unplaced(scene), missing.mount)
+            return self._after_farm_jobs(job, updater)
+        version = self._last_version(scene, updater) if scene.spec.new_version else ""
+        if scene.is_late:
+            return updater.update_later(self._placed(scene, version))
+        if scene.known is None:
+            job = self._update_scanned(scene, version, updater)
+        elif current := self._update_without_scan(scene, version, updater):
+            job = current
+        else:
+            return self._update(self._inspector.scan(scene, may_prepare=True))
+        return self._after_farm_jobs(job, updater)
+
+    def _update_without_scan(
+        self, scene: InspectedScene, version: str, updater: Updater
+    ) -> PlannedJob | None:
+        """Compare a scene that is known from an earlier job. None if something has to be submitted, which takes a scan."""
+        assert scene.known is not None
+        job = self._placed(scene, version)
+        if has_new_files(job, self.records, scene.known):
+            return None
+        job = updater.update(job)
+        if job.has_new_jobs or (version and _needs_new_version(job)):
+            return None
+        return _in_last_version(job, scene) if version else job
+
+    def _update_scanned(self, scene: InspectedScene, version: str, updater: Updater) -> PlannedJob:
+        job = updater.update(self._placed(scene, version))
+        if not version:
+            return job
+        if not _needs_new_version(job):
+            return _in_last_version(job, scene)
+        whole = updater.update(self._placed(scene))
+        assert job.update is not None and whole.update is not None
+        left = whole.update.left
+        if job.update.is_retouched:
+            left += (
+                LeftNote(
+                    f"frames of {version} were edited by hand, and the new version does not have those changes"
+                ),
             )
-            return self._after_farm_jobs(self._updater.wait_for_drive(unplaced, missing.mount), self._updater)
-        version = self._last_version(scene, self._updater) if scene.spec.new_version else ""
+        return replace(whole, update=replace(whole.update, reason=job.update.reason, left=left))
+
+    def _placed(self, scene: InspectedScene, version: str = "") -> PlannedJob:
         job = self._place(scene, version)
         assert job is not None, "the scene is valid"
-        if scene.is_late:
-            return self._updater.update_later(job)
-        is_known = scene.known is not None and not has_new_files(job, self.records, scene.known)
-        if is_known or scene.known is None:
-            job = self._updater.update(job)
-        last = job.update
-        needs_version = version and last and (last.is_stale or last.is_protected or last.replaces_part)
-        if scene.known is not None and (not is_known or needs_version or job.has_new_jobs):
-            return self._update(self._inspector.scan(scene, may_prepare=True))
-        assert last is not None
-        if needs_version:
-            whole = self._updater.update(self._place(scene) or job)
-            assert whole.update is not None
-            left = (
-                [f"frames of {version} were edited by hand, and the new version does not have those changes"]
-                if last.is_retouched
-                else []
-            )
-            job = replace(
-                whole, update=replace(whole.update, reason=last.reason, left=(*whole.update.left, *left))
-            )
-        elif version:  # if it has to wait, the node looks for its version again
-            job = replace(job, scene=scene)
-        return self._after_farm_jobs(job, self._updater)
+        return job
+
+    def _unplaced(self, scene: InspectedScene) -> PlannedJob:
+        """A job whose output folder cannot be examined yet."""
+        output = self._output(scene)
+        return PlannedJob(scene, self._pattern(scene, output), (), output, self._destination(scene, output))
 
     def _has_shot(self, updater: Updater, default_name: str, scene: InspectedScene) -> bool:
         output = self._output(scene)
@@ -323,7 +347,7 @@ class Planner:
         for name in job.scene.terms.after:
             with suppress(RefusedByNode):
                 status = self._resources.update_client.job(name).status
-                status = updater.jobs.get(status.successor, status)
+                status = updater.jobs.by_id.get(status.successor, status)
                 waits += [status] if not_yet_written([status]) else []
         return replace(job, update=job.update and replace(job.update, waits_on_farm=tuple(waits)))
 
@@ -413,9 +437,19 @@ class Planner:
 
     def _version(self, scene: InspectedScene, output: str | None) -> str:
         def is_taken(version: str) -> bool:
-            """An update would replace the movie or the package of a version whose frames are gone."""
-            spec = spec_in_version(scene.spec, version)
-            return spec.update and any(map(os.path.exists, filter(None, (spec.movie, spec.dcp, spec.imf))))
+            """An update would replace the movie or the package of a version whose frames are gone.
+
+            Those of the version's other shots count too, or the shots of one request would get different versions.
+            """
+            if not scene.spec.update:
+                return False
+            specs = (scene.spec, *self._specs_written_to(os.path.join(parent, version)))
+            in_versions = (spec_in_version(spec, version) for spec in specs)
+            return any(
+                path and os.path.exists(path)
+                for spec in in_versions
+                for path in (spec.movie, spec.dcp, spec.imf)
+            )
 
         parent = os.path.abspath(versions_folder(output))
         if parent not in self._versions or is_taken(self._versions[parent]):
@@ -425,6 +459,24 @@ class Planner:
             version = self._versions[parent] = next_version(output, reserve=reserves, is_taken=is_taken)
             self._unused_folders += [*missing, os.path.join(parent, version)] if reserves else []
         return self._versions[parent]
+
+    def _specs_written_to(self, folder: str) -> Iterator[JobSpec]:
+        """The places of the movies and packages that were requested with the frames of a folder, which may be gone."""
+        writers = {receipts[0].job for receipts in self.records.receipts.histories(real_path(folder))}
+        for recipe in filter(None, map(self.records.recipe, writers)):
+            if fields := recipe.request and recipe.request.spec:
+                yield JobSpec(movie=fields.get("movie"), dcp=fields.get("dcp"), imf=fields.get("imf"))
+
+
+def _needs_new_version(job: PlannedJob) -> bool:
+    """Missing files are added to the last version, but none of its files is replaced."""
+    assert job.update is not None
+    return job.update.is_stale or job.update.is_protected or job.update.replaces_part
+
+
+def _in_last_version(job: PlannedJob, unplaced: InspectedScene) -> PlannedJob:
+    """The job keeps --new-version, so that the node looks for its version again if it has to wait."""
+    return replace(job, scene=replace(unplaced, prepared=job.scene.prepared))
 
 
 def _missing_folders(folder: Path) -> list[str]:
@@ -440,13 +492,11 @@ def _proposing_update() -> Iterator[None]:
     except MeshError as errors:
         mistakes = Mistakes()
         for error in errors.each:
-            if isinstance(reason := error.details.get("reason"), str):
-                error.details["reason"] = reason.replace(
-                    OVERWRITE_IT,
-                    "Add --update to replace it if it is stale, or --overwrite to replace it anyway",
-                )
-            kind = {OutputExists: FramesExist, DestinationBusy: FramesComing}.get(type(error))
-            mistakes.add(kind(**error.details) if kind else error)
+            if isinstance(error, MovieExists):
+                mistakes.add(MovieExists(error.details["file"], has_update=True))
+            else:
+                kind = {OutputExists: FramesExist, DestinationBusy: FramesComing}.get(type(error))
+                mistakes.add(kind(**error.details) if kind else error)
         mistakes.tell()
 
 

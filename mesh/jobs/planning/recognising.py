@@ -23,13 +23,13 @@ from mesh.errors import MeshError
 from mesh.jobs.planning.file_states import FileState
 from mesh.jobs.planning.shot_recipes import result_options
 from mesh.jobs.results.collection import Collector
-from mesh.jobs.results.destination import delivered_pattern
 from mesh.jobs.results.line_log import LineLog
-from mesh.jobs.results.outputs import name_key
+from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.receipts import newest_in, real_file, with_digest
 from mesh.jobs.results.recipes import Input, JobRecipe, Records
 from mesh.model.features import Feature
+from mesh.model.look import Look
 from mesh.model.status import JobStatus
 from mesh.system.staging import staging_folder
 
@@ -88,15 +88,12 @@ def _origin(
     return max(ranks, key=ranks.__getitem__, default=None)
 
 
-def recognise_results(client: ApiClient, owners: Owners, job: JobStatus, frames: Iterable[int]) -> None:
-    """Compare the files in a job's destination with those of its results that the farm has now."""
-    detail = client.delivery(job.job)
-    if detail.destination is None or not job.frames_done:
-        return
-    pattern = delivered_pattern(detail)
+def recognise_results(
+    client: ApiClient, owners: Owners, job: str, frames: Iterable[int], pattern: OutputPattern, look: Look
+) -> None:
+    """Compare the files of `pattern` with those of a job's results that the farm has now."""
     with staging_folder(prefix="mesh-plan-") as work, WriterClient() as writer:
-        look = detail.destination.look
-        collector = Collector(client, writer, job.job, set(frames), pattern, work, look, owners=owners)
+        collector = Collector(client, writer, job, set(frames), pattern, work, look, owners=owners)
         while collector.poll().entries:
             pass
         for frame in collector.turns():
@@ -108,8 +105,10 @@ def recognise_results(client: ApiClient, owners: Owners, job: JobStatus, frames:
                 continue  # its files stay the user's
 
 
-def rebuild_recipe(client: ApiClient, records: Records, job: JobStatus, today: JobRecipe) -> None:
-    """Give a job of an earlier release a recipe, from the scene that the farm has kept. `today` says where its files are."""
+def rebuilt_recipe(client: ApiClient | None, job: JobStatus, today: JobRecipe) -> JobRecipe | None:
+    """The recipe of a job that has none, from the scene that the farm has kept. `today` says where its files are."""
+    if client is None:
+        return None
     with suppress(MeshError):
         plan, paths = client.plan(job.job), {one.name: one.path for one in today.inputs}
         manifest, inputs = plan.manifest, []
@@ -125,7 +124,8 @@ def rebuild_recipe(client: ApiClient, records: Records, job: JobStatus, today: J
         chosen = result_options(renderer, options, manifest.picture, manifest.progressive)
         faults = today.earlier_faults if manifest.features & Feature.SCENE_CORRECTIONS else None
         recipe = JobRecipe(job.name, chosen, tuple(inputs), today.folder, build=job.build)
-        records.save(job.job, replace(recipe, earlier_faults=faults))
+        return replace(recipe, earlier_faults=faults)
+    return None
 
 
 def _compressed_digest(path: str, stored: bytes) -> str:

@@ -80,6 +80,7 @@ def shot_recipe(job: PlannedJob, records: Records) -> JobRecipe:
         "surplus": _surplus(job, records, plan.patterns or (), inputs, prepared.scanned_ns),
         "originals": sorted({*map(real_path, plan.originals), *map(real_file, plan.originals)}),
         "probed_folder": _probed_folder(plan),
+        "implied": dict(plan.implied_options),
     }
     options = result_options(prepared.engine, plan.options, plan.picture, prepared.terms.progressive)
     return JobRecipe(
@@ -205,7 +206,8 @@ def unchanged_scan(scene: InspectedScene, records: Records, resaves: Resaves) ->
 def _only_saved(job: str, recipe: JobRecipe, records: Records, resaves: Resaves) -> JobRecipe | None:
     """Today's recipe, if the scene has been saved again with the same picture and the same frame range."""
     today = resaves.as_on_disk(recipe)
-    if recipe.scan.get("has_other_frames") or any(changed_inputs(records, today.inputs)):
+    needs_scan = recipe.scan.get("has_other_frames") or recipe.scan.get("has_other_options")
+    if needs_scan or any(changed_inputs(records, today.inputs)):
         return None
     resave = resaves.compare(job, recipe, today)
     if resave is None or resave.changes.reasons or not resave.changes.has_same_frames:

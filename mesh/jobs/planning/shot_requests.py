@@ -10,11 +10,13 @@ from dataclasses import replace
 from pathlib import Path
 
 from mesh.api.convert import Json, to_json
+from mesh.engines.options import DependsOnFrames
 from mesh.jobs.planning.plan import PlannedJob, ShotUpdate
-from mesh.jobs.results.freshness import differences, earlier_fault
+from mesh.jobs.results.freshness import differences
 from mesh.jobs.results.outputs import DEFAULT_FOLDER
 from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.results.shot_facts import ShotRequest, VersionTag
+from mesh.jobs.results.version_rule import earlier_fault
 from mesh.jobs.results.versions import existing_versions, version_numbers
 from mesh.jobs.shots.history import ShotHistory, Version
 from mesh.jobs.shots.loading import ShotLoader
@@ -61,6 +63,11 @@ def own_spec(job: PlannedJob) -> JobSpec:
     return with_absolute_paths(spec)
 
 
+def states_whole_shot(spec: JobSpec) -> bool:
+    """See `ShotRequest.is_whole`."""
+    return spec.film.has_own_frames if spec.film else spec.frames is None
+
+
 def shot_request(job: PlannedJob) -> ShotRequest:
     scene, spec = job.scene, job.spec
     wish = scene.wish.wish if scene.wish else None
@@ -69,7 +76,7 @@ def shot_request(job: PlannedJob) -> ShotRequest:
         stem=job.pattern.stem,
         endings=job.pattern.endings,
         frames=format_frames(scene.frames),
-        is_whole=spec.film.has_own_frames if spec.film else spec.frames is None,
+        is_whole=states_whole_shot(spec),
         given_folder=os.path.abspath(job.pattern.folder),
         has_place=job.is_written or job.destination is not None,
         look=scene.look_key,
@@ -130,6 +137,29 @@ def history_of_planned(job: PlannedJob, loader: ShotLoader) -> ShotHistory:
     parent = folder.parent if version_numbers(Path(folder.name)) else folder
     others = [str(parent / version) for version in existing_versions(f"{parent}{os.sep}")]
     return loader.at(job.name, str(folder), job.pattern.stem, (str(parent), *others))
+
+
+def within_its_shot(job: PlannedJob, loader: ShotLoader) -> PlannedJob:
+    """Give some frames of a shot the options that they have in the whole, if the shot was rendered as a whole.
+
+    A single frame would otherwise be a still, which can look different at a camera cut.
+    """
+    scene, prepared, engine = job.scene, job.scene.prepared, job.scene.engine
+    if prepared is None or states_whole_shot(job.spec) or not isinstance(engine, DependsOnFrames):
+        return job
+    history, plan = history_of_planned(job, loader), prepared.plan
+    fitted = engine.for_frames(plan.options, sorted({*history.frames, *scene.frames}))
+    asking = [take for take in history.standing if take.recipe and set(take.asked_frames) & set(scene.frames)]
+    take = asking[-1] if asking else history.newest_job
+    if fitted == plan.options or take is None or take.recipe is None:
+        return job
+    alone, within = (to_json(dict(engine.result_options(options))) for options in (plan.options, fitted))
+    differing = [key for key in alone | within if alone.get(key) != within.get(key)]
+    if not differing or any(take.recipe.options.get(key) != within.get(key) for key in differing):
+        return job
+    prepared = replace(prepared, plan=replace(plan, options=fitted))
+    notes = tuple(note for note in job.notes if note.text not in plan.still_notes)
+    return replace(job, scene=replace(scene, prepared=prepared), notes=notes)
 
 
 def _tag_of(jobs: Iterable[str], records: Records) -> VersionTag | None:

@@ -9,12 +9,12 @@ from mesh.errors import MeshError
 from mesh.jobs.planning.caller import StoredRequest
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.planning.press_guards import check_press
-from mesh.jobs.results.receipts import real_file
 from mesh.jobs.results.recipes import Records
+from mesh.jobs.shots.loading import ShotLoader
 from mesh.jobs.spec.job_spec import JobSpec
-from mesh.model.frames import parse_frames
 from mesh.model.requests import RequestKind
 from mesh.model.status import JobState
+from mesh.system.real_paths import real_path
 
 
 class UpdateOvertaken(MeshError):
@@ -32,16 +32,19 @@ def check_stored(client: ApiClient, stored: StoredRequest, spec: JobSpec, jobs: 
 def _check_not_overtaken(client: ApiClient, since_ms: int, jobs: Sequence[PlannedJob]) -> None:
     """A later test of some frames may be replaced, but not from a snapshot, which is older than its scene. Raises UpdateOvertaken."""
     job, records = jobs[0], Records(client.paths)
-    frames, output = set(job.scene.frames), real_file(str(job.pattern))
-    for later in client.jobs():
-        if later.name != job.name or later.submitted_ms <= since_ms or later.state is JobState.CANCELLED:
+    if job.update is None:
+        return
+    frames, folder = set(job.scene.frames), real_path(job.pattern.folder)
+    history = ShotLoader(records, client.jobs()).at(job.name, folder, job.pattern.stem)
+    for later in history.standing:
+        is_cancelled = later.status is not None and later.status.state is JobState.CANCELLED
+        if later.recipe is None or later.folder != folder or later.submitted_ms <= since_ms or is_cancelled:
             continue
-        theirs, taken = records.recipe(later.job), frames.intersection(parse_frames(later.frames))
-        if job.update and theirs and taken and real_file(later.destination) == output:
-            old, new = (
-                (recipe.options, [scene.path for scene in recipe.inputs[:1]])
-                for recipe in (job.update.recipe, theirs)
-            )
-            is_newer_scene = job.spec.snapshot and later.ticket != job.spec.ticket
-            if is_newer_scene or (taken == frames and old != new):
-                raise UpdateOvertaken(name=job.name)
+        taken = frames.intersection(later.frames or later.asked_frames)
+        old, new = (
+            (recipe.options, [scene.path for scene in recipe.inputs[:1]])
+            for recipe in (job.update.recipe, later.recipe)
+        )
+        is_newer_scene = job.spec.snapshot and not (later.status and later.status.ticket == job.spec.ticket)
+        if taken and (is_newer_scene or (taken == frames and old != new)):
+            raise UpdateOvertaken(name=job.name)

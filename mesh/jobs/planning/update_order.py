@@ -18,8 +18,8 @@ from mesh.api.bodies.plans import NoteKind
 from mesh.api.client import ApiClient
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.planning.clashes import ReadsOldFrames
-from mesh.jobs.planning.left_files import OR_OVERWRITE, notes_on_other_shots
 from mesh.jobs.planning.needed_drives import NeededDrives
+from mesh.jobs.planning.other_shots import notes_on_other_shots
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.results.destination import delivered_pattern
 from mesh.jobs.results.freshness import frame_files
@@ -160,12 +160,11 @@ def in_update_order(
     has_comp = any(_is_comp(job, reads[job], records) for job in jobs)
     for job in order:
         placed[job] = replace(job, after=tuple(placed[one] for one in job.after))
-        if job.update and job in notes:
+        if job.update:
+            left = (*job.update.left, *notes.get(job, ()))
             placed[job] = replace(
-                placed[job], update=replace(job.update, left=(*job.update.left, *notes[job]))
+                placed[job], update=replace(job.update, left=left, may_overwrite=not has_comp)
             )
-        if has_comp:
-            placed[job] = _without_overwrite_advice(placed[job])
         with mistakes:
             read = {
                 placed[one] if isinstance(one, PlannedJob) else one: file for one, file in reads[job].items()
@@ -179,14 +178,6 @@ def _is_comp(job: PlannedJob, writers: Iterable[_Writer], records: Records) -> b
     inputs = job.update.recipe.inputs if job.update and job.update.left else ()
     has_planned_source = any(isinstance(writer, PlannedJob) for writer in writers)
     return has_planned_source or any(records.receipts.own(file.path) for file in inputs)
-
-
-def _without_overwrite_advice(job: PlannedJob) -> PlannedJob:
-    """Only an update can have one shot wait for the files of another, so --overwrite would raise ReadsOldFrames."""
-    if job.update is None:
-        return job
-    left = tuple(note.removesuffix(OR_OVERWRITE) for note in job.update.left)
-    return replace(job, update=replace(job.update, left=left))
 
 
 def _being_written(

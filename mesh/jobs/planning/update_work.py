@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
-from mesh.jobs.planning.file_states import Comparison, FileState, State
+from mesh.jobs.planning.file_states import Comparison, FileState, Protection, State
 from mesh.jobs.planning.plan import Continued, PlannedJob
-from mesh.jobs.results.outputs import name_key
 from mesh.jobs.results.receipts import real_file
 from mesh.model.frames import format_frames, frames_in_words
 from mesh.model.status import JobStatus
@@ -47,17 +46,17 @@ class ShotWork:
         self.abandoned: set[int] = set()
         """The current frames whose names an ended version has claimed. The jobs that wrote them take them back."""
         self._due: set[int] = set()
-        self.needed = {one.frame for one in states if one.state in NEEDED}
-        self.blocked = {one.frame for one in states if one.state is State.PROTECTED} - self.needed
+        self.needed = {file.frame for file in states if file.state in NEEDED}
+        self.blocked = {file.frame for file in states if file.state is State.PROTECTED} - self.needed
         """The frames of which no file may be written."""
-        self.is_stale = any(one.reason for one in states if one.state in NEEDED)
+        self.is_stale = any(file.reason for file in states if file.state in NEEDED)
         self.is_retouched = any(file.state is State.RETOUCHED for file in states)
         current = [file for file in states if file.state in (State.CURRENT, State.RETOUCHED)]
         self.holders = list(dict.fromkeys(file.receipt.job for file in current if file.receipt))
         """The jobs that have written the current files."""
-        self.reasons = [one.reason for one in states if one.state in NEEDED and one.reason][:1]
+        self.reasons = [file.reason for file in states if file.state in NEEDED and file.reason][:1]
         if self.needed and not self.reasons:
-            is_new = self.needed == set(job.scene.frames) and not any(one.receipt for one in states)
+            is_new = self.needed == set(job.scene.frames) and not any(file.receipt for file in states)
             verb = "is" if len(self.needed) == 1 else "are"
             self.reasons = [
                 "not rendered yet" if is_new else f"{frames_in_words(self.needed)} {verb} missing"
@@ -84,16 +83,29 @@ class ShotWork:
         """Whether any of the requested frames has a file that this machine has written."""
         return any(file.receipt and file.state is not State.MISSING for file in self.states)
 
+    @property
+    def outdated_source(self) -> str:
+        """The name of an outdated job that the current frames were made from. Rendering them again would not help."""
+        return "" if self.is_stale else next(filter(None, map(self.shot.outdated_source, self.holders)), "")
+
     def take(self, job: JobStatus, frames: set[int], *, is_due: bool) -> None:
         self.continued.append(Continued(job, format_frames(frames), is_due))
         self.needed -= frames
         self._due |= frames if is_due else set()
 
-    def protect(self, frames: set[int], reason: str) -> None:
+    def overtake(self, frames: set[int], reason: str) -> None:
+        """A stale job is going to write these frames, so their files do not stay current."""
+        if frames and not self.is_stale:
+            self.reasons.append(reason)
+            self.is_stale = True
+        self.needed |= frames - self.blocked
+
+    def protect(self, frames: set[int], other_job: str) -> None:
+        """A job of another shot is going to write these frames."""
         self.needed, self.blocked = self.needed - frames, self.blocked | frames
         self.states = [
-            one._replace(state=State.PROTECTED, reason=reason) if one.frame in frames else one
-            for one in self.states
+            file.protected(Protection.CLAIMED, other_job) if file.frame in frames else file
+            for file in self.states
         ]
 
     def retouches(self, output: Path) -> list[FileState]:
@@ -116,18 +128,14 @@ class ShotWork:
 
     def kept(self) -> list[FileState]:
         """The files that stay as they are, although they are not current."""
-        frames = (one for one in self.states if one.frame not in self._due)
-        return [one for one in (*frames, *self.parts) if one.state in (State.RETOUCHED, State.PROTECTED)]
+        frames = (file for file in self.states if file.frame not in self._due)
+        return [file for file in (*frames, *self.parts) if file.state in (State.RETOUCHED, State.PROTECTED)]
 
 
 def why_not_from_files(job: PlannedJob, parts: Sequence[Path], states: Iterable[FileState]) -> str:
     """No job has all frames. A movie can be made from their files instead, but a package follows a job."""
     is_package = job.package is not None and job.package.output in parts
     has_pictures = bool(job.scene.files) or ".png" in job.pattern.endings
-    if is_package or not has_pictures or any(one.state is State.PROTECTED for one in states):
+    if is_package or not has_pictures or any(file.state is State.PROTECTED for file in states):
         return f"all frames must be rendered again, because {parts[-1].name} needs them from one job"
     return ""
-
-
-def destination_key(destination: object) -> str:
-    return name_key(real_file(str(destination)))

@@ -9,12 +9,14 @@ from dataclasses import field
 from itertools import chain
 from pathlib import Path
 
-from mesh.engines.earlier_faults import FaultCondition
 from mesh.engines.file_map import is_generated
 from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.receipts import FileReceipt, is_below, real_file
 from mesh.jobs.results.recipes import Input, JobRecipe, Records, are_of_same_shot
+from mesh.jobs.results.version_rule import are_one_version
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.problems.problem import Topic
+from mesh.model.status import JobStatus
 from mesh.system.real_paths import real_path
 
 
@@ -73,18 +75,6 @@ def _sources(
                 yield newest.job, True
 
 
-def earlier_fault(old: JobRecipe, new: JobRecipe) -> str:
-    """Why the release that has rendered `old` may have got the scene of `new` wrong, or an empty string."""
-    if old.earlier_faults is not None:
-        return ""
-    applies: dict[str, bool] = {
-        FaultCondition.OTHER_SYSTEM: False,  # on a farm with other systems, `shot_recipe` has made it ALWAYS
-        FaultCondition.RESAVED: bool(old.resaved),
-    }
-    faults = (new.earlier_faults or {}).items()
-    return next((reason for condition, reason in faults if applies.get(condition, True)), "")
-
-
 def differences(records: Records, old: JobRecipe, new: JobRecipe) -> Iterator[str]:
     """Yield the reasons why two recipes may give other results. Each names a file or an option."""
     named: set[str] = set()
@@ -100,8 +90,18 @@ def _all_differences(records: Records, old: JobRecipe, new: JobRecipe) -> Iterat
     yield from chain([first], files) if (first := next(files, "")) else _other_order(records, old, new)
     yield from changed_inputs(records, late_inputs(old, new))
     for option in dict.fromkeys((*new.options, *old.options)):  # last, because a scene sets some of them
-        if new.options.get(option) != old.options.get(option):
+        if not _has_same_option(old, new, option):
             yield f"{option} changed" if " " in option else f"--{option} changed"
+
+
+def _has_same_option(old: JobRecipe, new: JobRecipe, option: str) -> bool:
+    """A request may state what the scene implies anyway, as the add-on does with the scene's name."""
+    if (option in old.options) == (option in new.options):
+        return bool(old.options.get(option) == new.options.get(option))
+    # An earlier release recorded nothing implied. If its scene implied another value, the scenes differ too.
+    implied = new.scan.get("implied") or {}
+    then = old.options.get(option, (old.scan.get("implied") or implied).get(option))
+    return bool(then == new.options.get(option, implied.get(option)))
 
 
 def _other_files(records: Records, old: JobRecipe, new: JobRecipe) -> Iterator[str]:
@@ -176,7 +176,7 @@ def versions_among(records: Records, files: Iterable[tuple[int, str]]) -> list[t
             by_job.setdefault(receipt.job, (receipt, set()))[1].add(frame)
     versions: list[tuple[FileReceipt, set[int]]] = []
     for receipt, frames in sorted(by_job.values(), key=lambda one: -one[0].unix_ms):
-        same = (one for one in versions if are_alike(records, receipt.job, one[0].job))
+        same = (one for one in versions if are_one_version(records, receipt.job, one[0].job))
         if (found := next(same, None)) is None:
             versions.append((receipt, frames))
         else:
@@ -192,7 +192,7 @@ def orphaned_files(records: Records, job: str, folder: str, frames: Container[in
     versions = {
         other
         for other in writers
-        if not (are_alike(records, other, job) or _are_namesakes(records, other, job))
+        if not (are_one_version(records, other, job) or _are_namesakes(records, other, job))
     }
     return [
         name
@@ -219,13 +219,7 @@ def _are_namesakes(records: Records, job: str, other: str) -> bool:
     return first is not None and second is not None and not are_of_same_shot(second, first)
 
 
-def are_alike(records: Records, job: str, other: str) -> bool:
-    """Whether two jobs are known to have the same recipe."""
-    first, second = records.recipe(job), records.recipe(other)
-    if job == other or not (first and second):
-        return job == other
-    return not (
-        earlier_fault(first, second)
-        or earlier_fault(second, first)
-        or any(differences(records, first, second))
-    )
+def why_outdated(job: JobStatus) -> str:
+    """The cause without the advice. A node up to 0.5.0 reports the two only as one message."""
+    causes = (problem.sentence for problem in job.problems if problem.topic == Topic.OUTDATED)
+    return job.outdated and next(causes, "a job that it depends on has changed")

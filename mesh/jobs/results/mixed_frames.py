@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 
 from mesh.jobs.results.collection import FrameWritten
-from mesh.jobs.results.freshness import are_alike
 from mesh.jobs.results.receipts import real_file
 from mesh.jobs.results.recipes import Records
+from mesh.jobs.results.version_rule import are_one_version
 from mesh.model.frames import frames_in_words
 
 
@@ -16,7 +16,11 @@ def old_files(records: Records, job: str, written: FrameWritten) -> list[str]:
 
     def is_current(file: str) -> bool:
         receipt = records.receipts.own(real_file(file))
-        return receipt is not None and receipt.epoch >= written.epoch and are_alike(records, receipt.job, job)
+        return (
+            receipt is not None
+            and receipt.epoch >= written.epoch
+            and are_one_version(records, receipt.job, job)
+        )
 
     return [file for file in written.kept if not is_current(file)]
 

@@ -31,6 +31,7 @@ from mesh.config.paths import Paths, anchored
 from mesh.config.volumes import Volume
 from mesh.engines.support.folders import walk_files
 from mesh.jobs.results.digests import Digests, mark_at, stamp_at
+from mesh.jobs.results.outputs import name_key
 from mesh.jobs.results.receipts import FileReceipt, Receipts, real_file
 from mesh.jobs.results.shot_facts import ShotRequest, VersionTag
 from mesh.jobs.results.shots import ShotIdentity, is_same_shot, recorded_paths
@@ -577,6 +578,14 @@ class Records:
                 if recipe := self.recipe(receipt.job):
                     shots[recipe.name].setdefault(name, receipt)
         return shots[shot]
+
+    def parts_in(self, folder: str, known: Collection[str]) -> Iterator[tuple[str, JobRecipe]]:
+        """The movies and packages that were written into an output folder, by name. `known` is as for `written_by`."""
+        self.written_by(folder, "", known)
+        for name, written in self._written[folder][1].items():
+            receipt = written.get(name_key(name))
+            if receipt and (recipe := self.recipe(receipt.job)) and recipe.shot:
+                yield name_key(name), recipe
 
     def refresh(self) -> None:
         """See later writes of files."""

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from mesh.jobs.results.outputs import name_key
-from mesh.jobs.results.recipes import JobRecipe
 from mesh.jobs.results.shot_facts import VersionTag
+from mesh.jobs.results.version_rule import version_keys
 from mesh.jobs.shots.facts import FrameClaim, ShotAddress, ShotRecords, Take, WrittenFile
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.delivery import UNDER_WAY, DeliveryState
@@ -232,33 +231,12 @@ def _versions(
 
 
 def _grouped(takes: Sequence[Take]) -> Iterable[list[Take]]:
-    """The one rule for what is a version. Jobs with the same tag are one. A job without a tag joins those with its content."""
-    tagged: dict[Hashable, str] = {}
-    if any(take.recipe and not take.recipe.version for take in takes):
-        tagged = {
-            _content(take.recipe): take.recipe.version.id
-            for take in takes
-            if take.recipe and take.recipe.version
-        }
+    """A take without a recipe is a version of its own."""
+    keys = version_keys({take.id: take.recipe for take in takes if take.recipe})
     groups: dict[Hashable, list[Take]] = defaultdict(list)
     for take in takes:
-        key: Hashable = take.id
-        if take.recipe and take.recipe.version:
-            key = take.recipe.version.id
-        elif take.recipe and (content := _content(take.recipe)) is not None:
-            key = tagged.get(content, content)
-        groups[key].append(take)
+        groups[keys.get(take.id, take.id)].append(take)
     return groups.values()
-
-
-def _content(recipe: JobRecipe) -> Hashable:
-    """None if it is not known, so that the job is a version of its own."""
-    named = [file for file in recipe.inputs if file.name and file.exists]
-    if not (named and recipe.options):
-        return None
-    inputs = frozenset((file.name, file.digest or file.mark) for file in named)
-    # An earlier release may have rendered the same files wrongly. An update records it if that is not so.
-    return json.dumps(recipe.options, sort_keys=True), inputs, bool(recipe.earlier_faults)
 
 
 # --- frames -----------------------------------------------------------------------------------------------

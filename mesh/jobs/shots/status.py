@@ -30,6 +30,8 @@ class ShotFinding:
     film: FilmPlace | None = None
     destination: str = ""
     """These two are as the job file has them now."""
+    remark: str = ""
+    """What else there is to say if the shot is up to date."""
 
 
 def status_of(history: ShotHistory, finding: ShotFinding | None = None) -> ShotStatus:
@@ -62,9 +64,7 @@ def _state(history: ShotHistory, activity: Activity | None, finding: ShotFinding
             return activity.state, _reason_of(activity, history)
         return ShotState.UNCHECKED, finding.obstacle or _what_is_lacking(history)
     if plan.action is UpdateAction.NONE and not plan.stays_stale:
-        return ShotState.UP_TO_DATE, plan.reason.removeprefix("up to date").strip().removeprefix(
-            "("
-        ).removesuffix(")")
+        return ShotState.UP_TO_DATE, finding.remark
     # A request compares the shot when its turn comes, so it covers whatever an update would submit now.
     has_request = activity is not None and any(job.is_request for job in activity.jobs)
     if activity and (plan.action is UpdateAction.CONTINUE or has_request):

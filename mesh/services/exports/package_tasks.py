@@ -13,7 +13,7 @@ from mesh.api.errors import RefusedByNode
 from mesh.engines.options import unpack
 from mesh.jobs.kinds.movie.sources import job_frames
 from mesh.jobs.kinds.package.checking import check_package
-from mesh.jobs.kinds.package.encoding import encoding_options, submit_encoding
+from mesh.jobs.kinds.package.encoding import encoding_options, finished_encoding, submit_encoding
 from mesh.jobs.kinds.package.making import PackageProgress, build_package
 from mesh.jobs.results.destination import check_within
 from mesh.jobs.results.ownership import Owners
@@ -55,11 +55,14 @@ def submit_package(client: ApiClient, owners: Owners, new: NewPackage) -> Delive
         checked.source,
         terms=replace(checked.source.terms, ticket=new.request.ticket, recipe=new.request.recipe),
     )
-    with staging_folder(prefix="mesh-package-") as work:
-        job = submit_encoding(client, replace(checked, source=source), work, lambda _: None, attached=True)
-    order = PackageOrder(
-        replace(new.request, recipe=""), checked.subtitles.start if checked.subtitles.tracks else None
-    )
+    order = PackageOrder(new.request, checked.subtitles.start if checked.subtitles.tracks else None)
+    job = finished_encoding(client, checked, output) if new.request.update and new.request.recipe else ""
+    if not job:
+        order = replace(order, request=replace(new.request, recipe=""))
+        with staging_folder(prefix="mesh-package-") as work:
+            job = submit_encoding(
+                client, replace(checked, source=source), work, lambda _: None, attached=True
+            )
     destination = Destination(str(output), overwrite=True, within=new.request.within)
     return DeliveryRecord(JobId(bytes.fromhex(job)), destination, place, package=order)
 
@@ -100,10 +103,13 @@ def write_package(client: ApiClient, record: DeliveryRecord, report: Callable[[E
     def progress(update: PackageProgress) -> None:
         report(ExportReport(update.text, playlist=update.playlist))
 
-    changes = _changes(client, records, job, manifest.inputs.job.hex())
-    recipe = records.renewed(job)
+    # A job that is used again gets its new recipe only now, because the old one describes the package that is being replaced.
+    draft = order.request.recipe if order.request.recipe and records.recipe(order.request.recipe) else ""
+    changes = _changes(client, records, draft or job, manifest.inputs.job.hex())
+    recipe = records.renewed(draft or job)
     made = build_package(client, checked, progress, encoded_by=job)
-    if recipe is not None:
-        with suppress(OSError):  # the package is written all the same
-            records.save(job, recipe)
+    with suppress(OSError):  # the package is written all the same
+        if recipe is not None:
+            records.save(draft or job, recipe)
+        records.file(draft, job, manifest.build)
     report(ExportReport(notes=(*changes, *checked.warnings, *made.warnings), playlist=made.playlist))

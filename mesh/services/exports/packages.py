@@ -41,10 +41,15 @@ class ShotPackages:
         task = ExportTask("The package", (), new_package=NewPackage(shot.hex(), request))
         await run_worker(self._node, task, self._node.paths.home, take)
         (record,) = filter(None, records)
+        is_new = record.package is None or not record.package.request.recipe
         try:
-            await self._deliveries.deliver_package(record, self._deliveries.requested_ns(shot))
+            # The request of a job that is used again is made now, and not when its shot was submitted.
+            await self._deliveries.deliver_package(
+                record, self._deliveries.requested_ns(shot) if is_new else 0
+            )
         except MeshError:
-            self._node.feed(DeleteJob(record.job))
+            if is_new:
+                self._node.feed(DeleteJob(record.job))
             raise
         return record.job
 

@@ -14,6 +14,7 @@ from mesh.api.bodies.jobs import Resubmission, ResubmitRequest
 from mesh.engines.contract import NoBuild
 from mesh.errors import MeshError
 from mesh.jobs.results.recipes import Records
+from mesh.model.controls import scout_frames
 from mesh.model.frames import covers, parse_frames
 from mesh.model.ids import JobId, short
 from mesh.model.kinds import Kind, Succession, kind_of, rules_of
@@ -36,6 +37,14 @@ class BakeIsReused(MeshError):
     """{name} was not resubmitted, because the farm reuses an identical bake. Bake it again with: mesh rerender {job} --frames all"""
 
     kind = "BakeIsReused"
+
+
+def _follows_scout_frames(old: JobView, changes: ResubmitRequest) -> bool:
+    """Whether only the frames are asked for that the job's scout frames held back. The user has seen those already."""
+    if not (old.controls.scout and changes.frames):
+        return False
+    held_back = set(old.manifest.frames).difference(scout_frames(old.manifest.frames, old.controls.scout))
+    return held_back.issuperset(parse_frames(changes.frames))
 
 
 class Resubmitter:
@@ -134,6 +143,8 @@ class Resubmitter:
                 unlisted=old.unlisted and kind in (Kind.SEGMENTS, Kind.PACKAGE),
                 part_of=self._newest(owner).hex() if owner else "",
             )
+            if _follows_scout_frames(old, changes):
+                terms = replace(terms, scout=0)
             try:
                 return successor_request(plan, terms, replace(changes, submitter=self._submitter), mesh)
             except NoBuild:

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import replace
-from typing import Any, Protocol, runtime_checkable
 
 from mesh.api.bodies.core import JobPlan, SubmitRequest
 from mesh.api.bodies.jobs import ResubmitRequest
@@ -14,7 +13,7 @@ from mesh.engines.contract import NoBuild
 from mesh.engines.earlier_faults import HasEarlierFaults
 from mesh.engines.jpeg2000_options import Jpeg2000Options, group_size
 from mesh.engines.movie_options import MovieOptions
-from mesh.engines.options import pack, unpack
+from mesh.engines.options import DependsOnFrames, pack, unpack
 from mesh.engines.registry import engine
 from mesh.errors import MeshError
 from mesh.jobs.submission import choose_build, known_builds, picture_for, submitter
@@ -30,15 +29,6 @@ from mesh.model.words import listed
 from mesh.sched.view_types import JobView
 
 (_CORRECTIONS,) = feature_names(Feature.SCENE_CORRECTIONS)
-
-
-@runtime_checkable
-class DependsOnFrames(Protocol):
-    """An engine has this method if its planned options depend on the requested frames."""
-
-    def for_frames(self, options: Any, frames: Sequence[int]) -> Any:
-        """Return the options for these frames of a job. Some of the job's own frames must still look as they did."""
-        ...
 
 
 class FramesNotReplaced(MeshError):

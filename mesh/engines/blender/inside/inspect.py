@@ -96,6 +96,7 @@ def look(
     with saved.reading() if mode == "live" else nullcontext(), listing_saved() as in_file:
         links = open_at_home(file, mapped or {})
     has_unkeyed = bool(saved.replaced())
+    open_scene = scene_name(bpy.context.scene)
     scan = Scan(links)
     second_scan = Scan()
     problems = [against_size(scene_called(wishes.get("scene", "")), wishes.get("size"))]
@@ -146,6 +147,7 @@ def look(
         "rate": scene.render.fps / scene.render.fps_base,
         "view": describe_view(scene),
         "scenes": list(by_name(bpy.data.scenes)),
+        "open_scene": open_scene,
         "linked_scenes": {other.name_full: other.name for other in bpy.data.scenes if other.library},
         "unknown_format": unknown_format,
         "unsaved": unsaved,

@@ -23,14 +23,25 @@ from mesh.media.subtitles.reading import read_tracks
 from mesh.media.subtitles.request import NO_SUBTITLES, SubtitleReader, SubtitleRequest, SubtitleUse
 from mesh.model.look import Look
 
-OVERWRITE_IT = "Add --overwrite to replace it"
-
 
 class BadMovie(MeshError):
     """The movie {file} cannot be made: {reason}."""
 
     kind = "BadMovie"
     exit_code = ExitCode.USAGE
+
+
+class MovieExists(BadMovie):
+    """The movie {file} cannot be made: {reason}."""
+
+    kind = "BadMovie"
+
+    def __init__(self, file: object, *, has_update: bool = False) -> None:
+        """`has_update` says whether the command has that option."""
+        advice = "Add --overwrite to replace it"
+        if has_update:
+            advice = "Add --update to replace it if it is stale, or --overwrite to replace it anyway"
+        super().__init__(file=file, reason=f"it already exists. {advice}")
 
 
 class NoEncoder(MeshError):
@@ -156,6 +167,6 @@ def _check_output(wish: MovieWish) -> None:
     if "#" in file.name or file.is_dir():
         raise BadMovie(file=file, reason="its name must not be a folder or contain #. Choose another")
     if file.exists() and not (wish.overwrite or wish.update):
-        raise BadMovie(file=file, reason=f"it already exists. {OVERWRITE_IT}")
+        raise MovieExists(file)
     with work_folder(OutputPattern(file.parent, file.stem, (file.suffix,))):
         pass

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
@@ -9,6 +10,7 @@ from blake3 import blake3
 
 from mesh.api.bodies.core import JobAction, SubmitRequest
 from mesh.api.client import ApiClient
+from mesh.api.errors import RefusedByNode
 from mesh.engines.jpeg2000_options import (
     ENGINE,
     FINGERPRINTS_FILE,
@@ -24,9 +26,11 @@ from mesh.jobs.kinds.movie.submitting import view_files, written_file
 from mesh.jobs.kinds.package.checking import CheckedPackage
 from mesh.jobs.submission import find_build, submitter
 from mesh.model.inputs import Inputs
+from mesh.model.kinds import Kind
 from mesh.model.look import Look
 from mesh.model.status import JobState
 from mesh.model.traits import Picture
+from mesh.model.verdict import Verdict
 
 
 def encoding_options(checked: CheckedPackage) -> Jpeg2000Options:
@@ -96,6 +100,31 @@ def submit_encoding(
         else Inputs(source.job, source.frames, source.picture, options.group),
     )
     return client.submit(request).job.hex()
+
+
+def finished_encoding(client: ApiClient, checked: CheckedPackage, output: Path) -> str:
+    """The job of the same shot that has encoded exactly these pictures for the package at `output`, if any.
+
+    A title, a sound or a subtitle changes no picture. A supplement is always encoded, because its original may have changed.
+    """
+    source, options = checked.source, encoding_options(checked)
+    if source.job is None or checked.original is not None:
+        return ""
+    for job in client.jobs():
+        is_its_package = (job.kind, job.part_of, job.destination) == (
+            Kind.PACKAGE,
+            source.job.hex(),
+            str(output),
+        )
+        if is_its_package and job.verdict is Verdict.CURRENT:
+            with suppress(RefusedByNode):  # its files were evicted
+                plan = client.plan(job.job)
+                manifest, inputs = plan.manifest, plan.manifest.inputs
+                is_supplement = any(file.path == FINGERPRINTS_FILE and file.size for file in plan.files)
+                has_its_frames = inputs is not None and tuple(inputs.frames) == tuple(source.frames)
+                if has_its_frames and manifest.options == pack(options) and not is_supplement:
+                    return job.job
+    return ""
 
 
 def _resume(client: ApiClient, name: str) -> str | None:

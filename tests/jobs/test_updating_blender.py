@@ -1,4 +1,4 @@
-"""Known faults of `--update` that need a stand-in for Blender, which cannot run in the process of `tests/week/test_known_faults.py`."""
+"""What `--update` plans for Blender shots, with a stand-in for Blender."""
 
 from __future__ import annotations
 
@@ -13,7 +13,6 @@ from mesh.engines.contract import Build
 from tests.engines.test_blender import FACTS
 from tests.jobs.test_updating import update
 from tests.support.blender_stand_in import write_stand_in
-from tests.support.known_faults import expect, known_fault
 
 pytest_plugins = ("tests.support.cli_fixtures",)
 
@@ -46,7 +45,6 @@ def update_shot(**keys):
     return update(".", file="shot.blend", name="shot", format=[], **keys)
 
 
-@known_fault
 def test_the_command_line_keeps_the_frames_of_the_panel():
     """The panel always names the scene."""
     save_shot()
@@ -54,10 +52,9 @@ def test_the_command_line_keeps_the_frames_of_the_panel():
 
     shot = update_shot()
 
-    expect(not shot.frames, shot)
+    assert not shot.frames, shot
 
 
-@known_fault
 def test_an_update_of_the_frame_at_a_cut_keeps_the_frame_of_the_animation():
     save_shot(**CUT_AT_FRAME_2)
     assert update_shot().frames == "1-3"
@@ -65,4 +62,4 @@ def test_an_update_of_the_frame_at_a_cut_keeps_the_frame_of_the_animation():
 
     shot = update_shot(frames="2")
 
-    expect(not shot.frames, shot)
+    assert not shot.frames, shot
