@@ -6,6 +6,7 @@ import re
 from dataclasses import fields, is_dataclass, replace
 from typing import Any, TypeVar, cast
 
+from mesh.api.older_machines import machine_problems
 from mesh.model.delivery import DeliveryState
 from mesh.model.problems.kinds import job_controls, job_results, reported
 from mesh.model.problems.problem import FARM, Problem, Topic, message_of
@@ -30,7 +31,8 @@ def _adapted(value: Any) -> Any:
     if isinstance(value, JobStatus):
         return job_with_problems(value)
     if isinstance(value, MeshStatus):
-        return replace(value, jobs=_adapted(value.jobs), problems=farm_problems(value.alone))
+        problems = (*farm_problems(value.alone), *machine_problems(value.nodes))
+        return replace(value, jobs=_adapted(value.jobs), problems=problems)
     if isinstance(value, tuple):
         return tuple(map(_adapted, value))
     if is_dataclass(value) and not isinstance(value, type):
