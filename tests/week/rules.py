@@ -188,8 +188,13 @@ def commands_follow_their_jobs(studio: Studio, seen: Observation) -> Iterator[st
             status = seen.views[command.machine].get(studio.ids[job.newest])
             reasons = (status.waiting, status.delivery_waiting) if status else ()
             is_queued = status is not None and status.is_queued
-            if not is_queued and not any(reason and _masked(reason) in _masked(output) for reason in reasons):
+            if not is_queued and not any(_is_printed(reason, output) for reason in reasons):
                 yield f"a command does not say why {job} waits {reasons}: {output}"
+
+
+def _is_printed(reason: str, output: str) -> bool:
+    """A status joins a problem's sentence and its fixes with semicolons, and a command prints a line for each."""
+    return bool(reason) and all(_masked(part) in _masked(output) for part in reason.split("; "))
 
 
 def _masked(text: str) -> str:
