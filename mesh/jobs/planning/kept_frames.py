@@ -7,16 +7,16 @@ from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 
 from mesh.api.bodies.plans import NoteKind, PlanNote
 from mesh.api.client import ApiClient
 from mesh.api.errors import RefusedByNode
 from mesh.engines.payloads.complete import is_complete
-from mesh.jobs.planning.file_states import Comparison
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.planning.shot_recipes import shot_recipe
-from mesh.jobs.results.freshness import frame_files, why_outdated
+from mesh.jobs.results.freshness import frame_files, why_other_version, why_outdated
 from mesh.jobs.results.mixed_frames import mixed_frames_text
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.receipts import is_below
@@ -39,7 +39,7 @@ def kept_frame_notes(
     skipped, tail = wanted.difference(job.frames), {one.frame for one in written.values()} - wanted
     if not (skipped or tail):
         return
-    shot = Comparison(records, {}, shot_recipe(job, records))
+    today = shot_recipe(job, records)
     writers: dict[str, set[int]] = defaultdict(set)
     for frame, path in frame_files(job.pattern, skipped | tail):
         if (receipt := records.receipts.newest(path)) and os.path.exists(path):
@@ -51,7 +51,8 @@ def kept_frame_notes(
             writers[writer] |= frames
     for writer, frames in writers.items():
         recipe = records.recipe(writer)
-        name, reason, stale = recipe.name if recipe else "", shot.why_stale(writer) if recipe else "", frames
+        name, stale = recipe.name if recipe else "", frames
+        reason = why_other_version(records, recipe, today, job.scene.look_key) if recipe else ""
         with suppress(RefusedByNode):  # the job was deleted
             if client is not None and not reason:
                 status, requests = client.job(writer).status, client.results(writer, 0).rerenders
@@ -88,10 +89,16 @@ def mixed_frame_notes(job: PlannedJob, records: Records) -> Iterator[PlanNote]:
     kept = [(frame, path) for frame, path in files if is_complete(Path(path))]
     if not kept:
         return
-    shot, mixed = Comparison(records, {}, shot_recipe(job, records)), {}
+    today, mixed = shot_recipe(job, records), {}
+
+    @cache
+    def is_todays(writer: str) -> bool:
+        recipe = records.recipe(writer)
+        return recipe is not None and not why_other_version(records, recipe, today, job.scene.look_key)
+
     for frame, path in kept:
         receipt = records.receipts.newest(path)
-        if receipt is None or shot.why_stale(receipt.job):
+        if receipt is None or not is_todays(receipt.job):
             mixed[frame] = path
     if mixed:
         yield PlanNote(NoteKind.OUTPUT, mixed_frames_text(mixed.keys(), mixed[min(mixed)]), job.name)

@@ -32,7 +32,7 @@ from mesh.jobs.results.shots import (
     shot_address,
     shown_scene,
 )
-from mesh.jobs.results.versions import existing_versions, shot_key, version_numbers
+from mesh.jobs.results.versions import shot_key, with_versions
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.frames import parse_frames
 from mesh.model.status import ENDED, JobState, JobStatus
@@ -96,7 +96,7 @@ class Namesakes:
         if occupants:
             return _check(job, requested, occupants, job.scene.frames, _output_option(job))
         # Nothing would be replaced, but all version folders are one destination.
-        for folder in _with_versions(job.pattern.folder):
+        for folder in with_versions(job.pattern.folder):
             pattern = replace(job.pattern, folder=folder)
             there = replace(requested, destination=real_file(str(pattern)))
             occupants = [*self._writers(there, self._written(job.name, pattern))]
@@ -368,10 +368,3 @@ def _sequence(destination: str) -> str:
 
 def _folder_key(destination: str) -> str:
     return name_key(os.path.dirname(real_file(destination)))
-
-
-def _with_versions(folder: Path) -> list[Path]:
-    """An output folder, followed by its other versions, the newest first."""
-    parent = folder.parent if version_numbers(Path(folder.name)) else folder
-    versions = (parent / version for version in existing_versions(f"{parent}{os.sep}"))
-    return list(dict.fromkeys((folder, *versions, parent)))

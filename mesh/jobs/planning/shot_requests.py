@@ -5,19 +5,17 @@ from __future__ import annotations
 import os
 import secrets
 from collections.abc import Iterable, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
 from mesh.api.convert import Json, to_json
 from mesh.engines.options import DependsOnFrames
 from mesh.jobs.planning.plan import PlannedJob, ShotUpdate
-from mesh.jobs.results.freshness import differences
+from mesh.jobs.results.freshness import why_other_version
 from mesh.jobs.results.outputs import DEFAULT_FOLDER
 from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.results.shot_facts import ShotRequest, VersionTag
-from mesh.jobs.results.version_rule import earlier_fault
-from mesh.jobs.results.versions import existing_versions, version_numbers
+from mesh.jobs.results.versions import with_versions
 from mesh.jobs.shots.history import ShotHistory, Version
 from mesh.jobs.shots.loading import ShotLoader
 from mesh.jobs.spec.job_spec import JobSpec
@@ -124,7 +122,7 @@ def version_tag(
     for take in reversed(history.standing):
         version = history.version_of(take.id)
         if version and take.recipe and version not in reasons:
-            reasons[version] = _difference(records, take.recipe, today, job.scene.look_key)
+            reasons[version] = why_other_version(records, take.recipe, today, job.scene.look_key)
             if version.tag and not reasons[version]:
                 return version.tag
     reason = update.reason if update and update.is_stale else next(iter(reasons.values()), "")
@@ -134,9 +132,7 @@ def version_tag(
 def history_of_planned(job: PlannedJob, loader: ShotLoader) -> ShotHistory:
     """The history of the shot that a job is planned for, with the version folders that its output has now."""
     folder = Path(real_path(job.pattern.folder))
-    parent = folder.parent if version_numbers(Path(folder.name)) else folder
-    others = [str(parent / version) for version in existing_versions(f"{parent}{os.sep}")]
-    return loader.at(job.name, str(folder), job.pattern.stem, (str(parent), *others))
+    return loader.at(job.name, str(folder), job.pattern.stem, map(str, with_versions(folder)))
 
 
 def within_its_shot(job: PlannedJob, loader: ShotLoader) -> PlannedJob:
@@ -166,18 +162,3 @@ def _tag_of(jobs: Iterable[str], records: Records) -> VersionTag | None:
     """The jobs have several tags if their scene was only saved between two submissions that were no updates."""
     tags = (recipe.version for recipe in map(records.recipe, jobs) if recipe and recipe.version)
     return max(tags, key=lambda tag: (tag.number, tag.id), default=None)
-
-
-def _difference(records: Records, old: JobRecipe, today: JobRecipe, look: str) -> str:
-    """The first reason why the two may give other frames, or an empty string."""
-    if old.request and old.request.look != look:
-        return "the view or the format changed"
-    # A large file that has another size need not be read.
-    sizes = {file.path: file.stamp.partition(" ")[0] for file in old.inputs if file.stamp}
-    for file in today.inputs:
-        size = file.stamp.partition(" ")[0]
-        if file.name and size and sizes.get(file.path, size) != size:
-            return f"{file.name} changed"
-    with suppress(OSError):
-        return next(differences(records, old, today), "") or earlier_fault(old, today)
-    return "its files could not be compared"

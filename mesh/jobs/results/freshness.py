@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator
+from contextlib import suppress
 from dataclasses import field
 from itertools import chain
 from pathlib import Path
@@ -13,7 +14,7 @@ from mesh.engines.file_map import is_generated
 from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.receipts import FileReceipt, is_below, real_file
 from mesh.jobs.results.recipes import Input, JobRecipe, Records, are_of_same_shot
-from mesh.jobs.results.version_rule import are_one_version
+from mesh.jobs.results.version_rule import are_one_version, earlier_fault, has_same_option
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.problems.problem import Topic
 from mesh.model.status import JobStatus
@@ -75,6 +76,15 @@ def _sources(
                 yield newest.job, True
 
 
+def why_other_version(records: Records, old: JobRecipe, today: JobRecipe, look: str) -> str:
+    """The first reason why a request is not of the version of `old`, or an empty string. Any other bytes count as a change."""
+    if old.request and old.request.look != look:
+        return "the view or the format changed"
+    with suppress(OSError):
+        return next(differences(records, old, today), "") or earlier_fault(old, today)
+    return "its files could not be compared"
+
+
 def differences(records: Records, old: JobRecipe, new: JobRecipe) -> Iterator[str]:
     """Yield the reasons why two recipes may give other results. Each names a file or an option."""
     named: set[str] = set()
@@ -90,18 +100,8 @@ def _all_differences(records: Records, old: JobRecipe, new: JobRecipe) -> Iterat
     yield from chain([first], files) if (first := next(files, "")) else _other_order(records, old, new)
     yield from changed_inputs(records, late_inputs(old, new))
     for option in dict.fromkeys((*new.options, *old.options)):  # last, because a scene sets some of them
-        if not _has_same_option(old, new, option):
+        if not has_same_option(old, new, option):
             yield f"{option} changed" if " " in option else f"--{option} changed"
-
-
-def _has_same_option(old: JobRecipe, new: JobRecipe, option: str) -> bool:
-    """A request may state what the scene implies anyway, as the add-on does with the scene's name."""
-    if (option in old.options) == (option in new.options):
-        return bool(old.options.get(option) == new.options.get(option))
-    # An earlier release recorded nothing implied. If its scene implied another value, the scenes differ too.
-    implied = new.scan.get("implied") or {}
-    then = old.options.get(option, (old.scan.get("implied") or implied).get(option))
-    return bool(then == new.options.get(option, implied.get(option)))
 
 
 def _other_files(records: Records, old: JobRecipe, new: JobRecipe) -> Iterator[str]:

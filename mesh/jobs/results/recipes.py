@@ -546,6 +546,9 @@ class Records:
         """Whether two inputs are known to have the same content."""
         if then.mark and then.mark == now.mark:
             return True
+        sizes = {file.stamp.partition(" ")[0] for file in (then, now) if file.stamp}
+        if len(sizes) > 1 and not (then.digest and now.digest):  # a large file need not be read
+            return False
         first, second = (file if file.digest else self.with_digests([file])[0] for file in (then, now))
         return bool(first.digest) and first.digest == second.digest
 

@@ -27,6 +27,13 @@ def existing_versions(output: str | None) -> list[str]:
     return []
 
 
+def with_versions(folder: Path) -> list[Path]:
+    """Return an output folder, followed by its other versions, the newest first, and then the folder that holds them."""
+    parent = folder.parent if _VERSION.fullmatch(folder.name) else folder
+    versions = (parent / version for version in existing_versions(f"{parent}{os.sep}"))
+    return list(dict.fromkeys((folder, *versions, parent)))
+
+
 def next_version(
     output: str | None, *, reserve: bool = True, is_taken: Callable[[str], bool] = lambda _: False
 ) -> str:
