@@ -25,6 +25,11 @@ class Verdict(StrEnum):
     REPLACED = "replaced"
     RESUBMITTED = "resubmitted"
 
+    @property
+    def word(self) -> str:
+        """For people. "Current" would suggest that the scene was compared, and no verdict knows that."""
+        return "delivered" if self is Verdict.CURRENT else self.value
+
 
 class VerdictFacts(Protocol):
     """The fields of `JobStatus` that decide."""

@@ -200,11 +200,11 @@ def test_a_shot_has_one_row_which_mentions_older_jobs_that_have_a_problem_or_wor
         (shot[0]["name"], *row_end(shot, shot[0])) for shot in listed_shots(to_json(mesh_status(jobs=jobs)))
     ] == [
         ("kitchen", "waiting", "NONE"),
-        ("garden", "current, 1 paused", "NONE"),
-        ("kitchen", "current, 1 failed", "ERROR"),
-        ("kitchen", "current", "NONE"),
+        ("garden", "delivered, 1 paused", "NONE"),
+        ("kitchen", "delivered, 1 failed", "ERROR"),
+        ("kitchen", "delivered", "NONE"),
         ("attic", "cancelled", "NONE"),
-        ("roof", "current, 1 cancelled", "NONE"),
+        ("roof", "delivered, 1 cancelled", "NONE"),
     ]
 
 

@@ -46,7 +46,7 @@ def test_a_shot_has_no_check_mark_until_its_movie_is_written(film):
 
     assert submit(film, [SHOT], "--update")[0] == 0
 
-    until(film, lambda: row(film) == (True, "current"))
+    until(film, lambda: row(film) == (True, "delivered"))
 
 
 def test_a_row_names_its_frames_while_others_are_from_an_earlier_version(film):
@@ -56,8 +56,8 @@ def test_a_row_names_its_frames_while_others_are_from_an_earlier_version(film):
     edit(film, "hall")
 
     assert submit(film, ["hall"], "--update")[0] == 1
-    until(film, lambda: row(film, "hall")[1] == "frame 1 current")
+    until(film, lambda: row(film, "hall")[1] == "frame 1 delivered")
 
     retouched.unlink()
     assert submit(film, ["hall"], "--update")[0] == 0
-    until(film, lambda: row(film, "hall") == (True, "current"))
+    until(film, lambda: row(film, "hall") == (True, "delivered"))

@@ -212,6 +212,11 @@ def verdict_of(job):
     return "current" if is_current else job["state"]
 
 
+def _word(job):
+    """ "Current" would suggest that the scene was compared, and no verdict knows that."""
+    return "delivered" if verdict_of(job) == "current" else verdict_of(job)
+
+
 def verdict_notes(job, now):
     """Yield what the icon does not show: the age of the verdict."""
     if job.get("verdict_ms"):
@@ -273,12 +278,12 @@ def _leaves_older_frames(newest: dict, jobs: list[dict]) -> bool:
 def row_end(shot, leading, jobs=()):
     """The text and the icon at the end of a shot's row. An older job is mentioned if it has a problem or work left."""
     newest, *older = shot
-    text = f"{100 * leading['fraction']:.0f} %" if verdict_of(leading) == "running" else verdict_of(leading)
+    text = f"{100 * leading['fraction']:.0f} %" if verdict_of(leading) == "running" else _word(leading)
     if leading is not newest:
         text = f"{'movie' if leading.get('movie') else 'package'} {text}"
-    elif text == "current" and _leaves_older_frames(newest, jobs):
+    elif text == "delivered" and _leaves_older_frames(newest, jobs):
         # The other frames may be current too, because the status does not say whether the scene has changed.
-        text = f"{'frames' if newest['frames_total'] > 1 else 'frame'} {newest['frames']} current"
+        text = f"{'frames' if newest['frames_total'] > 1 else 'frame'} {newest['frames']} delivered"
     if newest.get("awaits_turn") and (newest["queue"] or {}).get("waits"):
         text = newest["queue"]["label"]
     troubled = [verdict_of(job) for job in older if job_icon(job) == "ERROR"]

@@ -32,8 +32,8 @@ def status(once: bool, as_json: bool, follow: bool) -> None:
     """Show a live view of nodes, jobs and events.
 
     The view shows what each node is rendering, and each job's progress and remaining time. Problems come first. Select a
-    machine or a job with the arrow keys, and open it with Enter. The last line lists the keys that manage it, / filters the
-    lists, and ? lists all keys. Press q or Ctrl-C to exit; rendering continues.
+    machine or a job with the arrow keys, and open it with Enter. The last line lists the keys that manage it, F shows the
+    shots, / filters the lists, and ? lists all keys. Press q or Ctrl-C to exit; rendering continues.
 
     \b
     Examples:

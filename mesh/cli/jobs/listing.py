@@ -44,7 +44,9 @@ _ENOUGH = 40
 
 
 _WORDS: dict[str, JobState | Verdict] = {one.value: one for one in JobState}
-_WORDS |= {one.value: one for one in Verdict if one.value not in _WORDS}
+_WORDS |= {one.word: one for one in Verdict if one.word not in _WORDS}
+_ACCEPTED = _WORDS | {Verdict.CURRENT.value: Verdict.CURRENT}
+"""Scripts use the verdict's name in JSON."""
 
 
 class States(click.ParamType[tuple[JobState | Verdict, ...]]):
@@ -58,7 +60,7 @@ class States(click.ParamType[tuple[JobState | Verdict, ...]]):
         if isinstance(value, tuple):
             return value
         try:
-            return tuple(dict.fromkeys(_WORDS[part.strip().lower()] for part in value.split(",")))
+            return tuple(dict.fromkeys(_ACCEPTED[part.strip().lower()] for part in value.split(",")))
         except KeyError:
             self.fail(f"{value!r} is not a list of states; choose from {', '.join(_WORDS)}", param, ctx)
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, nullcontext
 from itertools import groupby
@@ -25,10 +24,10 @@ from mesh.jobs.results.recipes import Records
 from mesh.jobs.shots.loading import ShotLoader
 from mesh.jobs.shots.status import other_submitters
 from mesh.migration.formats import check_formats
-from mesh.model.ids import short
-from mesh.model.shots import ShotState, ShotStatus, VersionStatus
+from mesh.model.shots import ShotStatus
 from mesh.model.status import MeshStatus
-from mesh.model.words import clock, duration, harmless, listed, plural
+from mesh.model.words import harmless, listed, plural
+from mesh.ui.shot_rows import SHOT_TITLES, VERSION_TITLES, shot_cells, state_counts, version_cells
 
 _JOB_FILE = ".toml"
 
@@ -109,28 +108,11 @@ def _print_films(found: Sequence[ShotStatus]) -> None:
     for shot in found:
         _print_details(shot)
     if len(found) > 1:
-        counts = {state: sum(shot.state is state for shot in found) for state in ShotState}
-        summary = ", ".join(f"{count} {_in_words(state)}" for state, count in counts.items() if count)
-        click.echo(f"\n{plural(len(found), 'shot')}: {summary}.")
+        click.echo(f"\n{plural(len(found), 'shot')}: {state_counts(found)}.")
 
 
 def _print_rows(rows: Sequence[ShotStatus]) -> None:
-    names = [shot.name for shot in rows]
-    cells = [
-        (
-            shot.name
-            if names.count(shot.name) == 1
-            else f"{shot.name} ({os.path.dirname(shot.destination)})",
-            shot.frames,
-            _version_cell(shot.version),
-            _in_words(shot.state),
-            "" if shot.seconds_left is None else duration(shot.seconds_left),
-            shot.reason,
-        )
-        for shot in rows
-    ]
-    titles = ("Shot", "Frames", "Version", "State", "Left", "Reason")
-    print_table(titles, [[harmless(cell) for cell in row] for row in cells])
+    print_table(SHOT_TITLES, [[harmless(cell) for cell in row] for row in shot_cells(rows)])
 
 
 def _print_details(shot: ShotStatus) -> None:
@@ -141,20 +123,5 @@ def _print_details(shot: ShotStatus) -> None:
 def _print_versions(shot: ShotStatus) -> None:
     _print_rows([shot])
     click.echo(harmless(f"Frames: {shot.destination}") + "\n")
-    rows = [[harmless(cell) for cell in _version_row(version)] for version in reversed(shot.versions)]
-    print_table(("Version", "Submitted", "Holds", "Will write", "Jobs", "Reason"), rows)
+    print_table(VERSION_TITLES, [[harmless(cell) for cell in row] for row in version_cells(shot)])
     _print_details(shot)
-
-
-def _version_row(version: VersionStatus) -> tuple[str, ...]:
-    jobs = " ".join(short(bytes.fromhex(job)) for job in version.jobs)
-    submitted = clock(version.submitted_ms) if version.submitted_ms else ""
-    return _version_cell(version.number), submitted, version.held, version.coming, jobs, version.reason
-
-
-def _version_cell(number: int | None) -> str:
-    return "-" if number is None else str(number)
-
-
-def _in_words(state: ShotState) -> str:
-    return state.value.replace("-", " ")

@@ -244,7 +244,7 @@ def _job_row(status: JobStatus, now: float) -> JobRow:
     job = as_shown(status)
     explanations = explain_job(job, now)
     urgency = job_urgency(job, explanations)
-    keywords = (job.name, job.short, job.state, job.verdict, job.submitter, job.category, job.file)
+    keywords = (job.name, job.short, job.state, job.verdict.word, job.submitter, job.category, job.file)
     return FarmRow(
         id=job.job,
         record=job,

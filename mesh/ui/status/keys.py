@@ -20,6 +20,7 @@ from mesh.ui.status.screens.log import LogScreen
 from mesh.ui.status.screens.machine import MachineScreen
 from mesh.ui.status.screens.overview import OverviewScreen
 from mesh.ui.status.screens.problems import ProblemsScreen
+from mesh.ui.status.screens.shots import ShotScreen, ShotsScreen
 from mesh.ui.status.screens.sites import SitesScreen
 from mesh.ui.status.screens.viewed_job import ViewedJob
 from mesh.ui.status.state import TextPrompt, ViewState
@@ -128,6 +129,26 @@ def _open(state: ViewState) -> Effect | None:
     if isinstance(subject, NodeStatus):
         return lambda: state.open(MachineScreen(subject.node))
     return lambda: state.open(JobScreen(ViewedJob(subject.job)))
+
+
+def _open_shot(state: ViewState) -> Effect | None:
+    screen = state.screen
+    if not isinstance(screen, ShotsScreen) or not (shot := screen.selected):
+        return None
+    return lambda: state.open(ShotScreen(screen.viewed, shot))
+
+
+def _show_shots(state: ViewState) -> Effect | None:
+    if isinstance(state.screen, ShotsScreen | ShotScreen):
+        return None
+    return lambda: state.open(ShotsScreen())
+
+
+def _compare(state: ViewState) -> Effect | None:
+    screen = state.screen
+    if not isinstance(screen, ShotsScreen | ShotScreen) or screen.viewed.is_comparing:
+        return None
+    return screen.viewed.compare
 
 
 def _log(state: ViewState) -> Effect | None:
@@ -245,7 +266,8 @@ BINDINGS: dict[str, tuple[KeyBinding, ...]] = {
         KeyBinding(("home", "g"), "", "Go to the start.", _move(-ALL_ROWS)),
         KeyBinding(("end", "G"), "", "Go to the end.", _move(ALL_ROWS)),
         KeyBinding(("\t",), "", "Switch between machines and jobs.", _switch_list),
-        KeyBinding(("\n",), "open", "Open the selected job or machine.", _open),
+        KeyBinding(("\n",), "open", "Open the selected job, machine or shot.", _open),
+        KeyBinding(("\n",), "open", "", _open_shot),
         KeyBinding(("escape",), "back", "Clear the filter, go back, or clear the selection.", _back),
         KeyBinding(("escape",), "", "", _deselect),
     ),
@@ -259,6 +281,9 @@ BINDINGS: dict[str, tuple[KeyBinding, ...]] = {
     "Problems": (
         KeyBinding(("x",), "fix", "Run a fix of the selected job, machine or problem, after you confirm.", _fix),
         KeyBinding(("P",), "", "Show all problems with their fixes.", _always(lambda state: state.open(ProblemsScreen()))),
+    ),
+    "Shots": (
+        KeyBinding(("C",), "compare", "Compare the shots with their files again.", _compare),
     ),
     "The selected job": (
         KeyBinding(("p",), "pause", "Pause it.", _act(actions.can_pause, JobAction.PAUSE)),
@@ -278,6 +303,7 @@ BINDINGS: dict[str, tuple[KeyBinding, ...]] = {
     ),
     "Everywhere": (
         KeyBinding(("/",), "filter", "Filter the lists, the events or a log.", _filter),
+        KeyBinding(("F",), "film", "Show the film: compare this machine's shots, and list them.", _show_shots),
         KeyBinding(("S",), "sites", "Show the sites, their relays and their links.", _always(lambda state: state.open(SitesScreen(state.seen_relays)))),
         KeyBinding(("E",), "events", "Show the latest events in full.", _always(lambda state: state.open(EventsScreen()))),
         KeyBinding(("b",), "busy", "Mark this machine as busy, so that it does not render.", _always(lambda state: state.request(actions.MARK_BUSY))),

@@ -80,7 +80,15 @@ export function shotOf(job) {
 
 /** @param {Api.JobStatus} job */
 export function verdictBadge(job) {
-  return queueLabel(job) ? badge("idle", queueLabel(job)) : badge(VERDICTS[job.verdict], capitalised(job.verdict));
+  return queueLabel(job) ? badge("idle", queueLabel(job)) : badge(VERDICTS[job.verdict], verdictLabel(job.verdict));
+}
+
+/**
+ * "Current" would suggest that the scene was compared, and no verdict knows that.
+ * @param {string} verdict
+ */
+export function verdictLabel(verdict) {
+  return verdict === "current" ? "Delivered" : capitalised(verdict);
 }
 
 /**

@@ -132,9 +132,9 @@ def test_older_versions_are_folded_and_changes_on_disk_leave_the_verdict_alone(f
     comp = update("film-comp", "film-bg/*1.png")
     new = update("film-bg", "olive.png")
     page = pages.visit("/jobs?q=film-")
-    expect(page.locator("tbody .badge")).to_have_text(["Current", "Outdated"])
+    expect(page.locator("tbody .badge")).to_have_text(["Delivered", "Outdated"])
     page.get_by_role("button", name=re.compile(r"Show \d+ older version")).click()
-    expect(page.locator("tbody .badge")).to_have_text(["Current", "Outdated", "Replaced"])
+    expect(page.locator("tbody .badge")).to_have_text(["Delivered", "Outdated", "Replaced"])
 
     go(page, "/")
     problems = page.locator(".callout")
@@ -150,7 +150,7 @@ def test_older_versions_are_folded_and_changes_on_disk_leave_the_verdict_alone(f
     expect(page).to_have_url(re.compile(f"{new}$"))
     for text in ("Missing on disk: frame 2", "Edited on disk: frame 1", "Scene changed since: film-bg.sh"):
         expect(page.locator("main")).to_contain_text(text)
-    expect(page.locator(".job-header .badge")).to_have_text("Current")
+    expect(page.locator(".job-header .badge")).to_have_text("Delivered")
 
 
 def test_retry_and_missing_files_are_offered_when_a_job_needs_them(farm, pages):

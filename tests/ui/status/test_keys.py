@@ -90,7 +90,7 @@ def test_a_confirmation_is_about_the_job_that_the_question_named():
 
 def test_the_footer_lists_the_keys_that_apply_and_always_those_for_help_and_quitting():
     view = view_of()
-    assert view.lines[-1] == " ↑↓ select  / filter  S sites  E events  b busy  f free  ? keys  q quit"
+    assert view.lines[-1] == " ↑↓ select  / filter  F film  S sites  E events  b busy  f free  ? keys  q quit"
     assert view.press("j").lines[-1].startswith(" Enter open  d drain  r resume  s stop  t restart")
     assert view.press(TAB).lines[-1].startswith(" Enter open  l log  p pause  c cancel  +- priority")
     view.size = 30, 10

@@ -91,7 +91,7 @@ class JobScreen(PageScreen):
 def _summary(job: JobStatus, width: int) -> Text:
     """`running  ━━━───  45 %  rendered 11/24  1:35 left`. The first word is the verdict, or the place in a queue."""
     style = job_style(job)
-    verdict = state_cell(job) if job.is_queued else job.verdict.value
+    verdict = state_cell(job) if job.is_queued else job.verdict.word
     parts = [
         Text(f" {verdict}", f"bold {style}"),
         Text.assemble(bar(job.fraction, min(30, width // 8), style), " ", percent(job.fraction)),

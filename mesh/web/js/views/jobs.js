@@ -17,6 +17,7 @@ import {
   VERDICTS,
   verdictAge,
   verdictBadge,
+  verdictLabel,
 } from "../job_status.js";
 import { h } from "../lib/dom.js";
 import { capitalised, count, moment, number } from "../lib/format.js";
@@ -63,7 +64,7 @@ export function open(signal) {
       text: (job) =>
         `${job.name} ${job.short} ${job.submitter} ${job.engine} ${job.category} ${[...job.tags, ...job.subject].join(" ")}`,
       state: (job) => (queueLabel(job) ? "waiting" : job.verdict),
-      states: STATES.map((state) => [state, capitalised(state)]),
+      states: STATES.map((state) => [state, verdictLabel(state)]),
       facets: [
         { name: "category", label: "Category", all: "All categories", values: (job) => [job.category] },
         { name: "user", label: "User", all: "All users", values: (job) => [job.submitter] },
