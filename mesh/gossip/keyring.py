@@ -175,8 +175,9 @@ class Keyring:
     def _learn(self, news: MeshKeyNews, now: float) -> list[Effect]:
         """Adopts `news` if it outranks the newest key, and forwards it to a few nodes.
 
-        Timers are set to forward it once more and to start using it. The previous key is retired from here only if
-        this node never got to use it. The key in use is retired when its successor takes over, which further keys delay.
+        Timers are set to forward it once more and to start using it. If it supersedes a key that this node never got
+        to use, a timer retires that key too. The key in use is retired by `_on_timer` instead, because each further
+        key postpones the switch.
         """
         if precedence(news) <= precedence(self._newest):
             return []

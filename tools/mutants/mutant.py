@@ -10,7 +10,7 @@ from pathlib import Path
 class Mutant:
     name: str
     module: str
-    """The module's path below `mesh`, such as `sched/thief`."""
+    """The module's path below `mesh`, such as `sched/stealing/thief`."""
     old: str
     """Must occur exactly once in the file."""
     new: str

@@ -291,8 +291,7 @@ class Farm:
         return "\n".join(lines)
 
     def check_results(self, job: JobId, job_manifest: Manifest, policy: JobPolicy | None = None) -> None:
-        """Assert the invariant of a finished job: its results are correct, and running nodes can serve
-        them all."""
+        """Assert that a finished job's results are correct, and that those on the disks of running nodes cover the job."""
         disks = {host.place.node: self.world.disk(host) for host in self.hosts if host.running}
         for host in self.hosts:
             if host.running and self.knows_finished(host.place.index, job):

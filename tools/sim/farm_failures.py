@@ -17,7 +17,10 @@ _GB = 10**9
 
 
 def disk_full(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """One node's disk fills up. The other nodes finish the job, and no failure is recorded."""
+    """One node's disk fills up, so it starts no more units and keeps no replicas.
+
+    The other nodes finish the job, and no failure is recorded.
+    """
     sim_farm = farm(seed, nodes, log=log, check_every=check_every)
     begin(sim_farm)
     job_manifest = manifest(frames=4 * nodes, buckets=16)

@@ -1,4 +1,7 @@
-"""Scenarios with a site behind a slow link. It joins a job only if the scene can arrive in time to help."""
+"""Scenarios with a site behind a slow link.
+
+The site joins a job only if the scene can arrive in time to help. Otherwise the transfer stops, to spare the link.
+"""
 
 from __future__ import annotations
 
@@ -53,8 +56,7 @@ def needed_after_all(seed: int, nodes: int, log: Log | None, check_every: int) -
 
 
 def crumbs(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A job for another site is shorter than one steal's round trip. That site still steals it from the
-    submitter."""
+    """A job that must run at another site is too short to be worth a steal from there. It is still stolen and rendered."""
     sim_farm = farm(
         seed,
         nodes,

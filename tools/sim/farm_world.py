@@ -56,7 +56,7 @@ SMALL_BYTES = 100
 WORKING_SECONDS = 5.0
 """The interval between the heartbeats of an engine that is computing."""
 _ROUNDING = 1e-6
-"""Shorter waits count as over, because adding them to the clock might not advance it."""
+"""A wait of fewer seconds counts as over, because adding it to the clock might not advance the clock."""
 STORE_SECONDS = 0.005
 """The time from the end of rendering until the result is durable."""
 _MERGE_SECONDS = 0.1

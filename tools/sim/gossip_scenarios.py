@@ -288,8 +288,10 @@ def _churn_faults(mesh: GossipMesh, nodes: int) -> list[Callable[[int], None]]:
 
 
 def churn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """The seed mixes kills, restarts, pauses, clock jumps, loss and partitions. Views converge within 90 s
-    of the end."""
+    """The seed mixes kills, restarts, pauses, clock jumps, loss and partitions.
+
+    Views converge within 90 s after the faults have ended.
+    """
     mesh = gossip_mesh(seed, nodes, seeds=2, log=log, check_every=check_every)
     simulation, rng = mesh.simulation, mesh.simulation.rng("churn")
     mesh.start_cold()

@@ -1,7 +1,6 @@
-"""The results of simulated engines. Each is a digest, from which the simulator can tell whether it is
-correct.
+"""The results of simulated engines. Each is a digest, from which the simulator can tell whether it is correct.
 
-An exact engine's result is a hash of the job and unit, which serves as the oracle. A post-processed
+An exact engine's result is a hash of the job and unit, so a check can compute the expected one. A post-processed
 frame has the same hash however it was split, and is incorrect if a piece is incorrect or missing.
 """
 

@@ -13,7 +13,7 @@ from tools.sim.site_scenarios import fitness_of, keep_presence
 SITES = ("europe/paris/floor1", "europe/paris/floor2", "europe/berlin", "asia/tokyo")
 GROUPS = tuple(dict.fromkeys(group for site in SITES for group in groups_of(site)))
 _CALM = 20.0
-"""Seconds between two storms."""
+"""Seconds between two bursts of faults."""
 
 
 def _agrees(mesh: GossipMesh, group: str) -> bool:
@@ -24,9 +24,10 @@ def _agrees(mesh: GossipMesh, group: str) -> bool:
 
 
 def churn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """Bursts of six faults, about a second apart, each kill a relay of some level or restart a dead one.
+    """Inject three bursts of six faults. Each fault kills a relay of some level, or restarts a dead one.
 
-    Soon after each burst, every group agrees on its relays, and keeps agreeing.
+    The faults of a burst are about a second apart. Within 5 s after the last, every group agrees on its relays, and
+    keeps agreeing.
     """
     mesh = gossip_mesh(
         seed,

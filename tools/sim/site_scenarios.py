@@ -209,7 +209,7 @@ def cut_for_an_hour(seed: int, nodes: int, log: Log | None, check_every: int) ->
 
 
 def cut_for_good(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A site never returns. After a long timeout, every node forgets its members exactly once."""
+    """A site stays cut off. After a long timeout, each node forgets the members on the other side, exactly once."""
     config = GossipConfig(reap_site=300.0)
     mesh, watch, _ = _cut_off(seed, nodes, log, check_every, seconds=250.0, config=config)
     assert all(machine.live >= nodes - 1 for machine in mesh.running()), "forgotten too early"

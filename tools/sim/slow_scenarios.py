@@ -24,7 +24,7 @@ PATIENCE = 20.0
 
 
 def straggler(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """One node is four times slower, and frames cannot be split. Another node also renders its last frame.
+    """One node is four times slower, and frames cannot be split. The slow node's last frame is also rendered elsewhere.
 
     The job ends at most two frame times after the ideal, and few frames are started twice.
     """

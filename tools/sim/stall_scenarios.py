@@ -195,7 +195,10 @@ def slow_with_failing_helpers(seed: int, nodes: int, log: Log | None, check_ever
 
 
 def _check_while_it_computes(long_job: LongFrame, frames: int, *, has_timeout: bool) -> None:
-    """Assert that the long frame is reported on time, gets one second try, and blocks no other work."""
+    """Assert that the long frame gets one second try, and blocks no other work.
+
+    It must be reported as stalled after `NOTICE` seconds, unless the job has a frame timeout.
+    """
     sim_farm, nodes = long_job.made, len(long_job.made.hosts)
     long_job.run_until(NOTICE - 2)
     assert not long_job.is_reported(), "the frame was reported too early"

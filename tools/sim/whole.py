@@ -180,8 +180,10 @@ class WholeMesh:
             self.simulation.run(self.simulation.now + 0.5)
 
     def check_results(self, job: JobId, job_manifest: Manifest) -> None:
-        """Assert the invariant of a finished job: its results are correct, and all are on their holders'
-        disks."""
+        """Assert that a finished job's results are correct, and that those on a holder's disk cover the job.
+
+        Unlike in `Farm.check_results`, the disks of dead nodes count too.
+        """
         disks = {host.place.node: self.world.disk(host) for host in self.hosts}
         for index in self.done_on(job):
             _, results = self.core(index).scheduler.views.results(job, 0, 10**9)

@@ -107,8 +107,10 @@ def newcomer(seed: int, nodes: int, log: Log | None, check_every: int) -> Figure
 
 
 def quarantine(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """A node that intermittently receives nothing is quarantined. It gets no new work until it is
-    released."""
+    """A node that intermittently receives nothing is quarantined, and gets no new work.
+
+    Once its network has been stable for a while, it is released and gets work again.
+    """
     mesh = whole(seed, nodes, bucket_seconds=0.5, log=log, check_every=check_every)
     simulation, faulty = mesh.simulation, nodes - 1
     start_all(mesh, nodes)

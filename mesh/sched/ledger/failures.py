@@ -81,7 +81,8 @@ class Failures:
             return
         if fact.memory:
             self.memory_too_small[author] = max(fact.memory, self.memory_too_small.get(author, 0))
-            # Each report is the bytes that the scene needs. The second highest counts, so two nodes must agree.
+            # Each node reports a lower bound for the bytes that the scene needs. The second highest counts, so that
+            # one node's report cannot exclude others.
             _, self.memory = nlargest(2, (*self.memory_too_small.values(), 0))
         elif fact.no_room and fact.card_full:
             self.small_cards.add(author)
