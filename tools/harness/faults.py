@@ -1,4 +1,4 @@
-"""What `tools.soak.kill_runs` does to a mesh, planned by seed, and what it makes of what the nodes wrote down. No I/O."""
+"""Plans the faults of `tools.soak.kill_runs` from a seed, and evaluates the steps that the nodes recorded. Does no I/O."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ from tools.harness.witness import Step, What
 from tools.sim.gossip_experiments import percentile
 
 AGAIN_P50_SECONDS, AGAIN_P99_SECONDS = 5.0, 12.0
-"""Lost work must be running again so soon after a kill."""
+"""The limits for the median and the 99th percentile of the time from a kill until the lost work runs again."""
 
 
 class Kind(StrEnum):
     THIEF = "thief"
-    """kill -9 of a node that holds work which it has stolen."""
+    """Kill a node that holds stolen work."""
     VICTIM = "victim"
-    """kill -9 of a node from which others have stolen what they have not finished, and that holds more."""
+    """Kill a node that has granted work which is still unfinished, and that holds more."""
     HOLDER = "holder"
-    """kill -9 of a node that keeps results of others, if possible while it fetches one."""
+    """Kill a node that keeps copies of other nodes' results, if possible while it fetches one."""
     SUBMITTER = "submitter"
     PAUSE = "pause"
     """SIGSTOP, and SIGCONT after `PAUSE_SECONDS`."""
@@ -35,13 +35,13 @@ class Kind(StrEnum):
 
 PAUSE_SECONDS, PARTITION_SECONDS = 30.0, 20.0
 CUT_OFF = 2
-_LEAST = 2
-"""Buckets that a node must hold for its loss to mean anything."""
+_MIN_BUCKETS = 2
+"""The minimum of unfinished buckets that a node must hold for its loss to matter."""
 
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """One run. `submitter` and `cut_off` are names."""
+    """The plan of one run. `submitter` and `cut_off` are node names."""
 
     number: int
     kind: Kind
@@ -49,12 +49,11 @@ class Plan:
     submitter: str
     cut_off: tuple[str, ...]
     done: float
-    """From this part of the job on, a node is looked for that fits the kind."""
+    """The fraction of the job that must be done before a node is chosen for the fault."""
 
 
 def plans(runs: int, kinds: Sequence[Kind], names: Sequence[str], seed: int) -> list[Plan]:
-    """All runs, kind after kind in turn. The same seed gives the same plans, and a run of them does not depend on
-    how many follow."""
+    """Plan the runs, cycling through `kinds`. A plan depends only on the seed and its number, and not on `runs`."""
     planned = []
     for number in range(runs):
         rng = random.Random(f"{seed}/{number}")
@@ -69,44 +68,44 @@ def plans(runs: int, kinds: Sequence[Kind], names: Sequence[str], seed: int) -> 
 
 @dataclass(slots=True)
 class Standing:
-    """How one node stands, by its own steps."""
+    """The state of one node, derived from its own steps."""
 
     holds: IntervalSet = field(default_factory=IntervalSet)
     stolen: IntervalSet = field(default_factory=IntervalSet)
-    """Everything that it was ever granted."""
+    """All work that it was ever granted."""
     granted: IntervalSet = field(default_factory=IntervalSet)
     kept: int = 0
-    """Copies of others' results."""
+    """The number of copies that it has made of other nodes' results."""
     fetching: int = 0
-    """Copies that it is asked for and has not said it has."""
+    """The number of copies that it was asked for and has not confirmed."""
 
 
 @dataclass(slots=True)
 class Situation:
-    """How the job stands at all nodes: take in steps in any order between nodes, in order within each."""
+    """The job's state on all nodes. Each node's steps must be added in order, but nodes may be interleaved freely."""
 
     nodes: dict[str, Standing]
     published: IntervalSet = field(default_factory=IntervalSet)
 
     def take_in(self, step: Step) -> None:
-        one = self.nodes[step.node]
+        state = self.nodes[step.node]
         match step.what:
             case What.HOLDS:
-                one.holds = step.positions()
+                state.holds = step.positions()
             case What.STOLE:
-                one.stolen.add_all(step.positions())
+                state.stolen.add_all(step.positions())
             case What.GRANTED:
-                one.granted.add_all(step.positions())
+                state.granted.add_all(step.positions())
             case What.ASKED_TO_COPY:
-                one.fetching += 1
+                state.fetching += 1
             case What.HAS_COPY:
-                one.kept += 1
-                one.fetching -= 1
+                state.kept += 1
+                state.fetching -= 1
             case What.PUBLISHED:
                 self.published.add_all(step.positions())
 
     def candidates(self, plan: Plan) -> list[str]:
-        """The nodes whom the plan's fault may befall now."""
+        """Return the nodes that the plan's fault could hit now."""
         if plan.kind is Kind.SUBMITTER:
             return [plan.submitter] if self._loses_something(plan.submitter) else []
         found = [name for name in self.nodes if self._loses_something(name) and self._fits(plan, name)]
@@ -115,19 +114,19 @@ class Situation:
         return found
 
     def _loses_something(self, name: str) -> bool:
-        return self._open(self.nodes[name].holds).size >= _LEAST
+        return self._open(self.nodes[name].holds).size >= _MIN_BUCKETS
 
     def _fits(self, plan: Plan, name: str) -> bool:
-        one = self.nodes[name]
+        state = self.nodes[name]
         if plan.kind.kills and name == plan.submitter:
-            return False  # that is a kind of its own
+            return False  # `Kind.SUBMITTER` covers that
         match plan.kind:
             case Kind.THIEF:
-                return self._open(one.holds.intersection(one.stolen)).size >= _LEAST
+                return self._open(state.holds.intersection(state.stolen)).size >= _MIN_BUCKETS
             case Kind.VICTIM:
-                return bool(self._open(one.granted))
+                return bool(self._open(state.granted))
             case Kind.HOLDER:
-                return one.kept > 0
+                return state.kept > 0
             case _:
                 return True
 
@@ -139,24 +138,25 @@ class Situation:
 
 @dataclass(frozen=True, slots=True)
 class Rescue:
-    """What became of the work of a node that was lost."""
+    """What happened to the work of a lost node."""
 
     lost: int
-    """Buckets that it alone vouched for and whose results were not there."""
+    """The number of buckets that only this node had claimed, and that had no published result."""
     noticed: float | None
-    """Seconds until somebody took the node for dead; None where nobody did."""
+    """Seconds until the first node declared it dead, or None if none did."""
     again: float | None
-    """Seconds until all of the lost work was vouched for by others and some of it was being rendered; None where
-    nothing was lost, or where it never was."""
+    """Seconds until other nodes had claimed all lost work and started some. None if nothing was lost, or they never did."""
 
 
 def rescue_of(gone: str, identity: str, at: float, steps: Sequence[Step]) -> Rescue:
-    """`gone` is the name, and `identity` the id, of a node lost at `at`; `steps` are of all nodes."""
+    """Measure the recovery from losing a node at time `at`. `gone` is its name, `identity` its id, and `steps` cover
+    all nodes.
+    """
     last: dict[str, Step] = {}
     lost = IntervalSet()
     for step in steps:
         if step.what is What.HOLDS and step.at <= at:
-            last[step.node] = max(last.get(step.node, step), step, key=lambda one: one.at)
+            last[step.node] = max(last.get(step.node, step), step, key=lambda held: held.at)
     if gone in last:
         lost = last[gone].positions()
     for name, step in last.items():
@@ -171,9 +171,9 @@ def rescue_of(gone: str, identity: str, at: float, steps: Sequence[Step]) -> Res
 
 
 def _again(lost: IntervalSet, at: float, later: Sequence[Step]) -> float | None:
-    """`later` are the steps of the others after `at`."""
+    """Compute `Rescue.again`. `later` are the other nodes' steps after `at`."""
     unheld, first = lost.copy(), None
-    for step in sorted(later, key=lambda one: one.at):
+    for step in sorted(later, key=lambda recorded: recorded.at):
         spans = step.positions()
         if first is None and step.what is What.STARTED and lost.intersection(spans):
             first = step.at
@@ -185,7 +185,7 @@ def _again(lost: IntervalSet, at: float, later: Sequence[Step]) -> float | None:
 
 
 def rendered_twice(steps: Iterable[Step]) -> int:
-    """Buckets rendered to the end more than once, by whomever: each time beyond the first counts."""
+    """Count the repeated renderings of buckets on any node. Each complete rendering after the first counts."""
     seen, twice = IntervalSet(), 0
     for step in steps:
         if step.what is What.RENDERED:
@@ -198,21 +198,21 @@ def rendered_twice(steps: Iterable[Step]) -> int:
 class Outcome:
     plan: Plan
     whom: tuple[str, ...]
-    """Names of the nodes that it befell."""
+    """The names of the nodes that the fault hit."""
     files: int
     equal: int
-    """Picture files, two a frame, that are the bytes that one node alone makes."""
+    """The number of picture files, two for each frame, that equal those rendered by a single node."""
     rescue: Rescue | None
     duplicates: int
     seconds: float
-    """Of the whole run."""
+    """The duration of the whole run."""
     failure: str = ""
-    """What went wrong, and where the logs are; empty where nothing did."""
+    """What went wrong, or an empty string."""
 
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """Of the report: one kind, or all."""
+    """A row of the report, for one kind of fault or for several."""
 
     name: str
     runs: int
@@ -225,42 +225,44 @@ class Row:
 
 
 def summary(name: str, outcomes: Sequence[Outcome]) -> Row:
-    times = [one.rescue.again for one in outcomes if one.rescue and one.rescue.again is not None]
+    times = [
+        outcome.rescue.again for outcome in outcomes if outcome.rescue and outcome.rescue.again is not None
+    ]
     return Row(
         name,
         len(outcomes),
-        sum(one.files for one in outcomes),
-        sum(one.equal for one in outcomes),
+        sum(outcome.files for outcome in outcomes),
+        sum(outcome.equal for outcome in outcomes),
         percentile(times, 0.5) if times else None,
         percentile(times, 0.99) if times else None,
-        sum(one.duplicates for one in outcomes),
-        sum(bool(one.failure) for one in outcomes),
+        sum(outcome.duplicates for outcome in outcomes),
+        sum(bool(outcome.failure) for outcome in outcomes),
     )
 
 
 def rows(outcomes: Sequence[Outcome]) -> list[Row]:
-    """One for each kind, one for all kills, whose times are what is promised, and one for all."""
+    """Return a row for each kind, one for all kills, to which the time limits apply, and one for all runs."""
     table = [
         summary(kind.value, chosen)
         for kind in Kind
-        if (chosen := [one for one in outcomes if one.plan.kind is kind])
+        if (chosen := [outcome for outcome in outcomes if outcome.plan.kind is kind])
     ]
-    killed = [one for one in outcomes if one.plan.kind.kills]
+    killed = [outcome for outcome in outcomes if outcome.plan.kind.kills]
     return [*table, *([summary("all kills", killed)] if killed else []), summary("all", outcomes)]
 
 
 def verdict(outcomes: Sequence[Outcome]) -> list[str]:
-    """A sentence for every promise that was not kept."""
-    broken = [one.failure for one in outcomes if one.failure]
-    kills = [one for one in outcomes if one.plan.kind.kills]
+    """Return a message for each failed run and for each time limit that was exceeded."""
+    broken = [outcome.failure for outcome in outcomes if outcome.failure]
+    kills = [outcome for outcome in outcomes if outcome.plan.kind.kills]
     row = summary("all kills", kills)
-    for share, measured, most in (
+    for share, measured, limit in (
         ("p50", row.again_p50, AGAIN_P50_SECONDS),
         ("p99", row.again_p99, AGAIN_P99_SECONDS),
     ):
-        if measured is not None and measured > most:
+        if measured is not None and measured > limit:
             broken.append(
-                f"{share} of the time from kill to running again is {measured:.1f} s, more than {most:.0f} s"
+                f"{share} of the time from kill to running again is {measured:.1f} s, more than {limit:.0f} s"
             )
     return broken
 

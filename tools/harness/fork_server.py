@@ -19,11 +19,11 @@ from multiprocessing.connection import Connection, wait
 from pathlib import Path
 
 _READ_AT_START = ("PYTHON", "LD_", "LANG", "LC_", "TZ")
-"""Prefixes of the variables that would come too late for a forked process."""
+"""Prefixes of the variables that are read when a process starts, so a forked one would ignore changes to them."""
 _lock = threading.Lock()
 """multiprocessing loses an exit status if two threads ask for it at once."""
 _start_variables: list[dict[str, str]] = []
-"""Those of the server. It is empty until `enable` is called."""
+"""The server's values of those variables. The list is empty until `enable` is called."""
 stand_in: type[ForkedCommand] | None = None
 """While this is set, it runs the commands instead (`tests/support/one_process`)."""
 

@@ -1,4 +1,4 @@
-"""Jobs for tools and tests, without a command line: as `mesh submit` would make them, or piece by piece."""
+"""Builds jobs for tools and tests without a command line, either as `mesh submit` does or from their parts."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ from mesh.render.layers import channels_of
 
 
 def job_wish(scene: Path, frames: Sequence[int], size: tuple[int, int], **options: Any) -> JobWish:
-    """Of the engine whose scene it is."""
+    """Return a job request for the engine that reads `scene`."""
     engine = engine_for(scene)
     return JobWish(engine, Wish(scene, engine.options(**options), tuple(frames), size))
 
 
 def engine_parts(engine: Engine[Any], picture: Picture, options: Any) -> dict[str, Any]:
-    """What of a manifest, or of a request to submit, comes from the engine."""
+    """Return the fields of a manifest or a submit request that come from the engine."""
     return {
         "picture": picture,
         "engine": engine.name,
@@ -39,7 +39,7 @@ def engine_parts(engine: Engine[Any], picture: Picture, options: Any) -> dict[st
 
 
 class Patient:
-    """Lets a unit come to its end."""
+    """Callbacks for rendering a unit, which never cut it short."""
 
     def progress(self, fraction: float) -> None:
         pass
@@ -52,7 +52,7 @@ class Patient:
 
 
 def traced_parts(settings: RenderSettings) -> dict[str, Any]:
-    """Of the built-in path tracer."""
+    """Return `engine_parts` for the built-in path tracer."""
     options = Options(**{field.name: getattr(settings, field.name) for field in fields(Options)})
     planes = channels_of(settings.layers)
     picture = Picture(settings.width, settings.height, settings.bucket, planes)
@@ -64,14 +64,14 @@ def traced_job(
     settings: RenderSettings = RenderSettings(),  # noqa: B008 - frozen
     frames: tuple[int, ...] = (1,),
 ) -> Manifest:
-    """A job of the built-in path tracer, of nobody in particular."""
+    """Return a manifest for the built-in path tracer, with a made-up submitter and scene."""
     scene = Digest(hashlib.sha256(entry.encode()).digest())
     parts = traced_parts(settings)
     return Manifest("traced", "somebody@somewhere", 1, scene, entry, frames, **parts)
 
 
 def nap_pixels(frame: int, start: int, stop: int) -> bytes:
-    """What the sleeping engine renders of a frame, worked out here."""
+    """Compute the sleep engine's result for some buckets of a frame, without running the engine."""
     digest = hashlib.sha256()
     for bucket in range(start, stop):
         digest.update(f"0/{frame}/{bucket};".encode())

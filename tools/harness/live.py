@@ -31,7 +31,7 @@ class LiveWatcher:
         self._client, self.session, self._patience = client, session, patience
         self.status = client.live_status(session)
         self.epoch = self.status.epoch
-        """That of the last change."""
+        """The epoch of the last change."""
         self.picture = LivePictureInfo(0, 0, 0, 0, 0, denoised=False)
         self.pixels = b""
 

@@ -1,7 +1,7 @@
-"""Several machines on one computer: each is a network namespace, and a switch joins them that can be torn apart.
+"""Several machines on one computer. Each is a network namespace, and they share a switch that can be partitioned.
 
-Namespaces have no name here, only the process that made them holds them: they vanish with it, however it ends. Needs root,
-`ip` (iproute2), `nsenter` (util-linux) and Linux.
+The namespaces are anonymous. Only the process that created them holds them, so they vanish with it, however it ends.
+Needs Linux, root, `ip` (iproute2) and `nsenter` (util-linux).
 """
 
 from __future__ import annotations
@@ -22,9 +22,9 @@ from mesh.errors import ExitCode, MeshError
 _HERE = Path("/proc/thread-self/ns/net")
 _CLONE_NEWNET = 0x40000000
 BURST = "70kb"
-"""Of a line with a rate: more than the largest packet, which would be cut into hundreds."""
+"""The burst size of a rate limit. It exceeds the largest packet, which would otherwise be cut into hundreds."""
 _WHOLE, _AWAY = "whole", "away"
-"""The bridge that everybody is on, and the one for those who are cut off."""
+"""The bridge that all machines start on, and the bridge for those that are cut off."""
 
 
 class NeedsRoot(MeshError):
@@ -46,8 +46,10 @@ class CommandFailed(MeshError):
 
 
 class Machine:
-    """A network namespace with nothing in it but loopback. To be closed, which kills what runs in it, whatever it is.
-    Raises NeedsRoot, NeedsProgram, CommandFailed."""
+    """A network namespace with only loopback. You must close it, which kills every process in it.
+
+    Raises NeedsRoot, NeedsProgram, CommandFailed.
+    """
 
     def __init__(self) -> None:
         if os.geteuid() != 0:
@@ -62,17 +64,17 @@ class Machine:
 
     @property
     def path(self) -> str:
-        """A file that is the namespace, for whoever wants to enter it while this process lives."""
+        """A file through which other processes can enter the namespace, for as long as this process lives."""
         return f"/proc/{os.getpid()}/fd/{self._space.fileno()}"
 
     @property
     def within(self) -> tuple[str, ...]:
-        """What to put before a command that is to run here; the process stays the same one."""
+        """A prefix that runs a command on this machine. It does not fork, so the command keeps the process id."""
         return ("nsenter", f"--net={self.path}")
 
     @contextmanager
     def entered(self) -> Iterator[None]:
-        """Sockets that this thread opens meanwhile are the machine's, and stay so; so are processes that it starts."""
+        """Move this thread into the namespace. Sockets and processes that it creates in the context stay there afterwards."""
         with _HERE.open("rb") as here:
             _call("setns", self._space.fileno(), _CLONE_NEWNET)
             try:
@@ -81,7 +83,7 @@ class Machine:
                 _call("setns", here.fileno(), _CLONE_NEWNET)
 
     def run(self, *command: str, package: str, text: str = "") -> None:
-        """To its end; `package` is where the program comes from, and `text` what it reads."""
+        """Run a command with `text` as its input, and wait for it. `package` is what to install if the program is missing."""
         with self.entered():
             try:
                 done = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
@@ -114,7 +116,7 @@ class Machine:
 
 
 class Network:
-    """Machines that reach each other and nobody else. To be entered; leaving removes them. Raises as `Machine` does."""
+    """Machines that can reach only each other. Leaving the context removes them. Raises as `Machine` does."""
 
     def __init__(self, names: Sequence[str]) -> None:
         self._names = tuple(names)
@@ -146,30 +148,30 @@ class Network:
         return f"10.77.0.{self._names.index(name) + 1}"
 
     def within(self, name: str) -> tuple[str, ...]:
-        """What to put before a command that is to run on a machine; the process stays the same one."""
+        """Return a prefix that runs a command on a machine. It does not fork, so the command keeps the process id."""
         return self._machines[name].within
 
     def machine(self, name: str) -> Machine:
         return self._machines[name]
 
     def unplug(self, name: str) -> None:
-        """From now on the machine has no network, as before a cable is in."""
+        """Take the machine's interface down and remove its address, as if no cable were plugged in."""
         self._machines[name].ip("link", "set", "eth0", "down")
         self._machines[name].ip("address", "flush", "dev", "eth0")
 
     def plug_in(self, name: str, address: str) -> None:
-        """From now on the machine has a network again, and this address there."""
+        """Give the machine's interface this address, and bring it up."""
         self._machines[name].ip("address", "add", f"{address}/24", "broadcast", "+", "dev", "eth0")
         self._machines[name].ip("link", "set", "eth0", "up")
 
     def slow_down(self, name: str, rate: str) -> None:
-        """From now on the machine's line has this rate, both ways, as `tc` writes it."""
+        """Limit the machine's link to `rate` in each direction. `rate` has the syntax of `tc`."""
         for machine, device in ((self._machines[name], "eth0"), (self._switch, name)):
             limit = ("tbf", "rate", rate, "burst", BURST, "latency", "100ms")
             machine.run("tc", "qdisc", "replace", "dev", device, "root", *limit, package="iproute2")
 
     def cut_off(self, names: Collection[str]) -> None:
-        """From now on these and the others cannot reach each other."""
+        """Partition these machines from the others. They can still reach each other."""
         for name in names:
             self._switch.ip("link", "set", name, "master", _AWAY)
 
@@ -179,13 +181,13 @@ class Network:
 
 
 def connect(switch: Machine, port: str, machine: Machine) -> None:
-    """A cable from a machine's `eth0` to a switch, where its end is called `port`."""
+    """Connect a machine's `eth0` to a new interface `port` of the switch."""
     switch.ip("link", "add", port, "type", "veth", "peer", "name", "eth0", "netns", machine.path)
     switch.ip("link", "set", port, "up")
 
 
 def _call(function: str, *arguments: int) -> None:
-    """A call of the C library for which Python has no name before 3.12."""
+    """Call a function of the C library that Python does not wrap before 3.12."""
     if getattr(ctypes.CDLL(None, use_errno=True), function)(*arguments):
         number = ctypes.get_errno()
         raise OSError(number, os.strerror(number))

@@ -1,4 +1,4 @@
-"""A mesh of real nodes, each in a network namespace of its own, that write down what they do (`tools.harness.witness`)."""
+"""A mesh of real nodes that record their steps (`tools.harness.witness`), each in its own network namespace."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tools.harness.processes import NodeProcess, start_node
 from tools.harness.witness import FILE, Step, read
 
 CONFIG = "[jobs]\naudit_percent = 0\n"
-"""Nothing is rendered twice on purpose, so that what is was the fault's doing."""
+"""Audits are off, so that any work that is rendered twice is due to the injected fault."""
 PORT = 7401
 _ASK_SECONDS = 0.25
 
@@ -29,11 +29,11 @@ T = TypeVar("T")
 
 
 class NeverCame(Exception):
-    """Something was waited for in vain: the sentence says what, and how things stood."""
+    """An expected event did not happen. The message says which, and describes the state at that time."""
 
 
 def wait_until(reached: Callable[[], bool], seconds: float, pause: float, else_: Callable[[], str]) -> None:
-    """Raises NeverCame."""
+    """Poll `reached` every `pause` seconds. After `seconds`, raise NeverCame with the message from `else_`."""
     deadline = time.monotonic() + seconds
     while not reached():
         if time.monotonic() > deadline:
@@ -42,7 +42,7 @@ def wait_until(reached: Callable[[], bool], seconds: float, pause: float, else_:
 
 
 class NetnsMesh:
-    """To be entered: starts the nodes, and kills whatever is left of them in the end."""
+    """Entering the context starts the nodes, and leaving it kills those that still run."""
 
     def __init__(self, folder: Path, network: Network, names: Sequence[str], patience: float) -> None:
         self._folder = folder
@@ -52,10 +52,10 @@ class NetnsMesh:
         self._nodes: dict[str, NodeProcess] = {}
         self._positions: dict[str, int] = {}
         self.alive: list[str] = []
-        """Those that were not killed."""
+        """The names of the nodes that were not killed."""
         self.ids: dict[str, str] = {}
         self.steps: list[Step] = []
-        """What the nodes have written down, as far as `look` has seen it."""
+        """The steps that the nodes have recorded, up to the last call of `look`."""
         self.situation = Situation({name: Standing() for name in names})
 
     def __enter__(self) -> NetnsMesh:
@@ -109,7 +109,7 @@ class NetnsMesh:
     # --- asking -------------------------------------------------------------------------------------
 
     def ask(self, name: str, question: Callable[[Client], T]) -> T:
-        """Asks a node's control API. Raises NeverCame where it does not answer."""
+        """Call `question` with a client of the node's control API. Raises NeverCame if that fails."""
         try:
             with Client.connect(self._nodes[name].paths) as client:
                 return question(client)
@@ -117,10 +117,10 @@ class NetnsMesh:
             raise NeverCame(f"{name} does not answer: {error}") from error
 
     def job(self, name: str, job: str) -> JobStatus | None:
-        return next((one for one in self.ask(name, Client.jobs) if one.job == job), None)
+        return next((listed for listed in self.ask(name, Client.jobs) if listed.job == job), None)
 
     def wait_for_members(self, seconds: float) -> None:
-        """Until all that live see each other."""
+        """Wait until all surviving nodes see each other as alive."""
         for name in self.alive:
             wait_until(
                 lambda name=name: self._seen_by(name) == len(self.alive),  # type: ignore[misc]
@@ -133,7 +133,7 @@ class NetnsMesh:
         return sum(node.state is NodeState.ALIVE for node in self.ask(name, Client.nodes))
 
     def wait_for_end(self, job: str, seconds: float) -> None:
-        """Until all that live know that the job is done."""
+        """Wait until all surviving nodes see the job as done."""
         for name in self.alive:
             wait_until(
                 lambda name=name: self._has_ended(name, job),  # type: ignore[misc]
@@ -149,7 +149,7 @@ class NetnsMesh:
         return found is not None and found.state is JobState.DONE
 
     def collect(self, name: str, job: str, output: Path, seconds: float) -> None:
-        """Has a node fetch the frames. Raises NeverCame."""
+        """Run `mesh collect` on a node's machine. Raises NeverCame."""
         command = [sys.executable, "-m", "mesh.cli", "collect", job, "-o", str(output)]
         try:
             done = subprocess.run(
@@ -167,7 +167,7 @@ class NetnsMesh:
             raise NeverCame(f"{name} cannot collect the frames: {done.stdout}{done.stderr}")
 
     def look(self) -> None:
-        """Takes in what the nodes have written down since the last look."""
+        """Read the steps that the nodes have recorded since the last call."""
         for name in self._nodes:
             file = self._folder / name / FILE
             if not file.exists():
@@ -184,12 +184,12 @@ class NetnsMesh:
     # --- faults -------------------------------------------------------------------------------------
 
     def kill(self, name: str) -> None:
-        """kill -9, and nothing else."""
+        """Send SIGKILL to the node's own process only."""
         self.alive.remove(name)
         self._nodes[name].kill()
 
     def pause(self, name: str) -> None:
-        """Stops the node with its renderers, as a machine that hangs."""
+        """Suspend the node and its renderers, as if the machine hung."""
         os.killpg(self._nodes[name].process.pid, signal.SIGSTOP)
 
     def resume(self, name: str) -> None:

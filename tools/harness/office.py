@@ -1,4 +1,4 @@
-"""An admin's roster without the rest of its node: makes invites, and lets in whoever comes with one."""
+"""An admin's roster without the rest of its node. It creates invites, and admits the machines that present one."""
 
 from __future__ import annotations
 

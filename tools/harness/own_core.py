@@ -1,4 +1,4 @@
-"""Runs the `mesh` command with a node whose machines are of another class: for programs that watch what it does."""
+"""Runs the `mesh` command with a subclass of `NodeCore`, for programs that observe a node."""
 
 from __future__ import annotations
 
@@ -10,5 +10,5 @@ from mesh.node.machines.core import NodeCore
 
 
 def run_with(core: type[NodeCore]) -> None:
-    with patch.object(factory, "NodeCore", core):  # fails where nodes are not made there any more
+    with patch.object(factory, "NodeCore", core):  # this fails if the factory no longer creates the core
         main()

@@ -34,7 +34,7 @@ class NodeProcess:
         return Paths(self.home, self.home)
 
     def connect(self, client: type[Client] = Client) -> Client:
-        """Waits until the node answers. Raises RuntimeError with its last words where it does not."""
+        """Wait until the node answers, and return a client. Raises RuntimeError with the node's log if it does not."""
         deadline = time.monotonic() + START_SECONDS
         while time.monotonic() < deadline and self.process.poll() is None:
             try:
@@ -47,12 +47,12 @@ class NodeProcess:
         return (self.home / "node.out").read_text("utf-8", "replace")
 
     def kill(self) -> None:
-        """kill -9, and nothing else."""
+        """Send SIGKILL to the node's own process only."""
         self.process.kill()
         self.process.wait()
 
     def end(self) -> None:
-        """In order: a node ends when its standard input closes."""
+        """Shut the node down cleanly by closing its standard input. Kill it if that takes too long."""
         assert self.process.stdin is not None
         self.process.stdin.close()
         try:
@@ -72,9 +72,11 @@ def start_node(
     python: Path = Path(sys.executable),
     may_fork: bool = True,
 ) -> NodeProcess:
-    """Start `mesh join` with a data folder of its own; `arguments` are more of its options, `code` an invite, `program`
-    the module that is the `mesh` command, `within` a command that becomes the one that follows it, `python` that of
-    another installation. It has the engines for tests. In tests it is forked if possible: see `fork_server.py`."""
+    """Start `mesh join` with its own data folder and the test engines. In tests it is forked if possible (`fork_server.py`).
+
+    `arguments` are further options, and `code` is an invite. `program` is the module that provides the `mesh`
+    command. `within` is a command prefix, which must exec what follows it. `python` selects another installation.
+    """
     home.mkdir(parents=True, exist_ok=True)
     variables = {**os.environ, TEST_ENGINES: "1", **(environment or {}), "MESH_HOME": str(home)}
     if python != Path(sys.executable):
@@ -121,8 +123,10 @@ def running_mesh(
     program: str = "mesh.cli",
     python: Path = Path(sys.executable),
 ) -> Iterator[dict[str, NodeProcess]]:
-    """A mesh of real nodes on loopback, all of which know each other. The first founds it; `options` are more
-    arguments of `mesh join`, and `environments` more of the environment, by node."""
+    """Yield a mesh of real nodes on loopback, once they all know each other. The first node creates it.
+
+    `options` adds arguments of `mesh join`, and `environments` adds variables, both by node name.
+    """
     options = options or {}
     with ExitStack() as stack:
         nodes: dict[str, NodeProcess] = {}
@@ -147,11 +151,11 @@ def running_mesh(
 
 
 def wait_for_members(node: NodeProcess, count: int) -> None:
-    """Until `node` sees `count` living members, itself among them. Raises RuntimeError."""
+    """Wait until `node` sees `count` live members, including itself. Raises RuntimeError."""
     deadline = time.monotonic() + START_SECONDS
     with node.connect() as client:
         status = client.status()
-        while sum(one.state is NodeState.ALIVE for one in status.nodes) < count:
+        while sum(member.state is NodeState.ALIVE for member in status.nodes) < count:
             if time.monotonic() > deadline:
                 raise RuntimeError(f"{node.name} sees {len(status.nodes)} of {count} nodes:\n{node.log()}")
             status = client.wait_status(status.revision, 1.0)

@@ -60,7 +60,7 @@ def share_probes(target: Path) -> None:
 def blender_mesh(
     folder: Path, blender: Path, names: tuple[str, ...], idle: str = ""
 ) -> Iterator[dict[str, NodeProcess]]:
-    """Nodes of one thread each, once the first knows that all have found this Blender; the `idle` one does not render."""
+    """Yield nodes of one thread each, once the first knows that all have found this Blender. Node `idle` does not render."""
     for name in names:
         configure_blender(folder / name, blender)
     with running_mesh(folder, names, {idle: ("--no-render",)}) as nodes:

@@ -1,7 +1,7 @@
-"""`python -m tools.harness.watched_node ...`: the `mesh` command, whose node also writes down how long its steals take.
+"""The `mesh` command with a node that records how long its steals take (`python -m tools.harness.watched_node ...`).
 
-One number a line, in milliseconds, in `steals.txt` of its home: from the decision to ask until the grant is about
-to be acted on, the ways through both nodes' queues, TLS and event loops included.
+Each line of `steals.txt` in its data folder has the milliseconds from the decision to send a request until the grant
+is about to be handled. That includes the queues, TLS and event loops of both nodes.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""`python -m tools.harness.witness ...`: the `mesh` command, whose node also writes down what it does for the job
-that it heard of last.
+"""The `mesh` command with a node that records its steps for the latest job (`python -m tools.harness.witness ...`).
 
-A line each in `steps.jsonl` of its home, at the very moment and with the time of day, so that what a killed node did
-last is known, and what several nodes of one computer did can be put in order. `read` makes `Step`s of the lines.
+Each step is a line of `steps.jsonl` in its data folder. It is written at once, so the last steps of a killed node are
+known. It has the wall-clock time, so the steps of several nodes on one computer can be ordered. `read` parses the
+lines.
 """
 
 from __future__ import annotations
@@ -34,49 +34,49 @@ FILE = "steps.jsonl"
 
 
 class What(StrEnum):
-    """`other` of a step is the node in brackets, in hex."""
+    """The kinds of step. `other` means `Step.other`, which is a node's id in hex."""
 
     HOLDS = "holds"
-    """It tells the others that it vouches for these positions, and for no more."""
+    """The node announced a claim on exactly these positions."""
     STARTED = "started"
     RENDERED = "rendered"
     PUBLISHED = "published"
-    """It learned that the result of (a node) counts."""
+    """The node learned of a valid result that `other` rendered."""
     STOLE = "stole"
-    """It got these positions from (a node)."""
+    """The node got these positions from `other`."""
     GRANTED = "granted"
-    """It gave these positions to (a node)."""
+    """The node gave these positions to `other`."""
     ASKED_TO_COPY = "asked to copy"
-    """(A node) wants it to keep a copy of a result."""
+    """`other` asked the node to keep a copy of a result."""
     HAS_COPY = "has copy"
-    """It tells (a node) that it has that copy."""
+    """The node confirmed to `other` that it has the copy."""
     HEARD = "heard"
-    """It learned of the job."""
+    """The node learned of the job."""
     GOT_BLOCK = "got block"
-    """From (a node), wanted or not."""
+    """The node received a block from `other`, whether or not it needed it."""
     HAS_SCENE = "has scene"
     DOWN = "down"
-    """It takes (a node) for dead."""
+    """The node was notified that `other` is down."""
 
 
 @dataclass(frozen=True, slots=True)
 class Step:
     at: float
-    """Unix seconds."""
+    """The Unix time in seconds."""
     node: str
-    """Name of who noted it."""
+    """The name of the node that recorded the step."""
     what: What
     spans: tuple[Interval, ...] = ()
     other: str = ""
     size: int = 0
-    """Bytes of a block, as it travelled."""
+    """The size of a block in bytes, as it was transferred."""
 
     def positions(self) -> IntervalSet:
         return IntervalSet(self.spans)
 
 
 def read(node: str, lines: Iterable[bytes]) -> Iterator[Step]:
-    """The steps in whole lines of a node's file."""
+    """Parse complete lines of a node's file."""
     for line in lines:
         at, what, spans, other, size = json.loads(line)
         yield Step(at, node, What(what), tuple((start, stop) for start, stop in spans), other, size)
@@ -85,24 +85,24 @@ def read(node: str, lines: Iterable[bytes]) -> Iterator[Step]:
 class Witness(NodeCore):
     def __init__(self, *machines: Any) -> None:
         super().__init__(*machines)
-        self._file = Path(os.environ["MESH_HOME"], FILE).open("ab", buffering=0)  # noqa: SIM115  # open for life
+        self._file = Path(os.environ["MESH_HOME"], FILE).open("ab", buffering=0)  # noqa: SIM115  # open until exit
         self._layout: Layout | None = None
         self._scene: Digest | None = None
         self._stamp = 0
-        """Of the newest claims written down."""
+        """The stamp of the last claim that was recorded."""
 
     def handle(self, event: object, now: float) -> list[Any]:
-        for one in event.events if isinstance(event, EventBatch) else (event,):
-            self._happened(one)
+        for single in event.events if isinstance(event, EventBatch) else (event,):
+            self._on_event(single)
         effects = super().handle(event, now)
         for effect in effects:
             if isinstance(effect, Notify):
-                self._told(effect.event)
+                self._on_notify(effect.event)
             elif isinstance(effect, Send):
-                self._sent(effect)
+                self._on_send(effect)
         return effects
 
-    def _happened(self, event: object) -> None:
+    def _on_event(self, event: object) -> None:
         match event:
             case RenderDone(unit=unit) if self._layout is not None:
                 self._note(What.RENDERED, [self._layout.span(unit)])
@@ -113,7 +113,7 @@ class Witness(NodeCore):
             case MessageReceived(sender, BlockData(data=data)):
                 self._note(What.GOT_BLOCK, (), sender, len(data))
 
-    def _told(self, news: object) -> None:
+    def _on_notify(self, news: object) -> None:
         match news:
             case sched.JobKnown(manifest=manifest):
                 self._layout = Layout(manifest, FrameOrder.FORWARD)
@@ -128,13 +128,13 @@ class Witness(NodeCore):
             case MemberDown(node=node):
                 self._note(What.DOWN, (), node)
 
-    def _sent(self, effect: Send) -> None:
+    def _on_send(self, effect: Send) -> None:
         me = self.membership.me
         match effect.message:
             case LedgerDelta(claims=claims) if self._layout is not None:
                 for claim in claims:
                     if claim.node == me and claim.stamp != self._stamp:
-                        self._stamp = claim.stamp  # it is said to everybody
+                        self._stamp = claim.stamp  # the same claim is sent to several nodes
                         self._note(What.HOLDS, from_numbers(claim.spans, self._layout.total))
             case StealGrant(spans=spans) if self._layout is not None:
                 self._note(What.GRANTED, from_numbers(spans, self._layout.total), effect.to)

@@ -1,17 +1,17 @@
-"""`python -m tools.sites`: several sites on one computer, each behind a router of its own, with a mesh of real nodes.
+"""Runs a mesh of real nodes at several sites on one computer. Each site has its own router.
 
     up paris:4 berlin:4 home:1 --uplink 50mbit --rtt 40ms
-    run berlin/2 mesh status             any command, on any of the machines
-    cut berlin                           its line goes dead,
-    heal berlin                          and comes back
+    run berlin/2 mesh status    run any command on any machine
+    cut berlin                  disconnect a site
+    heal berlin                 reconnect it
     down
 
-A site is PATH:NODES, and is entered by nobody from outside, as at home. With :forwarded its router hands ports 7401, 7402 ...
-on to its nodes; with :web only TCP port 443, to the first; with :open they have addresses that all others reach.
-Where none says any of this, the first is forwarded.
+A site is PATH:NODES. By default it accepts no connections from outside, like a home network. With :forwarded, its
+router forwards ports 7401, 7402 and so on to its nodes. With :web, it forwards only TCP port 443, to the first node.
+With :open, the nodes have addresses that all others can reach. If no site has any of these, the first is :forwarded.
 
-All of it lives in namespaces of one process (`tools/sites/keeper.py`) and in memory, so that nothing is left once that has
-ended, whatever ended it. Needs root, iproute2 and nftables.
+Everything lives in memory and in the namespaces of one process (`tools/sites/keeper.py`), so nothing is left once
+that process has ended, for whatever reason. Needs root, iproute2 and nftables.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ class NotThere(MeshError):
 
 
 def read_site(text: str) -> Site:
-    """`paris/floor2:4`, `paris:4:open`. Raises ArgumentTypeError."""
+    """Parse a site such as `paris/floor2:4` or `paris:4:open`. Raises ArgumentTypeError."""
     match = re.fullmatch(rf"([A-Za-z0-9._/-]+):(\d{{1,2}})(?::({'|'.join(Inbound)}))?", text)
     if match is None or not int(match[2]):
         raise argparse.ArgumentTypeError(f"{text!r} is not like paris:4, paris/floor2:4 or paris:4:open")
@@ -56,7 +56,7 @@ def read_site(text: str) -> Site:
 
 
 def read_seconds(text: str) -> float:
-    """`40ms`, `0.2s`. Raises ArgumentTypeError."""
+    """Parse a duration such as `40ms` or `0.2s`. Raises ArgumentTypeError."""
     match = re.fullmatch(r"(\d+(?:\.\d+)?)(ms|s)", text)
     if match is None:
         raise argparse.ArgumentTypeError(f"{text!r} is not like 40ms or 0.2s")
@@ -64,7 +64,7 @@ def read_seconds(text: str) -> float:
 
 
 def find_keeper() -> psutil.Process | None:
-    """That of this installation; others may have their own."""
+    """Return the keeper process that this installation's Python runs. Other installations may have their own."""
     for process in psutil.process_iter(["cmdline"]):
         if tuple(process.info["cmdline"] or ())[: len(_KEEPER)] == _KEEPER:
             return process
@@ -72,7 +72,7 @@ def find_keeper() -> psutil.Process | None:
 
 
 def up(arguments: list[str]) -> int:
-    """Returns when the mesh stands; the keeper goes on. Raises SitesAreUp."""
+    """Start the keeper, and return once the mesh is up. The keeper keeps running. Raises SitesAreUp."""
     if find_keeper() is not None:
         raise SitesAreUp()
     apart = ("unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc")
@@ -97,7 +97,7 @@ def up(arguments: list[str]) -> int:
 
 
 def run(kind: str, name: str, program: str, *arguments: str) -> int:
-    """Becomes a program that the keeper has written for a machine or a site. Raises NoSites, NotThere."""
+    """Replace this process with a script that the keeper wrote for a machine or a site. Raises NoSites, NotThere."""
     keeper = find_keeper()
     if keeper is None:
         raise NoSites()
@@ -116,7 +116,7 @@ def down() -> int:
     keeper = find_keeper()
     if keeper is None:
         raise NoSites()
-    keeper.kill()  # and with it all that it holds
+    keeper.kill()  # this also ends every process in its PID namespace
     keeper.wait()
     return 0
 
@@ -129,7 +129,7 @@ def _parser() -> argparse.ArgumentParser:
     )
     commands = parser.add_subparsers(dest="command", required=True, metavar="{up,run,cut,heal,down}")
     starting = commands.add_parser("up", help="Make sites, with nodes that have joined one mesh.")
-    for making in (starting, commands.add_parser("keep")):  # what `up` starts
+    for making in (starting, commands.add_parser("keep")):  # `up` runs `keep` with the same arguments
         making.add_argument("sites", nargs="+", type=read_site, metavar="PATH:NODES[:forwarded|:open]")
         making.add_argument(
             "--uplink", default="", metavar="RATE", help="Of each site's line, such as 50mbit."

@@ -1,8 +1,8 @@
-"""Long cables between network namespaces: `python -m tools.sites.cable FD:FD:SECONDS ...` carries packets both ways, late.
+"""Adds latency between network namespaces: `python -m tools.sites.cable FD:FD:SECONDS ...` delays packets in both directions.
 
-Linux can delay packets itself (netem), where its makers have not left that out. This does it everywhere: the ends of a cable
-are tun devices, and a process of its own copies what one of them sends into the other. TCP's segments are cut after
-that, so that a packet has up to 64 KiB here, and Python keeps up: 100 Mbit/s take a fifth of a processor.
+Linux can delay packets itself with netem, but some kernels are built without it. Here, the ends of a cable are tun
+devices, and a separate process copies packets from each to the other. TCP segmentation is offloaded, so a packet has
+up to 64 KiB and Python keeps up: 100 Mbit/s take a fifth of a processor.
 """
 
 from __future__ import annotations
@@ -23,17 +23,17 @@ from tools.harness.namespaces import Machine
 
 _TUNSETIFF, _TUNSETOFFLOAD = 0x400454CA, 0x400454D0
 _TUN_WITH_SEGMENTS = 0x0001 | 0x1000 | 0x4000
-"""IFF_TUN, IFF_NO_PI and IFF_VNET_HDR: before each packet stands how it is to be cut, and whether it has a checksum."""
+"""IFF_TUN, IFF_NO_PI and IFF_VNET_HDR. A header before each packet describes its segmentation and its checksum."""
 _SEGMENTS = 0x01 | 0x02 | 0x04
 """TUN_F_CSUM, TUN_F_TSO4 and TUN_F_TSO6."""
 _LARGEST = 10 + (1 << 16)
 _PRIORITY = 10
 _TICK = 0.001
-"""Seconds between two rounds at least. To wake for each packet would take the processors from those who are measured."""
+"""The minimum seconds between two rounds. Waking for each packet would take processor time from the measured nodes."""
 
 
 def plug(machine: Machine, name: str) -> int:
-    """An end of a cable: a network device that lasts as long as the descriptor that this returns."""
+    """Create one end of a cable, and return its descriptor. The network device exists until that is closed."""
     with machine.entered():
         end = os.open("/dev/net/tun", os.O_RDWR | os.O_NONBLOCK)
         fcntl.ioctl(end, _TUNSETIFF, struct.pack("16sH22x", name.encode(), _TUN_WITH_SEGMENTS))
@@ -43,11 +43,13 @@ def plug(machine: Machine, name: str) -> int:
 
 
 def lay(cables: Sequence[tuple[int, int, float]]) -> subprocess.Popen[bytes]:
-    """Starts the process that is all these cables: two ends each, and seconds from one to the other. It has the ends from
-    now on, and ends with the process that has started it."""
+    """Start the process that serves all cables. Each cable is two descriptors and a one-way delay in seconds.
+
+    The process takes over the descriptors, and ends with its parent.
+    """
     ends = [end for *both, _ in cables for end in both]
     process = subprocess.Popen(
-        [sys.executable, "-m", __spec__.name, *(f"{one}:{other}:{late}" for one, other, late in cables)],
+        [sys.executable, "-m", __spec__.name, *(f"{one}:{other}:{delay}" for one, other, delay in cables)],
         stdin=subprocess.PIPE,
         stdout=subprocess.DEVNULL,
         pass_fds=ends,
@@ -58,51 +60,56 @@ def lay(cables: Sequence[tuple[int, int, float]]) -> subprocess.Popen[bytes]:
 
 
 @dataclass(frozen=True, slots=True)
-class _Way:
-    """From one end of a cable to the other."""
+class _Direction:
+    """One direction of a cable."""
 
     into: int
     out: int
-    late: float
-    under_way: deque[tuple[float, bytes]] = field(default_factory=deque)
-    """When each packet comes out."""
+    delay: float
+    in_flight: deque[tuple[float, bytes]] = field(default_factory=deque)
+    """The packets in flight, each with the time at which it is due."""
 
-    def take_in(self, room: bytearray) -> None:
+    def receive(self, buffer: bytearray) -> None:
         with suppress(BlockingIOError):
-            while size := os.readv(self.into, [room]):
-                self.under_way.append((time.monotonic() + self.late, bytes(memoryview(room)[:size])))
+            while size := os.readv(self.into, [buffer]):
+                self.in_flight.append((time.monotonic() + self.delay, bytes(memoryview(buffer)[:size])))
 
-    def let_out(self) -> None:
-        while self.under_way and self.under_way[0][0] <= time.monotonic():
-            with suppress(OSError):  # nobody is there, so it is lost
-                os.write(self.out, self.under_way.popleft()[1])
+    def deliver_due(self) -> None:
+        while self.in_flight and self.in_flight[0][0] <= time.monotonic():
+            with suppress(OSError):  # the other end is down, so the packet is lost
+                os.write(self.out, self.in_flight.popleft()[1])
 
 
-def carry(ways: Sequence[_Way], parent: int) -> None:
-    """Until `parent` closes."""
-    watched = [parent, *(way.into for way in ways)]
-    room = bytearray(_LARGEST)
+def carry(directions: Sequence[_Direction], parent: int) -> None:
+    """Forward packets until the descriptor `parent` reaches its end of file."""
+    watched = [parent, *(direction.into for direction in directions)]
+    buffer = bytearray(_LARGEST)
     while True:
-        due = min((way.under_way[0][0] for way in ways if way.under_way), default=None)
+        due = min(
+            (direction.in_flight[0][0] for direction in directions if direction.in_flight), default=None
+        )
         wait = None if due is None else max(0.0, due - time.monotonic())
         readable = select.select(watched, (), (), wait)[0]
         if parent in readable:
             return
-        for way in ways:
-            if way.into in readable:
-                way.take_in(room)
-            way.let_out()
+        for direction in directions:
+            if direction.into in readable:
+                direction.receive(buffer)
+            direction.deliver_due()
         time.sleep(_TICK)
 
 
 def main() -> None:
-    # What is late because the processors are busy would be measured as a longer cable.
+    # Use real-time priority, because a delay from busy processors would be measured as a longer cable.
     os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(_PRIORITY))
-    ways = []
+    directions = []
     for cable in sys.argv[1:]:
-        one, other, late = cable.split(":")
-        ways += [_Way(int(one), int(other), float(late)), _Way(int(other), int(one), float(late))]
-    carry(ways, sys.stdin.fileno())
+        one, other, delay = cable.split(":")
+        directions += [
+            _Direction(int(one), int(other), float(delay)),
+            _Direction(int(other), int(one), float(delay)),
+        ]
+    carry(directions, sys.stdin.fileno())
 
 
 if __name__ == "__main__":

@@ -1,9 +1,9 @@
-"""Several sites on one computer: networks of their own behind routers, with slow lines between them.
+"""Several sites on one computer: separate networks behind routers, with slow links between them.
 
     with Sites([Site("paris", 4, Inbound.FORWARDED), Site("home", 1)], rate="50mbit", rtt=0.04) as sites:
         subprocess.run([*sites.within("home/1"), "ping", sites.outside("paris/1")])
 
-Each site is a switch and a router; the routers meet in a namespace that is the internet.
+Each site has a switch and a router. The routers are connected to a namespace that stands for the internet.
 """
 
 from __future__ import annotations
@@ -21,35 +21,35 @@ from tools.harness.namespaces import BURST, Machine, connect
 from tools.sites import cable, proxy
 
 FIRST_PORT = 7401
-"""Of the first node of each site; the next has the next."""
+"""The port of each site's first node. Further nodes count up from it."""
 
 
 class Inbound(StrEnum):
-    """Who gets into a site from outside."""
+    """Which connections a site accepts from outside."""
 
     CLOSED = "closed"
-    """Nobody, as at home: the router translates addresses, and lets in what answers."""
+    """None, as at home. The router translates addresses, and admits only replies."""
     FORWARDED = "forwarded"
-    """The same, but the router hands connections to its own port 7401 on to the first node, to 7402 to the second ..."""
+    """The router translates addresses, and forwards port 7401 to the first node, 7402 to the second, and so on."""
     WEB = "web"
-    """The router hands on TCP port 443 to the first node, and nothing else."""
+    """The router forwards only TCP port 443, to the first node."""
     OPEN = "open"
-    """Everybody: each node has an address that is known outside, as in a cloud or with a VPN between sites."""
+    """All. Each node has an address that other sites can reach, as in a cloud or with a VPN between sites."""
 
 
 class Outbound(StrEnum):
-    """What a router that translates addresses lets out. The rest it drops without a word."""
+    """Which outgoing traffic a NAT router allows. It silently drops the rest."""
 
     ALL = "all"
     WEB = "web"
-    """TCP to port 443, as in a hotel."""
+    """Only TCP to port 443, as in a hotel."""
     GATEWAY = "gateway"
-    """What its first machine sends."""
+    """Only traffic from the site's first machine."""
     PROXY = "proxy"
-    """Nothing, but it is an HTTP proxy."""
+    """None, but the router runs an HTTP proxy."""
 
 
-_LET_OUT = {
+_OUTBOUND_RULES = {
     Outbound.ALL: "accept",
     Outbound.WEB: f"tcp dport {proxy.WEB_PORT} accept",
     Outbound.GATEWAY: "ip saddr 192.168.1.1 accept",
@@ -64,15 +64,15 @@ class Site:
     nodes: int
     inbound: Inbound = Inbound.CLOSED
     rate: str = ""
-    """Of its line, both ways, as `tc` writes it; empty for that of all sites."""
+    """The rate of its uplink in each direction, in the syntax of `tc`. If empty, the common rate of `Sites` applies."""
     outbound: Outbound = Outbound.ALL
 
 
 class Sites:
-    """The networks alone. To be entered; leaving kills what runs in them and removes them. Raises as `Machine` does."""
+    """The networks, without nodes. Leaving the context kills their processes and removes them. Raises as `Machine` does."""
 
     def __init__(self, sites: Sequence[Site], rate: str = "", rtt: float = 0.0) -> None:
-        """`rate` is that of every line, none for as fast as it goes; `rtt` the seconds there and back between two sites."""
+        """`rate` is the default for each uplink, or empty for no limit. `rtt` is the round trip between sites in seconds."""
         self.sites = tuple(sites)
         self._rate = rate
         self._rtt = rtt
@@ -107,54 +107,56 @@ class Sites:
         return self.sites[self._numbers[machine.rpartition("/")[0]] - 1]
 
     def address(self, machine: str) -> str:
-        """Where machines of its own site reach it."""
+        """Return the address at which machines of the same site reach `machine`."""
         return f"{self._network(self.site_of(machine))}.{machine.rpartition('/')[2]}"
 
     def port(self, machine: str) -> int:
-        """Where a node is to listen, so that routers know where to hand on what."""
+        """Return the port on which the machine's node must listen to match its router's port forwarding."""
         return FIRST_PORT - 1 + int(machine.rpartition("/")[2])
 
     def outside(self, machine: str) -> str:
-        """Where machines of other sites reach it, if they can."""
+        """Return the address at which other sites reach `machine`, if its site admits them."""
         site = self.site_of(machine)
         return self.address(machine) if site.inbound is Inbound.OPEN else self._public(site)
 
     def door(self, machine: str) -> str:
-        """What machines of other sites say after `--at`."""
+        """Return the HOST:PORT that machines of other sites pass to `--at`."""
         port = proxy.WEB_PORT if self.site_of(machine).inbound is Inbound.WEB else self.port(machine)
         return f"{self.outside(machine)}:{port}"
 
     def environment(self, machine: str) -> dict[str, str]:
-        """What all programs there are told of their network."""
+        """Return the machine's proxy variables, which are empty unless its site has a proxy."""
         site = self.site_of(machine)
         if site.outbound is not Outbound.PROXY:
             return {}
         return {"https_proxy": f"http://{self._network(site)}.254:{proxy.PORT}"}
 
     def within(self, machine: str) -> tuple[str, ...]:
-        """What to put before a command that is to run on a machine; the process stays the same one."""
+        """Return a prefix that runs a command on `machine`. It does not fork, so the command keeps the process id."""
         return self._machines[machine].within
 
     def received(self, site: str) -> int:
-        """Bytes that have come into a site so far. TCP's segments are counted before they are cut, with one head for many."""
+        """Return the bytes that a site has received. TCP is counted before segmentation, with one header for many
+        segments.
+        """
         with self._internet.entered():
             lines = Path("/proc/thread-self/net/dev").read_text().splitlines()
         counters = next(line for line in lines if line.strip().startswith(f"{self._line(site)}:"))
         return int(counters.split(":")[1].split()[8])
 
     def cut_off(self, site: str) -> None:
-        """From now on its line is dead."""
+        """Take the site's uplink down."""
         subprocess.run(["sh", "-ec", self.to_cut_off(site)], check=True)
 
     def heal(self, site: str) -> None:
         subprocess.run(["sh", "-ec", self.to_heal(site)], check=True)
 
     def to_cut_off(self, site: str) -> str:
-        """What a shell has to do for that."""
+        """Return a shell script that takes the site's uplink down."""
         return self._in_internet(("link", "set", self._line(site), "down"))
 
     def to_heal(self, site: str) -> str:
-        """What a shell has to do for that: a line that was down has lost its routes."""
+        """Return a shell script that brings the site's uplink up, and restores the routes that it lost when it went down."""
         routes = self._routes(self.sites[self._numbers[site] - 1])
         return self._in_internet(("link", "set", self._line(site), "up"), *routes)
 
@@ -180,11 +182,11 @@ class Sites:
             router.ip("link", "set", f"node{number}", "master", "lan")
             machine.ip("address", "add", f"{self.address(name)}/24", "broadcast", "+", "dev", "eth0")
             machine.ip("link", "set", "eth0", "up")
-            # With Linux's usual congestion control, whatever this computer has chosen for itself.
+            # Use Linux's default congestion control, whatever this computer is configured with.
             machine.ip("route", "add", "default", "via", f"{network}.254", "congctl", "cubic")
 
     def _build_line(self, site: Site, router: Machine) -> tuple[int, int]:
-        """From the router to the internet."""
+        """Set up the uplink from the router to the internet, and return the two ends of its cable."""
         name, rate = self._line(site.path), site.rate or self._rate
         ends = cable.plug(router, "line"), cable.plug(self._internet, name)
         router.ip("address", "add", self._public(site), "dev", "line")
@@ -202,7 +204,7 @@ class Sites:
         return ends
 
     def _routes(self, site: Site) -> list[tuple[str, ...]]:
-        """What to tell `ip`, so that the internet knows the way to a site."""
+        """Return the arguments of the `ip` commands that give the internet its routes to a site."""
         inside = [f"{self._network(site)}.0/24"] if site.inbound is Inbound.OPEN else []
         line = self._line(site.path)
         return [("route", "replace", addresses, "dev", line) for addresses in (self._public(site), *inside)]
@@ -211,13 +213,15 @@ class Sites:
         forwarded = [f"{site.path}/{number}" for number in range(1, site.nodes + 1)]
         if site.inbound is not Inbound.FORWARDED:
             forwarded = []
-        ways = "\n".join(
+        forwarding = "\n".join(
             f'iifname "line" {protocol} dport {self.port(name)} dnat to {self.address(name)}'
             for name in forwarded
             for protocol in ("tcp", "udp")
         )
         if site.inbound is Inbound.WEB:
-            ways = f'iifname "line" tcp dport {proxy.WEB_PORT} dnat to {self._network(site)}.1:{FIRST_PORT}'
+            forwarding = (
+                f'iifname "line" tcp dport {proxy.WEB_PORT} dnat to {self._network(site)}.1:{FIRST_PORT}'
+            )
         return f"""
             table ip router {{
                 chain out {{
@@ -226,12 +230,12 @@ class Sites:
                 }}
                 chain in {{
                     type nat hook prerouting priority dstnat;
-                    {ways}
+                    {forwarding}
                 }}
                 chain through {{
                     type filter hook forward priority filter; policy drop;
                     iifname "lan" oifname "lan" accept
-                    iifname "lan" {_LET_OUT[site.outbound]}
+                    iifname "lan" {_OUTBOUND_RULES[site.outbound]}
                     ct state established,related accept
                     ct status dnat accept
                 }}
@@ -244,5 +248,5 @@ class Sites:
         return f"203.0.113.{self._numbers[site.path]}"
 
     def _network(self, site: Site) -> str:
-        """Behind routers that translate it is the same everywhere, as with most that are sold."""
+        """Return the first three bytes of a site's addresses. All NAT sites use the same, as most consumer routers do."""
         return f"10.78.{self._numbers[site.path]}" if site.inbound is Inbound.OPEN else "192.168.1"

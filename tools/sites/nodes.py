@@ -1,4 +1,4 @@
-"""Real nodes on the machines of several sites, which have joined one mesh."""
+"""Starts real nodes on the machines of several sites, and joins them into one mesh."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class NobodyCanEnter(MeshError):
 
 
 def name_of(machine: str) -> str:
-    """What the node there is called: of `paris/floor2/1`, `paris-floor2-1`."""
+    """Return the name of a machine's node, such as `paris-floor2-1` for `paris/floor2/1`."""
     return machine.replace("/", "-")
 
 
@@ -34,10 +34,15 @@ def joined(
     program: str = "mesh.cli",
     named: bool = True,
 ) -> Iterator[dict[str, NodeProcess]]:
-    """A node for each machine, by its name, with a data folder of its own; `arguments` are more of `mesh join`, and `program`
-    is the module that is that command. Unless `named`, nodes are told neither their site nor a port. All have an invite and may
-    still be joining. Raises NobodyCanEnter."""
-    founder = next((one for one in sites.machines if sites.site_of(one).inbound is not Inbound.CLOSED), None)
+    """Start a node with its own data folder on each machine, and yield the nodes by machine. They may still be joining.
+
+    `arguments` are added to `mesh join`, and `program` is the module that provides the `mesh` command. Unless
+    `named`, the nodes get neither `--site` nor `--port`. Raises NobodyCanEnter.
+    """
+    founder = next(
+        (candidate for candidate in sites.machines if sites.site_of(candidate).inbound is not Inbound.CLOSED),
+        None,
+    )
     if founder is None:
         if len(sites.sites) > 1:
             raise NobodyCanEnter(site=sites.sites[0].path)
@@ -63,23 +68,23 @@ def joined(
             code = client.invite(len(sites.machines), 1.0)
         for machine in sites.machines:
             if machine != founder:
-                door = _door_for(sites, machine, founder)
-                nodes[door].connect().close()
-                near = sites.site_of(machine) == sites.site_of(door)
-                at = f"{sites.address(door)}:{sites.port(door)}" if near else sites.door(door)
+                target = _join_target(sites, machine, founder)
+                nodes[target].connect().close()
+                near = sites.site_of(machine) == sites.site_of(target)
+                at = f"{sites.address(target)}:{sites.port(target)}" if near else sites.door(target)
                 start(machine, "--at", at, code=code)
         yield nodes
 
 
-def _door_for(sites: Sites, machine: str, founder: str) -> str:
-    """The machine at which another one knocks."""
+def _join_target(sites: Sites, machine: str, founder: str) -> str:
+    """Return the machine through which `machine` joins: its site's gateway if it needs one, and else the founder."""
     site = sites.site_of(machine)
     gateway = f"{site.path}/1"
     return gateway if site.outbound is Outbound.GATEWAY and machine != gateway else founder
 
 
 def _end(nodes: Mapping[str, NodeProcess]) -> None:
-    """All at once, in order."""
+    """Shut all nodes down cleanly, in parallel."""
     for node in nodes.values():
         assert node.process.stdin is not None
         node.process.stdin.close()
@@ -88,12 +93,12 @@ def _end(nodes: Mapping[str, NodeProcess]) -> None:
 
 
 def unseen(nodes: Mapping[str, NodeProcess], seconds: float) -> Mapping[str, Sequence[str]]:
-    """Waits until every node sees all others alive, but no longer than that. Returns whom each does not see."""
+    """Wait up to `seconds` until every node sees all others as alive. Return, by machine, those that it does not see."""
     deadline, missing = time.monotonic() + seconds, dict.fromkeys(nodes, tuple(nodes))
     while missing and time.monotonic() < deadline:
         for machine in tuple(missing):
             alive = _alive(nodes[machine])
-            missing[machine] = tuple(one for one in nodes if name_of(one) not in alive)
+            missing[machine] = tuple(peer for peer in nodes if name_of(peer) not in alive)
             if not missing[machine]:
                 del missing[machine]
         time.sleep(0.2 if missing else 0)
@@ -101,11 +106,11 @@ def unseen(nodes: Mapping[str, NodeProcess], seconds: float) -> Mapping[str, Seq
 
 
 def _alive(node: NodeProcess) -> set[str]:
-    """Whom it knows; nobody before it is a member."""
+    """Return the names of the members that the node sees as alive, or none if it has not joined yet."""
     from mesh.control.client import Client
 
     try:
         with Client.connect(node.paths) as client:
-            return {one.name for one in client.nodes() if one.state is NodeState.ALIVE}
+            return {member.name for member in client.nodes() if member.state is NodeState.ALIVE}
     except NoNode:
         return set()

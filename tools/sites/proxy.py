@@ -1,4 +1,4 @@
-"""An HTTP proxy as firms have them: it connects to port 443 of whom it is told (CONNECT), and does nothing else."""
+"""A minimal corporate HTTP proxy. It supports only CONNECT to port 443."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ WEB_PORT = 443
 
 @contextmanager
 def serving(machine: Machine) -> Iterator[None]:
-    """On that machine: a thread stays in the network that it was started in, and so do those that it starts."""
+    """Run the proxy on `machine`. A thread stays in the network namespace where it started, and so do its own threads."""
     with machine.entered():
         server = socketserver.ThreadingTCPServer(("", PORT), _Tunnel)
         server.daemon_threads = True
@@ -31,7 +31,7 @@ def serving(machine: Machine) -> Iterator[None]:
 
 class _Tunnel(socketserver.StreamRequestHandler):
     def handle(self) -> None:
-        with suppress(OSError, ValueError):  # somebody hung up, or speaks no HTTP
+        with suppress(OSError, ValueError):  # a peer hung up, or the request is not HTTP
             method, target, _ = self.rfile.readline().decode().split()
             while self.rfile.readline().strip():
                 pass
@@ -45,7 +45,7 @@ class _Tunnel(socketserver.StreamRequestHandler):
 
 
 def _join(near: socket.socket, far: socket.socket) -> None:
-    """Until either hangs up."""
+    """Copy data in both directions until either side closes."""
     while True:
         for source in select.select([near, far], [], [])[0]:
             data = source.recv(1 << 16)

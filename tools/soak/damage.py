@@ -1,4 +1,4 @@
-"""What disks, power cuts and people make of files: each way leaves something that the program did not write."""
+"""Ways to damage a file, as disks, power cuts and users do."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ PAGE = 4096
 
 
 def flip(path: Path, rng: random.Random) -> None:
-    """A few bits, as rot has it."""
+    """Flip a few bits, as bit rot does."""
     data = bytearray(path.read_bytes())
     for _ in range(rng.choice((1, 1, 3, 50))):
         if data:
@@ -25,12 +25,12 @@ def truncate(path: Path, rng: random.Random) -> None:
 
 
 def empty(path: Path, _rng: random.Random) -> None:
-    """As after a power cut, where a file's name was safe before its bytes."""
+    """Empty the file, as a power cut does if the name reached the disk before the data."""
     path.write_bytes(b"")
 
 
 def blank(path: Path, rng: random.Random) -> None:
-    """Pages of zeros: sectors that were never written."""
+    """Zero some pages, as if their sectors had never been written."""
     data = bytearray(path.read_bytes())
     pages = len(data) // PAGE + 1
     first = rng.randrange(pages) * PAGE
@@ -40,7 +40,7 @@ def blank(path: Path, rng: random.Random) -> None:
 
 
 def scribble(path: Path, rng: random.Random) -> None:
-    """Somebody else's bytes."""
+    """Replace the content with random bytes."""
     path.write_bytes(rng.randbytes(rng.choice((1, 100, 10_000))))
 
 
@@ -49,7 +49,7 @@ def delete(path: Path, _rng: random.Random) -> None:
 
 
 def put_folder(path: Path, _rng: random.Random) -> None:
-    """As containers do for a volume that was to be a file."""
+    """Replace the file with a folder, as container engines do for a volume that should have been a file."""
     path.unlink()
     path.mkdir()
     (path / "inside").write_bytes(b"")
@@ -69,7 +69,7 @@ WAYS: tuple[Callable[[Path, random.Random], None], ...] = (
 
 
 def swap(one: Path, other: Path) -> None:
-    """Each has the other's name."""
+    """Exchange the names of two files."""
     between = one.with_name(f"{one.name}.between")
     shutil.move(one, between)
     shutil.move(other, one)
@@ -77,7 +77,7 @@ def swap(one: Path, other: Path) -> None:
 
 
 def spoil(path: Path, rng: random.Random) -> str:
-    """Does one of these to a file; says which."""
+    """Damage a file in a random way, and return a description of that."""
     way = rng.choice(WAYS)
     way(path, rng)
     return f"{way.__name__} {path.name}"

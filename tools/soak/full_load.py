@@ -1,9 +1,8 @@
-"""`python -m tools.soak`: real nodes render with every core busy, and nobody may be taken for dead meanwhile.
+"""Checks that the failure detector does not mistake a busy machine for a dead one (`python -m tools.soak`).
 
-The failure detector must not mistake a busy machine for a dead one. So a mesh of real node processes on loopback
-renders without a pause, far more processes than there are cores, and every node's event log is read
-throughout. Ends with 0 when no node was declared dead and frames were rendered; quarantines and how busy the
-machine was are reported too.
+Real nodes on loopback render continuously, with far more processes than cores, while their event logs are polled. The
+exit status is 0 if frames were rendered and no node was declared dead. Quarantines and processor load are reported
+too.
 """
 
 from __future__ import annotations
@@ -28,24 +27,24 @@ from tools.harness.processes import running_mesh
 
 NODES = ("ada", "grace", "linus", "mary", "alan", "edsger")
 SIZE = 960, 540
-LOOK_SECONDS = 2.0
-SAY_SECONDS = 60.0
+POLL_SECONDS = 2.0
+REPORT_SECONDS = 60.0
 
 
 @dataclass(slots=True)
 class Seen:
-    """What the event logs said, by node that said it."""
+    """A tally of the nodes' event logs."""
 
     newest: dict[str, int] = field(default_factory=dict)
     kinds: Counter[str] = field(default_factory=Counter)
     deaths: list[str] = field(default_factory=list)
 
     def read(self, name: str, client: Client) -> None:
-        """The events that are new since the last look; raises RuntimeError where some were missed."""
+        """Count a node's events since the last poll. Raises RuntimeError if some were missed."""
         events = client.status().events
         known = self.newest.get(name, 0)
         if events and events[0].number > known + 1 and len(events) == 50:
-            raise RuntimeError(f"{name} said more in {LOOK_SECONDS} s than its status shows")
+            raise RuntimeError(f"{name} said more in {POLL_SECONDS} s than its status shows")
         for event in events:
             if event.number > known:
                 self.kinds[event.kind] += 1
@@ -63,7 +62,7 @@ def soak(minutes: float, folder: Path) -> int:
         nodes = stack.enter_context(running_mesh(folder, NODES))
         clients = {name: stack.enter_context(node.connect()) for name, node in nodes.items()}
         wish = job_wish(scene, range(1, FRAMES + 1), SIZE, samples=4, environment="sky")
-        began = said = time.monotonic()
+        began = reported_at = time.monotonic()
         job, jobs, busy = "", 0, []
         psutil.cpu_percent()
         while time.monotonic() < began + 60.0 * minutes:
@@ -72,11 +71,11 @@ def soak(minutes: float, folder: Path) -> int:
                 job = submit(clients[NODES[0]], prepare(wish)).job.hex()
             for name, client in clients.items():
                 seen.read(name, client)
-            if time.monotonic() > said + SAY_SECONDS:
-                said = time.monotonic()
+            if time.monotonic() > reported_at + REPORT_SECONDS:
+                reported_at = time.monotonic()
                 busy.append(psutil.cpu_percent())
-                _say((said - began) / 60.0, busy[-1], clients, seen)
-            time.sleep(LOOK_SECONDS)
+                _print_progress((reported_at - began) / 60.0, busy[-1], clients, seen)
+            time.sleep(POLL_SECONDS)
         rendered = sum(node.buckets_done for node in clients[NODES[0]].status().nodes)
     for sentence in seen.deaths:
         print(sentence)
@@ -89,10 +88,12 @@ def soak(minutes: float, folder: Path) -> int:
 
 
 def _is_running(client: Client, job: str) -> bool:
-    return any(one.job == job and one.state in (JobState.RUNNING, JobState.WAITING) for one in client.jobs())
+    return any(
+        listed.job == job and listed.state in (JobState.RUNNING, JobState.WAITING) for listed in client.jobs()
+    )
 
 
-def _say(minute: float, busy: float, clients: Mapping[str, Client], seen: Seen) -> None:
+def _print_progress(minute: float, busy: float, clients: Mapping[str, Client], seen: Seen) -> None:
     done = sum(node.buckets_done for node in clients[NODES[0]].status().nodes)
     print(
         f"{minute:5.1f} min  {busy:3.0f} % busy  {done} buckets  {len(seen.deaths)} deaths  "

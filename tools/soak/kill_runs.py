@@ -1,12 +1,12 @@
-"""`python -m tools.kill_runs`: what a mesh promises when nodes are killed, stopped or cut off, shown with real ones.
+"""Checks with real nodes that a job survives kills, pauses and partitions (`python -m tools.kill_runs`).
 
-Each run starts five node processes, each in a network namespace of its own, which render a job of several frames
-together. In the middle of it something happens to a node that is just then a thief, a victim, a keeper of others'
-results or the submitter; or one is stopped for half a minute, or two are cut off and come back. Then every frame must
-be there, fetched from another node, and be the bytes that one machine alone makes; and what the lost node had in hand
-must soon be running again. What is done to whom and when depends on the seed and on how the nodes happen to stand.
+Each run starts five nodes, each in its own network namespace, which render one job. During the job, a node is killed
+while it is a thief, a victim, a holder of other nodes' results or the submitter. Alternatively, one node is paused
+for half a minute, or two are cut off for a while. Afterwards, a node other than the submitter must be able to collect
+every frame, with the same bytes that a single machine renders. The lost node's work must have restarted soon.
 
-Needs root. Ends with 0 when all promises were kept. The folder of a run that failed stays, with all logs.
+Which node is hit, and when, depends on the seed and on the state that the nodes happen to be in. Needs root. The exit
+status is 0 if all checks passed. A failed run keeps its folder, with all logs.
 """
 
 from __future__ import annotations
@@ -52,11 +52,11 @@ SIZE = 256, 128
 SAMPLES = 12
 SKY = "sky"
 BUCKETS = FRAMES * Grid(*SIZE, 64).count
-LOOK_SECONDS = 0.02
+POLL_SECONDS = 0.02
 START_PATIENCE = 120.0
 FAULT_PATIENCE = 180.0
 END_PATIENCE = 240.0
-"""Seconds after which a wait is given up: a mistake, never a matter of speed."""
+"""Timeouts in seconds. They are so long that reaching one means a bug, and not a slow machine."""
 
 Frames = dict[str, bytes]
 """The bytes of picture files, by file name."""
@@ -67,7 +67,7 @@ class AloneFailed(MeshError):
 
 
 def render_alone(scene: Path, folder: Path) -> Frames:
-    """The frames as one machine makes them where nothing is set up. Raises AloneFailed."""
+    """Render the reference frames on one machine with a fresh data folder. Raises AloneFailed."""
     picture = ("--resolution", f"{SIZE[0]}x{SIZE[1]}", "--samples", str(SAMPLES))
     more = ("--frames", f"1-{FRAMES}", "--environment", SKY, "-o", str(folder / "frames"))
     done = subprocess.run(
@@ -88,7 +88,7 @@ def _bytes_in(folder: Path) -> Frames:
 
 
 class Run:
-    """One run, from the first process to the last."""
+    """One run, from starting the nodes to killing them."""
 
     def __init__(self, plan: Plan, scene: Path, expected: Frames, folder: Path) -> None:
         self._plan = plan
@@ -96,7 +96,7 @@ class Run:
         self._expected = expected
         self._folder = folder
         self._rng = random.Random(plan.seed)
-        self._whom: tuple[str, ...] = ()
+        self._targets: tuple[str, ...] = ()
         self._at = 0.0
         self._mesh: NetnsMesh
 
@@ -118,13 +118,13 @@ class Run:
             failure = (
                 f"{len(self._expected) - equal} picture files are not there or not as one node makes them"
             )
-        lost_one = len(self._whom) == 1
+        lost_one = len(self._targets) == 1
         return Outcome(
             plan=self._plan,
-            whom=self._whom,
+            whom=self._targets,
             files=len(self._expected),
             equal=equal,
-            rescue=rescue_of(self._whom[0], ids[self._whom[0]], self._at, steps) if lost_one else None,
+            rescue=rescue_of(self._targets[0], ids[self._targets[0]], self._at, steps) if lost_one else None,
             duplicates=rendered_twice(steps),
             seconds=time.monotonic() - began,
             failure=failure,
@@ -136,13 +136,13 @@ class Run:
         prepared = prepare(wish)
         job = mesh.ask(plan.submitter, lambda client: submit(client, prepared).job.hex())
         wait_until(
-            lambda: (one := mesh.job(plan.submitter, job)) is not None and one.durable,
+            lambda: (status := mesh.job(plan.submitter, job)) is not None and status.durable,
             START_PATIENCE,
             0.1,
             lambda: "the job is not safe on two other nodes",
         )
-        wait_until(self._is_time, FAULT_PATIENCE, LOOK_SECONDS, lambda: f"no node was a {plan.kind.value}")
-        self._befall(network)
+        wait_until(self._is_time, FAULT_PATIENCE, POLL_SECONDS, lambda: f"no node was a {plan.kind.value}")
+        self._inject_fault(network)
         mesh.wait_for_end(job, END_PATIENCE)
         mesh.wait_for_members(END_PATIENCE)
         others = [name for name in mesh.alive if name != plan.submitter]
@@ -150,7 +150,7 @@ class Run:
         return _bytes_in(self._folder / "frames")
 
     def _is_time(self) -> bool:
-        """Whether the job is far enough and a node fits; it is chosen then."""
+        """Return whether the job has progressed far enough and a node fits the plan. If so, choose the fault's targets."""
         self._mesh.look()
         situation, plan = self._mesh.situation, self._plan
         if situation.published.size >= BUCKETS:
@@ -158,14 +158,14 @@ class Run:
         if situation.published.size < plan.done * BUCKETS:
             return False
         if plan.kind is Kind.PARTITION:
-            self._whom = plan.cut_off
+            self._targets = plan.cut_off
         elif candidates := situation.candidates(plan):
-            self._whom = (self._rng.choice(candidates),)
-        return bool(self._whom)
+            self._targets = (self._rng.choice(candidates),)
+        return bool(self._targets)
 
-    def _befall(self, network: Network) -> None:
-        """What the plan is about. Returns once nodes that are to come back are back."""
-        mesh, name = self._mesh, self._whom[0]
+    def _inject_fault(self, network: Network) -> None:
+        """Inject the planned fault. A pause or a partition has ended when this returns."""
+        mesh, name = self._mesh, self._targets[0]
         self._at = time.time()
         if self._plan.kind.kills:
             mesh.kill(name)
@@ -174,13 +174,13 @@ class Run:
             time.sleep(PAUSE_SECONDS)
             mesh.resume(name)
         else:
-            network.cut_off(self._whom)
+            network.cut_off(self._targets)
             time.sleep(PARTITION_SECONDS)
             network.heal()
 
 
 def run_all(planned: list[Plan], folder: Path, say: bool) -> list[Outcome]:
-    """Plays all; `say` prints a line for each. Folders of runs that failed stay."""
+    """Run all plans, and print a line for each if `say`. Failed runs keep their folders."""
     scene = folder / "still-life.glb"
     write_still_life(scene)
     expected = render_alone(scene, folder)
@@ -217,7 +217,7 @@ def _line(outcome: Outcome, folder: Path) -> str:
 
 
 def _stop(number: int, _frame: FrameType | None) -> None:
-    """A signal ends the program as an exception does, so that everything is cleaned up."""
+    """Turn a signal into an exception, so that everything is cleaned up."""
     raise SystemExit(128 + number)
 
 

@@ -1,8 +1,8 @@
-"""`python -m tools.seeds`: one simulated story for each of very many seeds, in several processes.
+"""Runs one simulated scenario for each of many seeds, in several processes (`python -m tools.seeds`).
 
-Seed n plays the n-th of the stories with faults, round and round, so that all get their turn, every third time with
-nodes in three sites. Whatever fails is printed with the command that replays it. How far it came is kept in a small
-file, and the next run goes on from there, unless the code has changed meanwhile: then it begins again.
+Consecutive seeds cycle through the scenarios with faults. Every third seed spreads the nodes over three sites. A
+failure is printed with the command that replays it. Progress is saved in a small file, and the next run resumes from
+there unless the code has changed.
 """
 
 from __future__ import annotations
@@ -49,9 +49,9 @@ STORIES = (
     "farm-slow-uplinks",
     "farm-slow-links-storm",
 )
-"""In the order in which seeds play them."""
+"""The scenarios, in the order in which seeds cycle through them."""
 _AT_ONCE = 8
-"""Seeds that a process is handed at once."""
+"""The number of seeds that a worker process gets at a time."""
 _SAVE_EVERY = 64
 
 
@@ -59,12 +59,12 @@ _SAVE_EVERY = 64
 class Outcome:
     seed: int
     failure: str = ""
-    """What was raised, and the command that replays it; empty where all held."""
+    """The exception and the command that replays it, or an empty string if the scenario passed."""
 
 
 @dataclass(slots=True)
 class Progress:
-    """What is kept between two runs."""
+    """The state that is saved between runs."""
 
     code: str
     next_seed: int = 1
@@ -76,23 +76,23 @@ def story_of(seed: int) -> str:
 
 
 def sites_of(seed: int) -> int:
-    """Over how many sites its nodes are spread: what holds on one network holds across several."""
+    """Return over how many sites a seed spreads its nodes. The invariants of one network must also hold across several."""
     return 3 if seed % 3 == 0 else 1
 
 
 def try_seed(seed: int) -> Outcome:
-    """Plays the seed's story. Whatever it raises is its failure."""
+    """Run the seed's scenario. Any exception counts as a failure."""
     name = story_of(seed)
     try:
         play(name, seed, check_every=10, sites=sites_of(seed))
-    except Exception as error:  # noqa: BLE001  # whatever fails, the other seeds are to be tried as well
+    except Exception as error:  # noqa: BLE001  # one failure must not stop the other seeds
         replay = replay_command(SCENARIOS[name], seed, SCENARIOS[name].nodes, sites_of(seed))
         return Outcome(seed, f"{type(error).__name__}: {error}\n  replay: {replay}")
     return Outcome(seed)
 
 
 def try_all(seeds: Iterable[int], jobs: int) -> Iterator[Outcome]:
-    """The outcomes in the order of `seeds`, which are played by so many processes."""
+    """Run the seeds in `jobs` processes, and yield the outcomes in the order of `seeds`."""
     if jobs == 1:
         yield from map(try_seed, seeds)
         return
@@ -101,7 +101,7 @@ def try_all(seeds: Iterable[int], jobs: int) -> Iterator[Outcome]:
 
 
 def soak(last: int, jobs: int, state: Path, code: str, say: Callable[[str], object] = print) -> list[str]:
-    """Tries all seeds up to `last` that earlier runs have not tried. Returns all failures, theirs as well."""
+    """Run the seeds up to `last` that earlier runs have not tried. Return all failures, including those of earlier runs."""
     progress = _load(state, code)
     if progress.next_seed > 1:
         say(f"goes on at seed {progress.next_seed}; {len(progress.failures)} failed so far")
@@ -120,7 +120,7 @@ def soak(last: int, jobs: int, state: Path, code: str, say: Callable[[str], obje
 
 
 def code_digest(root: Path = ROOT) -> str:
-    """Of all sources that a simulation may depend on."""
+    """Return a hash of all source files that a simulation may depend on."""
     digest = hashlib.blake2b(digest_size=16)
     for folder in ("mesh", "tools"):
         for path in sorted((root / folder).rglob("*.py")):

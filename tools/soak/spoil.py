@@ -1,9 +1,9 @@
-"""`python -m tools.spoil`: real nodes whose data folders were spoilt, by seed.
+"""Checks that real nodes recover from damaged data folders (`python -m tools.spoil`).
 
-Two nodes are killed in the middle of a job. For each seed a few files of the one that submitted it are spoilt
-(`tools/soak/damage.py`), and it is started again: with the other, or alone. Then: it runs, or says in a sentence which file of
-its identity is to be seen to; it has told people what is lost; and every frame of the job, as far as it knows the job,
-comes out as it should. Each failure is printed with the command that replays it.
+Two nodes are killed during a job. For each seed, a few of the submitter's files are damaged (`tools/soak/damage.py`),
+and it is restarted, alone or with the other node. It must either run, or exit with a message about the damaged file
+of its identity. If it runs, it must report what it has lost, and if it still knows the job, every frame must come out
+correct. Each failure is printed with the command that replays it.
 """
 
 from __future__ import annotations
@@ -32,16 +32,16 @@ PATIENCE = 120.0
 SPOILT, OTHER = "ada", "grace"
 
 _SUBMIT, _RETRY = "submit the same scene again", "mesh retry"
-"""What jobs that wait for people propose; each is to help at the first attempt."""
+"""The remedies that a waiting job may propose. Each must work at the first attempt."""
 _LEFT_ALONE = ("node.out", "mesh.toml", "node.log")
-"""What the test itself writes, and what nobody reads."""
+"""Files that are not damaged, because this tool writes them or the node never reads them."""
 _SECRETS = "identity"
-"""Nobody but people can mend these: a node says which it is, and ends."""
+"""Only a user can repair the files in this folder. The node names the damaged one, and exits."""
 
 
 @dataclass(frozen=True, slots=True)
 class Killed:
-    """Data folders as kill -9 left them, and the job that was under way."""
+    """The data folders as SIGKILL left them, and the job that was running."""
 
     folder: Path
     job: str
@@ -51,7 +51,10 @@ def kill_in_the_middle(folder: Path) -> Killed:
     with running_mesh(folder, (SPOILT, OTHER)) as nodes, nodes[SPOILT].connect() as client:
         job = _submit(client, folder)
         _wait(
-            client, lambda status: (one := _job(status, job)) is not None and one.frames_done >= FRAMES // 3
+            client,
+            lambda status: (
+                (found_job := _job(status, job)) is not None and found_job.frames_done >= FRAMES // 3
+            ),
         )
         for node in nodes.values():
             node.kill()
@@ -74,19 +77,21 @@ def _submit(client: Client, folder: Path) -> str:
 
 
 def play(killed: Killed, seed: int, folder: Path) -> str:
-    """What was spoilt, in words. Raises AssertionError where the node does not bear it."""
+    """Damage files, restart the node, and return a description of the damage. Raises AssertionError if it cannot cope."""
     rng = random.Random(seed)
     homes = {name: folder / name for name in (SPOILT, OTHER)}
     for name, home in homes.items():
         shutil.copytree(killed.folder / name, home, ignore=shutil.ignore_patterns("socket"))
     (homes[SPOILT] / "mesh.toml").write_text("[jobs]\naway_minutes = 0.05\n")
-    files = sorted(one for one in homes[SPOILT].rglob("*") if one.is_file() and one.name not in _LEFT_ALONE)
+    files = sorted(
+        path for path in homes[SPOILT].rglob("*") if path.is_file() and path.name not in _LEFT_ALONE
+    )
     secrets = [file for file in files if file.parent.name == _SECRETS]
     some = secrets if rng.random() < 0.2 else [file for file in files if file not in secrets]
     chosen = rng.sample(some, rng.choice((1, 1, 2, 4)))
-    told = [f"{damage.spoil(file, rng)} in {file.parent.relative_to(folder)}" for file in chosen]
+    damages = [f"{damage.spoil(file, rng)} in {file.parent.relative_to(folder)}" for file in chosen]
     together = rng.random() < 0.5
-    what = f"{'; '.join(told)}; started {'with the other' if together else 'alone'}"
+    what = f"{'; '.join(damages)}; started {'with the other' if together else 'alone'}"
     with ExitStack() as stack:
         nodes = {}
         for name in (SPOILT, OTHER) if together else (SPOILT,):
@@ -103,39 +108,41 @@ def _check(killed: Killed, node: NodeProcess, spoilt: list[Path], together: bool
     try:
         client = node.connect()
     except RuntimeError:
-        said = node.log().splitlines()[-1]
-        assert any(one.parts[0].startswith(_SECRETS) for one in spoilt), (
+        last_line = node.log().splitlines()[-1]
+        assert any(path.parts[0].startswith(_SECRETS) for path in spoilt), (
             f"it does not start: {node.log()[-2000:]}"
         )
-        assert said.startswith("mesh: ") and "identity" in said and "bug" not in said, said
+        assert last_line.startswith("mesh: ") and "identity" in last_line and "bug" not in last_line, (
+            last_line
+        )
         return
     with client:
         if not together and _job(client.status(), killed.job) is None:
-            lost = [one for one in spoilt if one.name.startswith("records.sqlite")]
+            lost = [path for path in spoilt if path.name.startswith("records.sqlite")]
             assert lost, "it has forgotten a job of which nothing was spoilt"
             return
-        _bring_to_its_end(client, killed, together)
+        _finish_job(client, killed, together)
         _check_pixels(client, killed.job)
 
 
-def _bring_to_its_end(client: Client, killed: Killed, together: bool) -> None:
-    """Waits until the job is done. Where a node is alone and has lost what only people can bring back, does as it says."""
+def _finish_job(client: Client, killed: Killed, together: bool) -> None:
+    """Wait until the job is done. If a lone node needs a user to restore what it lost, apply the remedy that it proposes."""
     proposed = [] if together else [_SUBMIT, _RETRY]
     while True:
-        _wait(client, lambda status: _is_done(status, killed.job) or _says(status, killed.job, proposed))
+        _wait(client, lambda status: _is_done(status, killed.job) or _proposes(status, killed.job, proposed))
         status = client.status()
         if _is_done(status, killed.job):
             return
-        if _says(status, killed.job, [_SUBMIT]) and _SUBMIT in proposed:
+        if _proposes(status, killed.job, [_SUBMIT]) and _SUBMIT in proposed:
             proposed.remove(_SUBMIT)
             _submit(client, killed.folder)
-        elif _says(status, killed.job, [_RETRY]) and _RETRY in proposed:
+        elif _proposes(status, killed.job, [_RETRY]) and _RETRY in proposed:
             proposed.remove(_RETRY)
             client.act(killed.job, JobAction.RETRY)
 
 
 def _check_pixels(client: Client, job: str) -> None:
-    """All buckets of all frames can be had here, soon at least, and are what the sleeping engine makes."""
+    """Assert that every bucket can be fetched within `PATIENCE`, and has the pixels of the sleep engine."""
     covered: set[tuple[int, int]] = set()
     cursor, deadline = 0, time.monotonic() + PATIENCE
     while len(covered) < FRAMES * BUCKETS:
@@ -151,7 +158,7 @@ def _check_pixels(client: Client, job: str) -> None:
 
 
 def _job(status: MeshStatus, job: str) -> JobStatus | None:
-    return next((one for one in status.jobs if one.job == job), None)
+    return next((listed for listed in status.jobs if listed.job == job), None)
 
 
 def _is_done(status: MeshStatus, job: str) -> bool:
@@ -159,10 +166,10 @@ def _is_done(status: MeshStatus, job: str) -> bool:
     return found is not None and found.state is JobState.DONE
 
 
-def _says(status: MeshStatus, job: str, proposed: list[str]) -> bool:
-    """Whether the job waits for people to do one of these."""
+def _proposes(status: MeshStatus, job: str, proposed: list[str]) -> bool:
+    """Return whether the job's reason for waiting mentions one of the `proposed` remedies."""
     found = _job(status, job)
-    return found is not None and any(one in found.waiting for one in proposed)
+    return found is not None and any(remedy in found.waiting for remedy in proposed)
 
 
 def _wait(client: Client, wanted: Callable[[MeshStatus], bool]) -> None:
@@ -173,7 +180,7 @@ def _wait(client: Client, wanted: Callable[[MeshStatus], bool]) -> None:
 
 
 def try_all(seeds: Iterable[int], say: Callable[[str], object] = print) -> int:
-    """How many failed."""
+    """Run all seeds, and return how many failed."""
     failed = 0
     with tempfile.TemporaryDirectory(prefix="mesh-spoil-") as place:
         killed = kill_in_the_middle(Path(place, "killed"))
