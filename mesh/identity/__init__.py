@@ -1,1 +1,1 @@
-"""Who this node is and whom it trusts: keys, certificates, warrants and invites. Knows files, and no sockets."""
+"""This node's identity and trust: keys, certificates, warrants and invites. The package uses files, but no sockets."""

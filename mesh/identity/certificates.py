@@ -25,14 +25,14 @@ from mesh.model.ids import NodeId
 ROOT_LIFE = timedelta(days=365 * 30)
 ISSUER_LIFE = timedelta(days=365 * 10)
 NODE_LIFE = timedelta(days=90)
-"""They renew by themselves (`mesh/identity/renewal.py`)."""
+"""Nodes renew their certificates automatically (`mesh/identity/renewal.py`)."""
 WORKER_LIFE = timedelta(days=1)
 """The life of a pool worker's certificate."""
 BACKDATED = timedelta(days=1)
-"""Farm machines' clocks differ; a certificate is valid a little before it was made."""
+"""A certificate is valid from this long before it was issued, because the machines' clocks differ."""
 
 MAX_NAME = 64
-"""Characters of a common name (RFC 5280, appendix A)."""
+"""The maximum characters of a common name (RFC 5280, appendix A)."""
 
 
 def raw_public(key: Ed25519PublicKey) -> bytes:
@@ -46,7 +46,7 @@ def node_id_of(public_key: bytes) -> NodeId:
 
 
 def fingerprint_of(root: x509.Certificate) -> bytes:
-    """SHA-256 of the root's public key, 32 bytes: the name of a mesh."""
+    """Return the mesh's identifier: the 32-byte SHA-256 of the root's public key."""
     return hashlib.sha256(key_in(root)).digest()
 
 
@@ -67,7 +67,7 @@ def make_root(key: Ed25519PrivateKey, mesh_name: str, now: datetime) -> x509.Cer
 def make_issuer(
     root_key: Ed25519PrivateKey, root: x509.Certificate, key: Ed25519PublicKey, now: datetime
 ) -> x509.Certificate:
-    """An intermediate that may sign nodes and nothing else."""
+    """Return an intermediate certificate that may sign only node certificates."""
     name = _name(common_name(root), f"issuer {node_id_of(raw_public(key)).hex()[:16]}")
     builder = _builder(name, root.subject, key, root_key.public_key(), now, ISSUER_LIFE)
     return _sign_authority(builder, root_key, path_length=0)
@@ -111,8 +111,10 @@ def make_node(
     *,
     pooled: bool = False,
 ) -> x509.Certificate:
-    """A certificate for both ends of TLS, with a warrant for gossip; neither outlives its issuer. Raises Untrusted for
-    a name or key no certificate can hold, and where the issuer's time is over. With `pooled`, the issuer is a pool."""
+    """Issue a certificate for both TLS client and server use, with a warrant for gossip. Neither outlives the issuer.
+
+    With `pooled`, the issuer is a pool. Raises Untrusted for an invalid name or key, or if the issuer has expired.
+    """
     if not 0 < len(node_name) <= MAX_NAME or not node_name.isprintable():
         raise Untrusted(f"a node's name is 1 to {MAX_NAME} printable characters")
     try:
@@ -143,7 +145,7 @@ def common_name(certificate: x509.Certificate) -> str:
 
 
 def role_in(node: x509.Certificate) -> Role:
-    """Raises Untrusted where the certificate names no role of this version."""
+    """Return a node certificate's role. Raises Untrusted if it names none that this release knows."""
     if is_format1(node):
         return Role.ARTIST
     try:
@@ -153,7 +155,7 @@ def role_in(node: x509.Certificate) -> Role:
 
 
 def signed_by(certificate: x509.Certificate, keys: Iterable[bytes]) -> bytes | None:
-    """Which of these public keys signed `certificate`."""
+    """Return the first of these public keys that signed `certificate`, or None."""
     data, signature = certificate.tbs_certificate_bytes, certificate.signature
     return next((key for key in keys if is_signed(key, data, signature)), None)
 
@@ -175,12 +177,12 @@ def is_authority(certificate: x509.Certificate) -> bool:
 
 
 def holds_at(certificate: x509.Certificate, now: datetime) -> bool:
-    """Whether `now` is between its dates."""
+    """Whether `now` is within the certificate's validity period."""
     return certificate.not_valid_before_utc <= now <= certificate.not_valid_after_utc
 
 
 def parse_der(data: bytes) -> x509.Certificate:
-    """Raises Untrusted for bytes that are no certificate."""
+    """Parse a certificate. Raises Untrusted if it is malformed, or if its key is not Ed25519."""
     try:
         certificate = x509.load_der_x509_certificate(data)
         key_in(certificate)
@@ -201,9 +203,10 @@ def der(certificate: x509.Certificate) -> bytes:
 def check_chain(
     node: x509.Certificate, issuer: x509.Certificate, root: x509.Certificate, now: datetime
 ) -> None:
-    """Raises Untrusted unless root vouches for issuer, issuer for node, and all are valid at `now`.
+    """Raises Untrusted unless `root` signed `issuer`, `issuer` signed `node`, and all three are valid at `now`.
 
-    For a joiner, who learns the root only after the TLS handshake. Members leave this to OpenSSL.
+    A joining machine needs this, because it learns the root only after the TLS handshake. Between members, OpenSSL
+    verifies the peer's chain.
     """
     for certificate in (node, issuer, root):
         if not holds_at(certificate, now):
@@ -219,7 +222,7 @@ def check_chain(
 
 
 def utc_now() -> datetime:
-    """What certificates' dates are compared with; whole seconds, as X.509 has them."""
+    """Return the current time in whole seconds, which is the precision of X.509 dates."""
     return datetime.now(UTC).replace(microsecond=0)
 
 

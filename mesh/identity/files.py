@@ -28,7 +28,7 @@ def write_private(path: Path, data: bytes) -> None:
 
 
 def read_private(path: Path) -> bytes:
-    """The content of a file only its owner may read. Raises IdentityExposed and IdentityBroken."""
+    """Read a file that only its owner may access. Raises IdentityExposed and IdentityBroken."""
     try:
         check_private(path)
         return path.read_bytes()

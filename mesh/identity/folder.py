@@ -1,22 +1,22 @@
-"""Who this machine is: a key that it keeps for good, and beside it the identity folder, which a mesh gives it.
+"""Creates and loads this machine's identity: its permanent key, and the identity folder that it gets from a mesh.
 
-    identity.key       this node's Ed25519 key; its SHA-256 is the NodeId
+    identity.key       this node's Ed25519 key; the SHA-256 of its public half is the NodeId
     identity/          0700
-      root.crt         who is trusted
-      root.key         makes issuers; where the mesh was founded, until somebody puts it into a safe
+      root.crt         the mesh's root certificate
+      root.key         signs issuer certificates; on the machine that created the mesh, until a user takes it offline
       root.exported    empty; exists once the root key has been exported or imported here
-      issuer.crt       only on admins' nodes: the same key, as one that signs for the mesh
+      issuer.crt       only on admins' nodes: an issuer certificate for identity.key
       pool.key         only on a pool's workers: the key of the pool's invite, which signs node.crt
       node.crt         this node's certificate, then its issuer's
-      gossip.json      keys that seal datagrams, newest first
+      gossip.json      the keys that encrypt datagrams, newest first
       peers            where other members were last seen (`mesh/node/storage/data_folder.py`)
-      roster           what admins have signed (`mesh/roster`), as the node keeps it
+      roster           the node's copy of the statements that admins have signed (`mesh/roster`)
 
-The folder is made by founding or joining a mesh, and loaded at every start. Whoever joins another mesh, or the same
-again, gets another folder and stays the same node: its jobs, and what it holds of others', are known by its NodeId.
+Creating or joining a mesh writes the folder, and every start loads it. A machine that joins another mesh, or the same
+one again, gets a new folder but keeps its NodeId, to which its jobs and its copies of other nodes' results are tied.
 
-Every file is PEM or JSON, 0600, and is replaced whole. The folder appears whole too: it is filled under
-another name and then renamed.
+Every file is PEM or JSON, has mode 0600, and is replaced atomically. The folder appears atomically too: it is filled
+under another name and then renamed.
 """
 
 from __future__ import annotations
@@ -132,9 +132,13 @@ def _install(folder: Path, files: Mapping[str, bytes]) -> Identity:
 
 
 def load(folder: Path, now: datetime | None = None) -> Identity:
-    """The identity in `folder`. A node that signs certificates, as a mesh's founder does, first signs its own anew
-    where that is damaged or does not hold now: nobody else could. Raises NoMeshHere, IdentityExposed, IdentityBroken,
-    KeyBroken, IdentityExpired or ClockBehind."""
+    """Load and verify the identity in `folder`.
+
+    A node that can sign certificates, such as a mesh's creator, first reissues its own if that is damaged or not
+    valid at `now`, because no other node could.
+
+    Raises NoMeshHere, IdentityExposed, IdentityBroken, KeyBroken, IdentityExpired or ClockBehind.
+    """
     restore_folder(folder, folder.with_name(f"{folder.name}.former"))
     if not folder.exists():
         raise NoMeshHere(folder=folder)
@@ -145,7 +149,7 @@ def load(folder: Path, now: datetime | None = None) -> Identity:
     try:
         node_key, node, issuer = _load_node(folder)
     except (IdentityBroken, KeyBroken) as error:
-        again = _make_node_again(folder, root, own_issuer, now)
+        again = _reissue_node(folder, root, own_issuer, now)
         if again is None:
             raise
         logger.warning("%s could not be used and was replaced.", str(error).partition(" cannot be used")[0])
@@ -162,7 +166,7 @@ def load(folder: Path, now: datetime | None = None) -> Identity:
         pool_key=load_key(folder / POOL_KEY_FILE) if (folder / POOL_KEY_FILE).exists() else None,
     )
     try:
-        identity = _held_by_itself(identity, now)
+        identity = _self_renewed(identity, now)
         _check_dates(identity, now)
         certificates.check_chain(
             identity.certificate, identity.issuer, issuer if identity.is_pool_worker else root, now
@@ -183,7 +187,7 @@ def _load_node(folder: Path) -> tuple[Ed25519PrivateKey, x509.Certificate, x509.
     return node_key, node, issuer
 
 
-def _make_node_again(
+def _reissue_node(
     folder: Path, root: x509.Certificate, own_issuer: x509.Certificate | None, now: datetime
 ) -> tuple[Ed25519PrivateKey, x509.Certificate, x509.Certificate] | None:
     """Recreate an admin's key, certificate and issuer certificate as needed, or return None if that is
@@ -214,7 +218,7 @@ def _make_node_again(
 
 
 def _load_own_issuer(folder: Path) -> x509.Certificate | None:
-    """Return an admin's issuer certificate, or None. The node gets a damaged one again from the roster."""
+    """Return an admin's issuer certificate, or None if it is missing or damaged. The roster later restores a damaged one."""
     if not (folder / ISSUER_FILE).exists():
         return None
     try:
@@ -224,7 +228,7 @@ def _load_own_issuer(folder: Path) -> x509.Certificate | None:
         return None
 
 
-def _held_by_itself(identity: Identity, now: datetime) -> Identity:
+def _self_renewed(identity: Identity, now: datetime) -> Identity:
     """Renew this node's certificate if it is not valid at `now` and the node has a valid issuer
     certificate."""
     issuer = identity.issuer if identity.is_pool_worker else identity.own_issuer
@@ -264,8 +268,10 @@ def _load_own_key(folder: Path) -> Ed25519PrivateKey:
 
 
 def damage(identity: Identity) -> str:
-    """Describe any damage to a running node's key files, or return an empty string. It needs them to
-    restart or to add an admin."""
+    """Describe any damage to a running node's key files, or return an empty string.
+
+    The node needs those files to restart, or to add an admin.
+    """
     folder = identity.folder
     try:
         if certificates.raw_public(_load_own_key(folder).public_key()) != identity.public_key:

@@ -1,6 +1,6 @@
-"""Who this node is and what that lets it do: sign, issue certificates, open and answer TLS.
+"""A node's identity, with which it signs data, issues certificates and sets up TLS.
 
-Made and loaded by `identity/folder.py`, which says which file holds what.
+`identity/folder.py` creates and loads it, and lists its files.
 """
 
 from __future__ import annotations
@@ -34,17 +34,17 @@ MAX_GOSSIP_KEYS = 4
 
 @dataclass(frozen=True, slots=True)
 class MeshKey:
-    """A symmetric key that seals datagrams, and the number datagrams name it by."""
+    """A symmetric key that encrypts datagrams, and the number by which datagrams refer to it."""
 
     number: int
     secret: bytes = field(repr=False)
     signature: bytes = field(repr=False)
-    """By an issuer, 64 bytes."""
+    """An issuer's signature over the number and the secret, 64 bytes."""
 
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """Who this node is. Its secrets never show in its repr."""
+    """This node's keys and certificates. Its repr never shows a secret."""
 
     folder: Path
     root: x509.Certificate = field(repr=False)
@@ -55,7 +55,7 @@ class Identity:
     """Newest first, at least one."""
     node_key: Ed25519PrivateKey = field(repr=False)
     own_issuer: x509.Certificate | None = field(repr=False)
-    """The same key once more, as one that signs for the mesh: only admins have this."""
+    """An issuer certificate for `node_key`, with which the node signs for the mesh. Only admins have one."""
     pool_key: Ed25519PrivateKey | None = field(default=None, repr=False)
     """Only a pool's workers have this. `issuer` is then the pool's certificate."""
     trusted_pools: tuple[bytes, ...] = field(default=(), repr=False)
@@ -82,7 +82,7 @@ class Identity:
 
     @property
     def fingerprint(self) -> bytes:
-        """SHA-256 of the root's public key, 32 bytes: the name of the mesh."""
+        """The mesh's identifier: the 32-byte SHA-256 of the root's public key."""
         return certificates.fingerprint_of(self.root)
 
     @property
@@ -91,7 +91,7 @@ class Identity:
 
     @property
     def role(self) -> Role:
-        """Admins are known by their issuing certificate, all others by their own."""
+        """A node with an issuer certificate is an admin. Any other has the role in its node certificate."""
         return Role.ADMIN if self.can_issue else certificates.role_in(self.certificate)
 
     @property
@@ -104,12 +104,12 @@ class Identity:
 
     @property
     def warrant(self) -> bytes:
-        """An issuer's word, for gossip, that this node is a member."""
+        """An issuer's signed statement that this node is a member, for use in gossip."""
         return warrant_in(self.certificate)
 
     @property
     def format1_issuer(self) -> bytes | None:
-        """The public key that signed this node's certificate, until a certificate of release b57ee70 is replaced."""
+        """The public key that signed this node's certificate if release b57ee70 issued it, and otherwise None."""
         return certificates.key_in(self.issuer) if is_format1(self.certificate) else None
 
     def may(self, right: Right) -> bool:
@@ -124,13 +124,13 @@ class Identity:
         return self.node_key.sign(data)
 
     def prove(self, data: bytes) -> bytes:
-        """This node's public key and its signature over `data`, 96 bytes: whoever knows the NodeId can check it."""
+        """Return this node's public key and its signature over `data`, 96 bytes. The NodeId is enough to verify them."""
         return self.public_key + self.sign(data)
 
     def issue(
         self, public_key: bytes, node_name: str, role: Role, now: datetime | None = None
     ) -> x509.Certificate:
-        """A node certificate by this node. Raises NotIssuer, and Untrusted for a name or key that cannot be certified."""
+        """Issue a node certificate. Raises NotIssuer, or Untrusted for an invalid name or key or an expired issuer."""
         if self.own_issuer is None:
             raise NotIssuer
         return certificates.make_node(
@@ -138,23 +138,23 @@ class Identity:
         )
 
     def next_mesh_key(self) -> MeshKey:
-        """A new key to seal datagrams with, signed by this node. Raises NotIssuer."""
+        """Generate and sign the next key for encrypting datagrams. Raises NotIssuer."""
         if not self.can_issue:
             raise NotIssuer
         return make_mesh_key(self.node_key, self.gossip_keys[0].number + 1)
 
     def with_gossip_keys(self, keys: tuple[MeshKey, ...]) -> Identity:
-        """This identity with other gossip keys, written to disk."""
+        """Store these gossip keys, and return the updated identity."""
         write_private(self.folder / "gossip.json", keys_to_json(keys))
         return replace(self, gossip_keys=keys)
 
     def with_certificate(self, certificate: x509.Certificate, issuer: x509.Certificate) -> Identity:
-        """This identity with a renewed certificate (`renewal.check_renewal`), written to disk."""
+        """Store a renewed certificate, and return the updated identity. See `renewal.check_renewal`."""
         write_private(self.folder / "node.crt", pem(certificate) + pem(issuer))
         return replace(self, certificate=certificate, issuer=issuer)
 
     def with_issuer(self, own_issuer: x509.Certificate | None) -> Identity:
-        """This identity as one that signs for the mesh, or no longer does, written to disk."""
+        """Store this node's issuer certificate, or remove it for None. Return the updated identity."""
         path = self.folder / ISSUER_FILE
         if own_issuer is None:
             files.remove(path)
@@ -163,19 +163,24 @@ class Identity:
         return replace(self, own_issuer=own_issuer)
 
     def server_context(self) -> ssl.SSLContext:
-        """TLS 1.3 for a listener. A client without certificate passes the handshake, and is let through
-        to the joiners' door only; a certificate that is shown must be of this mesh."""
+        """Return a TLS 1.3 context for a listener.
+
+        A client without a certificate passes the handshake, but may use only the join endpoint. If a client presents
+        a certificate, it must belong to this mesh.
+        """
         context = self._context(ssl.PROTOCOL_TLS_SERVER, ssl.CERT_OPTIONAL)
-        context.num_tickets = 0  # no session is ever resumed, and each ticket has a certificate parsed again
+        context.num_tickets = 0  # sessions are never resumed, and each ticket would parse a certificate again
         return context
 
     def client_context(self) -> ssl.SSLContext:
-        """TLS 1.3 for dialling a member. The chain is verified; whose it is must be asked of `peer_of`."""
+        """Return a TLS 1.3 context for dialling a member. It verifies the chain; use `peer_of` to check which node
+        answered.
+        """
         return self._context(ssl.PROTOCOL_TLS_CLIENT, ssl.CERT_REQUIRED)
 
     def _context(self, protocol: int, verify: ssl.VerifyMode) -> ssl.SSLContext:
         context = _strict_context(protocol)
-        # A node's name is its key, which `peer_of` checks; host names mean nothing in a mesh.
+        # Nodes are identified by their keys (see `peer_of`). Host names mean nothing in a mesh.
         context.check_hostname = False
         context.verify_mode = verify
         context.load_verify_locations(cadata=pem(self.root).decode())
@@ -187,12 +192,14 @@ class Identity:
 
 
 def key_file(folder: Path) -> Path:
-    """Where the key of the machine is whose identity folder this is."""
+    """Return the path of the node's key, which lies beside its identity folder."""
     return folder.with_name(f"{folder.name}.key")
 
 
 def joiner_context() -> ssl.SSLContext:
-    """TLS 1.3 for a joiner, who knows no root yet: nothing is verified here, `check_chain` does it later."""
+    """Return a TLS 1.3 context for a joining machine, which knows no root yet. It verifies nothing: call
+    `check_chain` later.
+    """
     context = _strict_context(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
@@ -207,8 +214,10 @@ def _strict_context(protocol: int) -> ssl.SSLContext:
 
 
 def peer_of(certificate: bytes) -> NodeId:
-    """Whose certificate (DER) this is, after OpenSSL has verified its chain. Raises Untrusted for one
-    that is an authority's and not a node's."""
+    """Return the node that a certificate (DER) belongs to. OpenSSL must have verified its chain already.
+
+    Raises Untrusted for a certificate authority's certificate.
+    """
     parsed = certificates.parse_der(certificate)
     if certificates.is_authority(parsed):
         raise Untrusted("an authority's certificate cannot speak for a node")
@@ -221,7 +230,7 @@ def verify(public_key: bytes, node: NodeId, data: bytes, signature: bytes) -> bo
 
 
 def is_mesh_key(key: MeshKey, issuers: Iterable[bytes]) -> bool:
-    """Whether one of these public keys signed it."""
+    """Whether one of the public keys in `issuers` signed the mesh key."""
     statement = _key_statement(key.number, key.secret)
     return any(is_signed(issuer, statement, key.signature) for issuer in issuers)
 
@@ -236,6 +245,6 @@ def _key_statement(number: int, secret: bytes) -> bytes:
 
 
 def keys_to_json(keys: tuple[MeshKey, ...]) -> bytes:
-    """What `gossip.json` holds: [[number, secret in hex, signature in hex], ...]."""
+    """Encode the content of `gossip.json`: [[number, secret in hex, signature in hex], ...]."""
     rows = [(key.number, key.secret.hex(), key.signature.hex()) for key in keys[:MAX_GOSSIP_KEYS]]
     return json.dumps(rows).encode()

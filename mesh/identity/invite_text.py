@@ -15,7 +15,7 @@ from mesh.lazy.dataclasses import dataclass
 
 MAX_ADDRESSES = 8
 MAX_INVITE_LENGTH = 1000
-"""A terminal on macOS accepts no longer line."""
+"""A terminal on macOS does not accept a longer line."""
 _PUNCTUATION = "\"'`“”„‘’«»<>().,;"
 
 

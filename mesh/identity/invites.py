@@ -1,11 +1,13 @@
-"""Invites: a short code lets a machine join, a set number of times, until a set day.
+"""Invites. A short code lets machines join a limited number of times, until it expires.
 
-The code is nine groups of five Crockford base32 characters (no I, L, O or U to misread; case and dashes do
-not matter): 128 secret bits, 80 bits of the root's fingerprint, a 16-bit checksum, one bit spare. The
-secret makes an Ed25519 key (HKDF-SHA256, RFC 5869), whose public half names the invite; so who keeps the
-records cannot join with them. The joiner signs a statement that names both ends' keys and a fresh nonce,
-and knows by the fingerprint that the mesh is the one the code was made for. What was invited, and who came, stands in
-the roster (`mesh/roster`), so that every admin can admit by every invite.
+The code is nine groups of five Crockford base32 characters. It has no I, L, O or U, which are easy to misread, and
+case and dashes do not matter. It holds 128 secret bits, 80 bits of the root's fingerprint, a 16-bit checksum and one
+spare bit.
+
+An Ed25519 key is derived from the secret (HKDF-SHA256, RFC 5869). Only its public half is stored, to identify the
+invite, so the records are not enough to join. The joining machine signs a statement with both ends' keys and a fresh
+nonce, and checks by the fingerprint that it has reached the right mesh. Invites and their uses are recorded in the
+roster (`mesh/roster`), so any admin can honour any invite.
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ from mesh.lazy.dataclasses import dataclass
 
 SECRET_SIZE = 16
 PRINT_SIZE = 10
-"""Bytes of the root's fingerprint in a code: finding another root that matches takes 2^80 keys."""
+"""The bytes of the root's fingerprint in a code. Finding another root that matches takes 2^80 keys."""
 CHECK_SIZE = 2
 CODE_SIZE = SECRET_SIZE + PRINT_SIZE + CHECK_SIZE
 GROUPS, GROUP = 9, 5
@@ -36,14 +38,14 @@ _LOOKALIKES = str.maketrans({"O": "0", "I": "1", "L": "1", "-": None, " ": None}
 
 @dataclass(frozen=True, slots=True)
 class InviteCode:
-    """What the code says."""
+    """The content of an invite code."""
 
     secret: bytes = field(repr=False)
     fingerprint: bytes
     """The first 10 bytes of the mesh's fingerprint."""
 
     def __str__(self) -> str:
-        """As people type it: XXXXX-XXXXX-..."""
+        """Return the code as users type it: XXXXX-XXXXX-..."""
         body = self.secret + self.fingerprint
         number = int.from_bytes(body + _checksum(body), "big") << 1
         letters = "".join(_ALPHABET[number >> shift & 31] for shift in range(GROUPS * GROUP * 5 - 5, -1, -5))
@@ -56,7 +58,7 @@ class InviteCode:
 
 
 def new_code(fingerprint: bytes) -> InviteCode:
-    """A code that nobody has had, for the mesh of this fingerprint."""
+    """Generate a random code for the mesh with this fingerprint."""
     return InviteCode(secrets.token_bytes(SECRET_SIZE), fingerprint[:PRINT_SIZE])
 
 
@@ -69,7 +71,7 @@ def pool_code(admin_key: Ed25519PrivateKey, fingerprint: bytes, name: str, gener
 
 
 def parse_code(text: str) -> InviteCode:
-    """Raises BadInviteCode, saying whether letters are missing, foreign or mistyped."""
+    """Parse a code. Raises BadInviteCode, which says whether the length, a character or the checksum is wrong."""
     letters = text.upper().translate(_LOOKALIKES)
     if len(letters) != GROUPS * GROUP:
         raise BadInviteCode(reason=f"it has {len(letters)} letters and digits instead of {GROUPS * GROUP}")
@@ -93,8 +95,11 @@ def _checksum(body: bytes) -> bytes:
 def proof_statement(
     nonce: bytes, invite: bytes, joiner: bytes, name: str, door_certificate: bytes, fingerprint: bytes
 ) -> bytes:
-    """What a joiner signs with the invite's key and with its own: bound to this one conversation, so that
-    nobody in between can use the signatures for another key or at another door."""
+    """Return the bytes that a joining machine signs with both the invite's key and its own.
+
+    They are bound to this one exchange, so that a man in the middle cannot reuse the signatures for another key or at
+    another join endpoint.
+    """
     parts = (nonce, invite, joiner, name.encode(), hashlib.sha256(door_certificate).digest(), fingerprint)
     return b"render-mesh join 1" + b"".join(len(part).to_bytes(2, "big") + part for part in parts)
 

@@ -75,7 +75,7 @@ def export_root_key(key: Ed25519PrivateKey, passphrase: str) -> bytes:
 
 
 def import_root_key(folder: Path, root: x509.Certificate, data: bytes, passphrase: str) -> None:
-    """Puts the root key in `data`, as `export_root_key` made it, into the identity folder again. Raises NotRootKey."""
+    """Decrypt a root key from `export_root_key`, and store it in the identity folder. Raises NotRootKey."""
     try:
         key = load_pem_private_key(data, passphrase.encode())
     except (ValueError, TypeError):
@@ -87,5 +87,4 @@ def import_root_key(folder: Path, root: x509.Certificate, data: bytes, passphras
 
 
 def remove_root_key(folder: Path) -> None:
-    """Removes the root key from this machine."""
     files.remove(folder / ROOT_KEY_FILE)

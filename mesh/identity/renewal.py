@@ -1,8 +1,9 @@
-"""How a node's certificate is renewed: when, whom to ask, what an issuer signs and what is taken. Does no I/O.
+"""The rules for renewing a node's certificate: when to ask which issuer, what it signs, and what the node accepts.
 
-A certificate is renewed in the last third of its life, as ACME clients do (RFC 8555 leaves it to them): that leaves a
-month in which an issuer may be away. An issuer goes by the certificate that TLS has verified on the very connection of
-the request, and the receiver believes no issuer more than the chain says.
+A certificate is renewed in the last third of its life, as ACME clients do (RFC 8555 leaves the choice to them). That
+leaves a month in which the issuers may be offline. An issuer relies on the certificate that TLS verified on the
+request's own connection. The requesting node verifies the new certificate's chain, and does not take the issuer's
+word for it. This module does no I/O.
 """
 
 from __future__ import annotations
@@ -29,19 +30,19 @@ LONGEST_PAUSE = 3600.0
 peers yet."""
 
 
-# --- when, and whom to ask --------------------------------------------------------------------------
+# --- when to renew, and which issuer to ask ---------------------------------------------------------
 
 
 @dataclass(frozen=True, slots=True)
 class Wait:
-    """Nothing is to be done before then."""
+    """Renewal is not due before `until`."""
 
     until: datetime
 
 
 @dataclass(frozen=True, slots=True)
 class SignOwn:
-    """This node signs certificates, its own too."""
+    """This node can sign its own new certificate."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +52,7 @@ class Ask:
 
 @dataclass(frozen=True, slots=True)
 class NoIssuerReachable:
-    """No issuer is in reach."""
+    """Renewal is due, but no issuer can be reached."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,12 +97,14 @@ def pause(failures: int, rng: random.Random) -> float:
     return min(LONGEST_PAUSE, FIRST_PAUSE * 2.0 ** min(failures, 12)) * rng.uniform(0.5, 1.0)
 
 
-# --- what is signed, and what is taken --------------------------------------------------------------
+# --- issuing and accepting a new certificate --------------------------------------------------------
 
 
 def sign_own(identity: Identity, now: datetime) -> tuple[x509.Certificate, x509.Certificate]:
-    """A new certificate for this node by its own issuer key, and that issuer's. Raises NotIssuer, and Untrusted where
-    the issuer's own time is over."""
+    """Renew this node's certificate with its own issuer key or pool key. Return it and its issuer's certificate.
+
+    Raises NotIssuer, or Untrusted if the issuer's certificate has expired.
+    """
     if identity.pool_key is not None:
         key, name, pool = identity.public_key, identity.node_name, identity.issuer
         return certificates.make_node(identity.pool_key, pool, key, name, Role.WORKER, now, pooled=True), pool
@@ -110,8 +113,11 @@ def sign_own(identity: Identity, now: datetime) -> tuple[x509.Certificate, x509.
 
 
 def renew_for(identity: Identity, shown: bytes, now: datetime) -> tuple[x509.Certificate, x509.Certificate]:
-    """A new certificate of the same name, key and role as in `shown` (DER), whose chain TLS has verified, and its
-    issuer's. Raises NotIssuer, and Untrusted for one that names no node's role or does not hold at `now`."""
+    """Issue a certificate with the name, key and role of `shown` (DER). Return it and its issuer's certificate.
+
+    TLS must have verified the chain of `shown`. Raises NotIssuer, or Untrusted if `shown` has no node role or is not
+    valid at `now`.
+    """
     old = parse_der(shown)
     if not certificates.holds_at(old, now):
         raise Untrusted(f"the certificate of {common_name(old)} is not valid now")

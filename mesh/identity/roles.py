@@ -1,7 +1,7 @@
-"""What members of a mesh may do: one table, by their role. SECURITY.md has the same for people.
+"""The rights of each role in a mesh. SECURITY.md has the same table for users.
 
-Workers and artists have their role in their certificate. Admins have it in an issuing certificate, which only the root
-key signs and every node knows (`mesh/roster`): so no admin can make another.
+A worker's or artist's role is in its node certificate. An admin's follows from an issuer certificate, which every
+node knows (`mesh/roster`). Only the root key signs those, so an admin without it cannot appoint another.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ FORMAT1_MEMBER = b"m"
 
 
 def certified(role: Role) -> Role:
-    """Return the role that a node certificate states. An admin's says artist."""
+    """Return the role that a node certificate states for `role`. An admin's node certificate states artist."""
     return Role.ARTIST if role is Role.ADMIN else role
 
 
@@ -50,7 +50,7 @@ def to_byte(role: Role) -> bytes:
 
 
 def from_byte(byte: bytes) -> Role | None:
-    """None for a role that this version does not know."""
+    """Decode a warrant's role. Return None for one that this release does not know."""
     if byte == POOL_WORKER:
         return Role.WORKER
     if byte == FORMAT1_MEMBER:

@@ -1,12 +1,12 @@
-"""Warrants: an issuer's word, in 73 bytes, that a key belongs to a member of its mesh, and in which role.
+"""Warrants. A warrant is an issuer's 73-byte statement that a key belongs to a member of its mesh, with a role.
 
-A certificate says the same and more, but is too large to travel with every rumour. A warrant is
-`role (1) | expires (8, seconds since 1970) | signature (64)`, Ed25519 by the issuer's key over a fixed label, what
-comes before it and the member's public key. Certificates carry it in an extension, so that it is issued, kept and renewed with
-them and needs no file of its own.
+A certificate states the same and more, but is too large to send with every rumour. A warrant is
+`role (1) | expires (8, seconds since 1970) | signature (64)`. The issuer's Ed25519 signature covers a fixed label,
+the role, the expiry and the member's public key. A certificate carries its warrant in an extension, so the two are
+issued, stored and renewed together, and the warrant needs no file of its own.
 
-Warrants of release b57ee70 (format 1) have no role byte. They are given the byte `m`, which their signature does not cover.
-The signed text is one byte shorter than that of any newer warrant, so neither kind can pass for the other.
+Warrants of release b57ee70 (format 1) have no role byte. They are given the byte `m`, which their signature does not
+cover. The signed text is one byte shorter than that of any newer warrant, so neither kind can pass for the other.
 """
 
 from __future__ import annotations
@@ -43,7 +43,9 @@ def make_worker_warrant(pool_key: Ed25519PrivateKey, public_key: bytes, expires:
 
 
 def make_pool_warrant(issuer_key: Ed25519PrivateKey, pool_key: bytes) -> bytes:
-    """It has always been expired, so every release accepts it for ledger entries and refuses it in gossip."""
+    """Sign a pool's warrant. It expires at time 0, so every release accepts it for ledger entries and refuses it in
+    gossip.
+    """
     return make_warrant(issuer_key, pool_key, Role.WORKER, 0)
 
 
@@ -57,7 +59,7 @@ def _signed_warrant(issuer_key: Ed25519PrivateKey, public_key: bytes, role: byte
 
 
 def warrant_in(certificate: x509.Certificate) -> bytes:
-    """Raises Untrusted where the certificate carries none."""
+    """Return a certificate's warrant in the current format. Raises Untrusted if it is missing or unreadable."""
     try:
         found = certificate.extensions.get_extension_for_oid(WARRANT_OID).value
     except x509.ExtensionNotFound:
