@@ -1,1 +1,1 @@
-"""Bugs planted on purpose, each of which the suite must notice: `python -m tools.mutants.run`."""
+"""Deliberately planted bugs, each of which the tests must catch: `python -m tools.mutants.run`."""

@@ -1,4 +1,4 @@
-"""Bugs of how blocks travel: links crossed twice, load that one node carries, and traders that wait for each other."""
+"""Bugs in block transfer: a block crosses a link twice, one node carries all the load, or nodes wait for each other."""
 
 from __future__ import annotations
 

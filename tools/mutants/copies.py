@@ -1,4 +1,4 @@
-"""Bugs of keeping results: pixels that are nowhere, and what is believed of those that are gone."""
+"""Bugs in storing results: a result exists on no disk, or a lost one is accounted for wrongly."""
 
 from __future__ import annotations
 

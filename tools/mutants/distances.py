@@ -1,4 +1,4 @@
-"""Bugs of the ways between sites: relays that join the wrong ends, and work and blocks that go as if nothing were far."""
+"""Bugs in routing between sites: a relay connects the wrong peers, or work and blocks move without regard to distance."""
 
 from __future__ import annotations
 

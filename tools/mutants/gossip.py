@@ -1,4 +1,4 @@
-"""Bugs of membership: the classics of SWIM implementations, and the holes that our own rules close."""
+"""Bugs in membership: the classic mistakes of SWIM implementations, and the gaps that our own rules close."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Bugs that let one member end others, or have the last word for ever."""
+"""Bugs that let a hostile member crash other nodes, or make an edit that can never be overridden."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Bugs of who belongs to the mesh: each would let somebody back in, or in at all."""
+"""Bugs in admission, each of which would admit a removed or unauthorised node."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Bugs by which a machine disobeys an order, obeys one that it must not, or loses a frame over one."""
+"""Bugs in orders: a machine ignores a valid order, obeys an invalid one, or loses a frame because of one."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Bugs of frames with a last step: begun too early, done twice, lost with its node, or made of false pieces."""
+"""Bugs in post-processing: it starts too early, runs twice, is lost with its node, or uses incorrect pieces."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Bugs by which a command does not do what it promises, or leaves people waiting without a word."""
+"""Bugs that make a command break its promise, or leave the user waiting without a message."""
 
 from __future__ import annotations
 

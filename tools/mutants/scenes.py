@@ -1,4 +1,4 @@
-"""Bugs of opening what strangers send: private files rendered, disks filled, pictures that differ."""
+"""Bugs in opening untrusted scenes: they read private files, fill the disk, or render different pictures."""
 
 from __future__ import annotations
 

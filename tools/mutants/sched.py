@@ -1,4 +1,4 @@
-"""Bugs of a job's life: restarts, edits, rules and rights, and what the ledger adds up to."""
+"""Bugs in a job's lifecycle: restarts, edits, policies, rights, and the state that is derived from the ledger."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Bugs of several sites: relays that nobody agrees on, news that crosses a link twice or never, and the living taken for dead."""
+"""Bugs with several sites: nodes disagree on relays, updates cross a link twice or never, or live nodes are declared dead."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Bugs of stealing: stale and lost words, work that two own or nobody, and help that comes to nothing."""
+"""Bugs in work stealing: stale or lost messages, work with two owners or none, and help that has no effect."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ _STEALING = "tests/sched/test_stealing.py"
 
 
 MUTANTS = (
-    # Dask's two classics: a steal answered after its time, and a worker that comes back under its name.
+    # Two classic bugs from Dask: a steal that is answered too late, and a worker that returns under its old name.
     Mutant("stale-steal-reply", "sched/stealing/thief", "or not (expected or was_parked)", "", _STEALING),
     Mutant(
         "reborn-worker-unnoticed", "sched/presence", "elif peer.boot > known.boot:", "elif False:", _GRANTING

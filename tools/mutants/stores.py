@@ -1,4 +1,4 @@
-"""Bugs of what is on disk: damage believed, damage that ends a node, and full disks that cost work."""
+"""Bugs in storage: damaged data is trusted or crashes a node, or a full disk loses work."""
 
 from __future__ import annotations
 

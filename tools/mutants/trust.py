@@ -1,4 +1,4 @@
-"""Bugs of judging results: lies that go on, and slander that works."""
+"""Bugs in audits: incorrect results go unpunished, or false accusations succeed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Faults of a shot's second pass, which the rules of a studio's week must notice."""
+"""Bugs in rendering a shot again, which the invariants of the generated weeks must catch."""
 
 from __future__ import annotations
 
